@@ -1,11 +1,12 @@
 import type { Clock } from '@paxon/messenger'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
+import { ROUND_BYTES } from './turns.js'
 
 /*
  * Load that a priest refuses, so that its memory stays bounded whatever citizens and other priests do. A request is
  * refused with OVERLOADED when its requester has too many open (citizens-door.ts), when too many wait here
  * (request-table.ts), or when the requester does not read its replies. A citizen that reads nothing at all is
- * disconnected.
+ * disconnected. Renewals and checks have room beyond what other requests can fill.
  */
 
 export interface RequestLimits {
@@ -22,6 +23,15 @@ export interface RequestLimits {
 
 export const REQUEST_LIMITS: RequestLimits = { waitingMax: 20_000, waitingBytesMax: 64 * 1024 * 1024 }
 
+/**
+ * The part by which these limits are higher for renewals and checks. Half of it is also there for the first open
+ * request of each citizen, so that a few citizens cannot lock out the others.
+ */
+export const RESERVED_PART = 1 / 4
+
+/** So many open renewals and checks of one citizen get reserved room. Further ones are reads like any other. */
+export const VITAL_MAX = 64
+
 /** The most requests of one citizen, or of one priest on behalf of its citizens, that have no reply yet. */
 export const OPEN_REQUESTS_MAX = 16_384
 
@@ -37,6 +47,11 @@ export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
  */
 export const FORWARDED_BYTES_MAX = 256 * 1024
 
+/**
+ * With more bytes of answers that are unread, or expected from another priest, the reads of a requester wait. One more
+ * answer of any size leaves room below REPLIES_BYTES_MAX for renewals, checks and the answers to writes.
+ */
+export const READS_BYTES_MAX = 2 * 1024 * 1024
 /** With more bytes of unread replies a requester gets errors instead of answers, until it has caught up. */
 export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
 /** With more bytes of unread replies a citizen is disconnected. */
@@ -54,6 +69,9 @@ export const TURN_BYTES_MAX = 16 * 1024 * 1024
  */
 export const TURN_MS_MAX = 10
 
+/** A request that has waited for others for this time counts as delayed by load, ms. */
+export const DELAYED_MS = 250
+
 /** What one turn has spent on answers or on states. What finds the budget used up waits for a later turn. */
 export class TurnBudget {
   bytes = 0
@@ -66,6 +84,11 @@ export class TurnBudget {
 
   get isUsedUp(): boolean {
     return this.bytes > TURN_BYTES_MAX || this.ms > TURN_MS_MAX
+  }
+
+  /** As the turns of citizens count it: a ms is worth the bytes of one round. */
+  get cost(): number {
+    return this.bytes + this.ms * ROUND_BYTES
   }
 
   timed<T>(work: () => T): T {

@@ -8,6 +8,8 @@ export interface Requester {
   /** Ignored once the requester is gone. The replies of one turn leave together. */
   reply(reply: CitizenReply): void
   readonly gone: boolean
+  /** Of replies that the network has not taken yet. */
+  readonly unreadBytes: number
   /** It reads its replies too slowly, and gets errors instead of answers until it has caught up. */
   readonly isCongested: boolean
   /** Requests of another priest are not forwarded a second time. */

@@ -137,6 +137,8 @@ const requestSchema = () =>
        * `room` bytes. Priests before 0.6 ignore that.
        */
       copy: object({ decree: numberSchema, by: nameSchema, room: numberSchema.optional() }).optional(),
+      /** A priest that forwards it says which of its citizens asks, for their turns. Priests before 0.8 ignore that. */
+      client: numberSchema.optional(),
       bytes: bytesSchema,
     }),
     inquiriesSchema,

@@ -137,6 +137,8 @@ export class Call {
   failsFast = false
   /** Above 0 for checks and renewals, which no program waits for: so much longer they can wait for a busy priest. */
   spareMs = 0
+  /** It keeps or frees what the program holds, or is a check. It waits for no room among the other reads. */
+  isVital = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
   /** What was published of its start; null if nobody listened. */

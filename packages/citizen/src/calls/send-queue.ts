@@ -62,6 +62,8 @@ export class SendQueue {
   /** What a priest answers by itself has a queue of its own, so that it never waits for what needs a majority. */
   readonly #forPriest: Queue = { unsent: new Line(), sent: 0 }
   readonly #forMajority: Queue = { unsent: new Line(), sent: 0 }
+  /** Renewals and checks do not wait until the program's own reads are answered. */
+  readonly #vital: Queue = { unsent: new Line(), sent: 0 }
   /** Calls to be sent again. */
   readonly #retries = new Set<Call>()
   /** Bytes of the petitions that are at a priest. */
@@ -177,7 +179,7 @@ export class SendQueue {
       if (!isSwitching && call.state.until <= now && !(isPetition && this.#isFullOfPetitions)) take(call)
       else if (isPetition) lastId = call.id
     }
-    for (const queue of [this.#forPriest, this.#forMajority]) {
+    for (const queue of [this.#forPriest, this.#vital, this.#forMajority]) {
       while (queue.sent < INQUIRIES_MAX && !isFull()) {
         const call = queue.unsent.first()
         if (call === undefined) break
@@ -229,7 +231,8 @@ export class SendQueue {
   #queueOf(call: Call): Queue | null {
     const { kind } = call.operation
     if (kind === 'petition' || kind === 'session' || kind === 'connect') return null
-    return call.needsMajority ? this.#forMajority : this.#forPriest
+    if (!call.needsMajority) return this.#forPriest
+    return call.isVital ? this.#vital : this.#forMajority
   }
 
   /** The call's request, as sent from now on; null when it is too late for another attempt. */

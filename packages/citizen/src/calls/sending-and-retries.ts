@@ -139,6 +139,7 @@ export class PendingCalls implements LinkOwner {
     call.event = event
     call.wholeMs = wholeMs
     call.spareMs = limits.spareMs ?? 0
+    call.isVital = limits.isVital === true
     if (signal !== undefined) call.stopListening = onAbort(signal, () => this.#aborted(call, signal))
     if (operation.kind === 'connect') this.#connectCall = call
     else this.#queue.add(call)
@@ -163,6 +164,7 @@ export class PendingCalls implements LinkOwner {
         if (isRefused && error.code === 'WRONG_PARLIAMENT') this.watching?.rejected(error)
         ended(isRefused ? error : null)
       })
+      asked.isVital = true
       asked.spareMs = asked.wholeMs = times.inTouchMs
       this.#queue.add(asked)
       this.#sendSoon()

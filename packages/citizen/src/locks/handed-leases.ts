@@ -1,6 +1,7 @@
 import { endBody, readEndAnswer, readRenewAnswer, renewQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
+import { vital } from '../deadline.js'
 import { closedError, leaseLostError, lockedError } from '../errors.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
@@ -79,7 +80,7 @@ export class HandedLeases {
   renew(lease: number, token: number | undefined, options: CallOptions) {
     return this.#calls.inquiry(
       () => encode(() => renewQuestion([lease]), {}),
-      options,
+      vital(options),
       ({ decree, body }) => {
         const [renewed = null] = decode(readRenewAnswer, body, 'none').leases
         if (renewed === null) throw leaseLostError('the parliament has ended it')

@@ -34,6 +34,19 @@ export type Life = Brand<string, 'Life'>
 /** @param hex 16 hex digits */
 export const lifeOf = (hex: string): Life => hex as Life
 
+/** As many hex digits as fit into a safe integer, and how many numbers they can write. */
+const DIGITS = 13
+const COUNT = 16 ** DIGITS
+
+/** Numbers that no other priest uses, since they are counted from the random bits of this one's life. */
+export function uniqueNumbers(life: Life): () => number {
+  let last = Number.parseInt(life.slice(-DIGITS), 16)
+  return () => {
+    last = (last % COUNT) + 1
+    return last
+  }
+}
+
 export type Forwarded =
   | {
       readonly kind: 'requests'
@@ -136,8 +149,12 @@ export class ForwardingPriest implements Requester {
     this.onReply = onReply
   }
 
+  get unreadBytes(): number {
+    return this.bytes + this.carrier.bufferedBytes(this.name)
+  }
+
   get isCongested(): boolean {
-    return this.bytes + this.carrier.bufferedBytes(this.name) > REPLIES_BYTES_MAX
+    return this.unreadBytes > REPLIES_BYTES_MAX
   }
 
   /**

@@ -6,12 +6,13 @@ import type { LawKeeper } from '../law/law-keeper.js'
 import type { OwnLaw } from '../law/own-law.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
 import type { PriestLoop } from '../loop.js'
-import { type RequestLimits, TurnBudget } from '../request-limits.js'
+import { type RequestLimits, TurnBudget, VITAL_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Store } from '../store/store.js'
 import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
+import { ReadWindows } from './read-windows.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { type CitizenKey, citizenOf } from './request-queue.js'
 
@@ -40,6 +41,8 @@ export interface RequestOptions {
   readonly roll: () => RollAnswer
   /** The law threw at an inquiry, and the citizen got an error. */
   readonly onLawThrew: (error: Error) => void
+  /** Requests have waited for long because of load. */
+  readonly onDelayed?: () => void
   readonly limits: RequestLimits
   /** Whether a sync of the ledger is under way. */
   readonly isSyncing: () => boolean
@@ -57,13 +60,16 @@ export class OpenRequests {
   readonly deadlines: SharedTimer
   hasDeadlinePassed = false
   readonly turn: TurnBudget
+  readonly windows: ReadWindows
   private readonly options: RequestOptions
   private readonly bytesByCitizen = new Map<CitizenKey, number>()
+  private readonly vitalByCitizen = new Map<CitizenKey, number>()
   private nextTag: Tag = 1
 
   constructor(options: RequestOptions) {
     this.options = options
     this.turn = new TurnBudget(options.clock)
+    this.windows = new ReadWindows(options.life)
     this.deadlines = new SharedTimer(options.clock, () => {
       this.hasDeadlinePassed = true
       options.loop.schedule()
@@ -76,6 +82,14 @@ export class OpenRequests {
     const before = this.bytesByCitizen.get(citizen) ?? 0
     this.bytesByCitizen.set(citizen, before + request.bytes)
     return before
+  }
+
+  /** Gives a renewal or a check the reserved room, if its citizen has some left. */
+  reserveFor(request: PendingRequest): void {
+    const citizen = citizenOf(request)
+    const count = this.vitalByCitizen.get(citizen) ?? 0
+    request.isVital = count < VITAL_MAX
+    if (request.isVital) this.vitalByCitizen.set(citizen, count + 1)
   }
 
   /** Called when no request is in any queue. */
@@ -101,6 +115,7 @@ export class OpenRequests {
     if (request === undefined) return undefined
     if (request.tag !== null && this.byTag.delete(request.tag)) this.underWayBytes -= request.bytes
     if (request.number !== null) this.byNumber.delete(request.number)
+    this.windows.leave(request)
     request.tag = request.number = request.forwardedTo = null
     return request
   }
@@ -129,9 +144,8 @@ export class OpenRequests {
     if (request.done) return
     request.done = true
     const citizen = citizenOf(request)
-    const bytes = (this.bytesByCitizen.get(citizen) ?? 0) - request.bytes
-    if (bytes > 0) this.bytesByCitizen.set(citizen, bytes)
-    else this.bytesByCitizen.delete(citizen)
+    subtract(this.bytesByCitizen, citizen, request.bytes)
+    if (request.isVital) subtract(this.vitalByCitizen, citizen, 1)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 
@@ -141,4 +155,10 @@ export class OpenRequests {
     const why = `the law of ${this.options.me} had not reached the feature level that this answer needs`
     return errorReply(asked.id, new ParliamentError('BEHIND', why))
   }
+}
+
+function subtract(counts: Map<CitizenKey, number>, citizen: CitizenKey, count: number): void {
+  const left = (counts.get(citizen) ?? 0) - count
+  if (left > 0) counts.set(citizen, left)
+  else counts.delete(citizen)
 }

@@ -10,7 +10,17 @@ import {
 import type { Name, Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
-import { CITIZEN_BYTES_MAX, FORWARDED_BYTES_MAX, tooLate, tooManyBytes, tooManyWaiting } from '../request-limits.js'
+import {
+  CITIZEN_BYTES_MAX,
+  DELAYED_MS,
+  FORWARDED_BYTES_MAX,
+  OPEN_REQUESTS_MAX,
+  RESERVED_PART,
+  tooLate,
+  tooManyBytes,
+  tooManyWaiting,
+} from '../request-limits.js'
+import { isEmptyQuestion } from '../rights/rules.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
 import { HeldReplies } from './held-replies.js'
 import { OpenRequests, type RequestOptions } from './open-requests.js'
@@ -30,6 +40,7 @@ import {
   splitIntoFrames,
   stateGone,
 } from './request.js'
+import type { RequestQueue } from './request-queue.js'
 import { Writes } from './writes.js'
 
 /**
@@ -66,17 +77,18 @@ export class RequestTable {
   submit(request: PendingRequest): void {
     const tooLarge = this.options.law.level < ATTACHED_LEVEL ? this.detach(request) : null
     const { message: asked } = request
-    const { store, loop, carrier, clock, me } = this.options
+    const { store, loop, me } = this.options
     if (asked.type === 'inquiry' && store !== null) request.effect = store.effectOf(asked, request.owner)
     request.bytes += request.effect?.bytes ?? 0
+    if (isRenewalOrCheck(request)) this.open.reserveFor(request)
     const refusal = this.refusalOf(request, this.open.add(request)) ?? tooLarge
     if (refusal !== null) return this.open.fail(request, refusal)
     if (this.reads.gathers(request)) return
     this.open.deadlines.setBy(request.deadline)
     const state = earlierStateOf(asked)
     if (state?.by === me) return this.reads.answer(request, 0)
-    if (state === undefined || request.requester.isPriest || !carrier.isConnected(state.by)) this.enqueue(request)
-    else this.sendTo(state.by, [this.forwarded(request, state.by, clock.now())], request.owner)
+    if (state === undefined || request.requester.isPriest) this.enqueue(request)
+    else this.reads.pages.push(request)
     loop.schedule()
   }
 
@@ -103,11 +115,14 @@ export class RequestTable {
     const { reads, writes } = this
     const { limits, me, law } = this.options
     const waiting =
-      (asked.type === 'inquiry' ? reads.postponed.length : 0) +
+      (asked.type === 'inquiry' ? reads.postponed.length + reads.pages.length : 0) +
       (isLocalInquiry(asked)
         ? reads.local.length + reads.waitingForLaw.length
-        : writes.queue.length + reads.queue.length + reads.gathered.length)
-    const isFull = waiting >= limits.waitingMax || reads.bytes + writes.queue.bytes >= limits.waitingBytesMax
+        : writes.queue.length + reads.unconfirmed + reads.gathered.length)
+    const room = 1 + (request.isVital ? RESERVED_PART : openBytes === 0 ? RESERVED_PART / 2 : 0)
+    const isFull =
+      waiting >= Math.floor(room * limits.waitingMax) ||
+      reads.bytes + writes.queue.bytes >= room * limits.waitingBytesMax
     return (
       bodyTooLarge(request) ??
       (law.verdict.hasFailed ? lawNotDeterministic(this.options, 'none') : null) ??
@@ -115,7 +130,7 @@ export class RequestTable {
       (asked.type === 'save' && asked.law !== undefined && !this.options.ownLaw ? noOwnLaw() : null) ??
       (law.level < LATEST_LEVEL ? refusalBelow(this.levelOf(asked), this.options) : null) ??
       request.effect?.refusal ??
-      (openBytes >= CITIZEN_BYTES_MAX ? tooManyBytes(me) : null) ??
+      (openBytes >= room * CITIZEN_BYTES_MAX ? tooManyBytes(me) : null) ??
       (isFull ? tooManyWaiting(me) : null)
     )
   }
@@ -140,7 +155,7 @@ export class RequestTable {
     if (state !== undefined) this.open.fail(request, stateGone(state))
     else if (isLocalInquiry(asked)) this.reads.local.push(request)
     else if (becomesDecree(asked)) this.writes.push(request)
-    else this.reads.queue.push(request)
+    else this.reads.push(request)
   }
 
   /** Called at the end of each turn. Gives the core, or the priest that presides, all that it has room for. */
@@ -152,11 +167,12 @@ export class RequestTable {
     reads.answerOwn()
     this.held.release()
     open.turn.renew()
+    if (reads.pages.length > 0) this.forwardPages()
     if (reads.bytes + writes.queue.bytes === 0) return open.checkWithEmptyQueues()
-    if (reads.queue.length + writes.queue.length === 0) return
+    if (reads.unconfirmed + writes.queue.length === 0) return
     const president = core.presidentName
     if (core.presides) {
-      if (reads.queue.length > 0) reads.askForConfirmation()
+      if (reads.unconfirmed > 0) reads.askForConfirmation()
       if (writes.queue.length > 0) writes.propose()
     } else if (president !== null && president !== me && carrier.isConnected(president)) this.forward(president)
   }
@@ -174,21 +190,44 @@ export class RequestTable {
 
   private forward(president: Name): void {
     const { reads, writes, open } = this
-    const { clock, limits, carrier, me } = this.options
+    const { clock, carrier, me } = this.options
     const byOwner = new Map<string | null, RequestMessage[]>()
     const now = clock.now()
-    const bytesMax = open.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
-    for (const queue of [reads.queue, writes.queue]) {
-      const room = limits.waitingMax - open.byTag.size
-      for (const request of queue.take(room, Math.min(bytesMax, limits.waitingBytesMax) - open.underWayBytes)) {
-        if (request.requester.isPriest) open.fail(request, noPresident(me))
-        if (request.done || writes.refusedAsLate(request, now)) continue
-        const forwarded = byOwner.get(request.owner) ?? []
-        if (forwarded.length === 0) byOwner.set(request.owner, forwarded)
-        forwarded.push(this.forwarded(request, president, now))
-      }
+    const serve = (request: PendingRequest) => {
+      if (request.requester.isPriest) open.fail(request, noPresident(me))
+      if (request.done || writes.refusedAsLate(request, now)) return 0
+      const forwarded = byOwner.get(request.owner) ?? []
+      if (forwarded.length === 0) byOwner.set(request.owner, forwarded)
+      forwarded.push(this.forwarded(request, president, now))
+      return 0
     }
+    const linkBytesMax = open.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
+    const isFull = () => this.hasForwardedAll(1) || open.underWayBytes >= linkBytesMax
+    reads.vital.serve({ isFull: () => this.hasForwardedAll(1 + RESERVED_PART), serve })
+    reads.queue.serve({ isFull, mustWait: (request) => reads.waitsForWindow(request), serve })
+    writes.queue.serve({ isFull, serve })
     for (const [owner, forwarded] of byOwner) this.sendTo(president, forwarded, owner)
+  }
+
+  /** Later pages go to the priest that keeps their state, whoever presides. */
+  private forwardPages(): void {
+    const { reads } = this
+    const { clock, carrier } = this.options
+    const serve = (request: PendingRequest) => {
+      const by = earlierStateOf(request.message)?.by
+      if (by === undefined || !carrier.isConnected(by)) this.enqueue(request)
+      else this.sendTo(by, [this.forwarded(request, by, clock.now())], request.owner)
+      return 0
+    }
+    reads.pages.serve({ isFull: () => this.hasForwardedAll(1), mustWait: (each) => reads.waitsForWindow(each), serve })
+  }
+
+  /** The other priest refuses more than OPEN_REQUESTS_MAX, so the reserved room has to fit below that too. */
+  private hasForwardedAll(room: number): boolean {
+    const { byTag, underWayBytes } = this.open
+    const { waitingMax, waitingBytesMax } = this.options.limits
+    const countMax = Math.min(waitingMax, OPEN_REQUESTS_MAX / (1 + RESERVED_PART))
+    return byTag.size >= Math.floor(room * countMax) || underWayBytes >= room * waitingBytesMax
   }
 
   /** The request as another priest gets it. */
@@ -197,7 +236,9 @@ export class RequestTable {
     request.forwardedTo = to
     const left = request.deadline - now
     const marginMs = Math.min(this.options.times.replyMarginMs, left / 10)
-    return { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
+    const asked = { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
+    if (asked.type === 'inquiry') asked.client = becomesDecree(asked) ? undefined : this.open.windows.enter(request)
+    return asked
   }
 
   private sendTo(priest: Name, forwarded: readonly RequestMessage[], owner: string | null): void {
@@ -214,6 +255,7 @@ export class RequestTable {
     if (reply.type === 'error' && reply.code === 'NO_PRESIDENT') return this.enqueue(request)
     if (reply.type === 'answer' && this.reads.isOfMirror(request)) return this.reads.answer(request, reply.decree)
     if (reply.type === 'answer' && becomesDecree(request.message)) this.writes.passed(request)
+    else if (reply.type === 'answer') this.open.windows.answered(request, reply.body.length, this.options.clock.now())
     this.open.reply(request, { ...reply, id: request.message.id })
   }
 
@@ -235,7 +277,7 @@ export class RequestTable {
     if (!law.verdict.mayRead)
       for (const { request } of this.held.remove()) this.giveUp(request, `the law of ${me} is ${law.verdict.why}`)
     if (law.verdict.hasFailed)
-      for (const queue of [writes.queue, reads.queue, reads.local])
+      for (const queue of [writes.queue, reads.vital, reads.queue, reads.local])
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
     writes.overdue.clear()
     // A halted law never comes to the decrees that were proposed here.
@@ -273,23 +315,49 @@ export class RequestTable {
     const isOver = (request: PendingRequest) => open.isOver(request, now)
     open.hasDeadlinePassed = false
     this.held.expire(now)
-    for (const request of [...writes.queue.remove(isOver), ...reads.queue.remove(isOver)])
-      open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
+    if ([writes.queue, reads.queue, reads.pages, reads.postponed].some((queue) => this.isDelayed(queue, now)))
+      this.options.onDelayed?.()
+    for (const queue of [writes.queue, reads.vital, reads.queue])
+      for (const request of queue.remove(isOver))
+        open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
+    for (const queue of [reads.postponed, reads.pages])
+      for (const request of queue.remove(isOver)) open.fail(request, tooLate(this.options.me))
     writes.overdue.dropApplied()
     for (const request of open.byTag.values().filter(isOver)) {
       writes.overdue.add(request)
+      const unanswered = this.wasHeldBack(request) ? tooLate(this.options.me) : noMajority()
       open.untag(request)
       const mayPass = becomesDecree(request.message)
-      const late = mayPass ? outcomeUnknown('the decree did not pass in time; it may still pass') : noMajority()
+      const late = mayPass ? outcomeUnknown('the decree did not pass in time; it may still pass') : unanswered
       open.fail(request, this.aheadOfParliament(request) ?? late)
     }
     for (const request of reads.waitingForLaw.remove(isOver)) reads.failAsBehind(request)
   }
 
+  /** Whether one of its requests has waited for long, and not for want of a president. */
+  private isDelayed(queue: RequestQueue, now: number): boolean {
+    for (const request of queue)
+      if (now - (request.deadline - request.message.left) >= DELAYED_MS)
+        return queue === this.reads.postponed || this.waitedForOthers(request)
+    return false
+  }
+
+  private waitedForOthers(request: PendingRequest): boolean {
+    return (
+      (this.options.core.presidentName !== null && this.writes.waitedForOthers(request)) || this.wasHeldBack(request)
+    )
+  }
+
+  private wasHeldBack(request: PendingRequest): boolean {
+    const { presides, presidentName } = this.options.core
+    if (presides || presidentName === null || request.isVital || becomesDecree(request.message)) return false
+    return this.open.windows.hasHeldBack(request)
+  }
+
   /** The error of a request whose deadline passes while it waits. */
   private whyNotSent(request: PendingRequest): ParliamentError {
     const { core, me } = this.options
-    if (core.presidentName !== null && this.writes.waitedForOthers(request)) return tooLate(me)
+    if (this.waitedForOthers(request)) return tooLate(me)
     return core.presides ? noMajority() : noPresident(me)
   }
 
@@ -308,7 +376,7 @@ export class RequestTable {
   halt(): void {
     this.open.deadlines.stop()
     this.writes.batchTimer.stop()
-    this.reads.gatheringTimer.stop()
+    this.reads.stopTimers()
   }
 
   /** This priest leaves. What was proposed or forwarded may still pass; nothing comes of the other requests. */
@@ -316,7 +384,7 @@ export class RequestTable {
     const { reads, writes, open } = this
     this.halt()
     const leaves = `${this.options.me} leaves`
-    for (const queue of [writes.queue, reads.queue, reads.local, reads.postponed, reads.waitingForLaw, reads.gathered])
+    for (const queue of [writes.queue, ...reads.all])
       for (const request of queue.remove())
         open.fail(request, new ParliamentError('NO_PRESIDENT', `${leaves}; nothing was proposed`))
     for (const request of open.byTag.values()) {
@@ -326,6 +394,12 @@ export class RequestTable {
     }
   }
 }
+
+const isRenewalOrCheck = ({ message: asked, effect }: PendingRequest): boolean =>
+  asked.type === 'inquiry' &&
+  asked.level === 'linearizable' &&
+  asked.copy === undefined &&
+  (effect !== null || isEmptyQuestion(asked.body))
 
 const noOwnLaw = (): ParliamentError =>
   new ParliamentError('BAD_REQUEST', 'this parliament keeps the built-in store; only a law of your own can be paused')

@@ -47,6 +47,10 @@ export interface PendingRequest {
   /** The decree that the law must have applied before it answers this inquiry. */
   atLeast: number
   effect: ReadEffect | null
+  /** A renewal or a check, within the room that its citizen has for these. It waits for no other request. */
+  isVital: boolean
+  /** What its answer counts in the window of its citizen while it is forwarded. */
+  expectedBytes: number
 }
 
 /** What a request counts beside its body. */
@@ -71,6 +75,8 @@ export const pendingRequest = (
   wasOpenAtLastCheck: false,
   atLeast: 0,
   effect: null,
+  isVital: false,
+  expectedBytes: 0,
 })
 
 /** It is answered from this priest's own law, without the president. */

@@ -3,7 +3,7 @@ import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
 import { diskFull, tooLate } from '../request-limits.js'
-import type { Life } from './forwarding.js'
+import { uniqueNumbers } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import { OverdueDecrees } from './overdue-decrees.js'
@@ -46,6 +46,10 @@ export class Writes {
   private readonly open: OpenRequests
   private readonly held: HeldReplies
   private readonly reads: Reads
+  /**
+   * For the decrees that have no session: openings of sessions, and inquiries. Two priests never propose identical
+   * decrees, so a passed decree belongs to one request only.
+   */
   private readonly nextUnique: () => number
   /** Whether the store has to prepare for one in the queue. All wait with it, so that none overtakes another. */
   private needsPreparing = false
@@ -226,20 +230,3 @@ export class Writes {
 }
 
 const isResume = (asked: RequestMessage): boolean => asked.type === 'save' && asked.law === 'running'
-
-/** As many hex digits as fit into a safe integer, and how many numbers they can write. */
-const DIGITS = 13
-const COUNT = 16 ** DIGITS
-
-/**
- * Numbers for the decrees that have no session: openings of sessions, and inquiries. They are counted from the random
- * bits of this priest's life. Two priests therefore never propose identical decrees, and a passed decree belongs to one
- * request only.
- */
-function uniqueNumbers(life: Life): () => number {
-  let last = Number.parseInt(life.slice(-DIGITS), 16)
-  return () => {
-    last = (last % COUNT) + 1
-    return last
-  }
-}

@@ -1,8 +1,9 @@
 import type { Clock } from '@paxon/messenger'
 import { TURN_MS_MAX } from '../request-limits.js'
+import { ROUND_BYTES, Turns } from '../turns.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
 import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.js'
-import { hasRoom, isCongested, isReading, send, type Watch } from './watch-kinds.js'
+import { hasRoom, isCongested, isReading, send, type Watch, type Watcher, WatcherOrder } from './watch-kinds.js'
 
 export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
@@ -23,10 +24,21 @@ const REPLY_BYTES = 64
  * Nothing tells when the ledger or a network is ready again. So they are asked after 1 ms, and then ever more rarely.
  */
 const RETRY_MS_MAX = 100
+/** So many watches of one citizen that need the state may join a round that has begun. So each round ends. */
+const JOINED_MAX = 16
+
+/** Readers that are served from one stretch. Without a stretch they get the state. */
+interface Round {
+  readonly stretch: Stretch | null
+  readonly readers: Turns<Watch>
+  readonly bodies: SharedBody[]
+  readonly joined: Map<Watcher, number>
+}
 
 /**
  * Brings watches up to date that are behind. One stretch of the history is in memory at a time, however many read and
  * however far behind they are, and all who are within it share it. The priest does its other work between two steps.
+ * Citizens are served in turn, by the bytes and the time that their watches take.
  */
 export class CatchUp {
   /** Since when a stretch is wanted and the disk gives none; null otherwise. */
@@ -34,9 +46,8 @@ export class CatchUp {
   private readonly options: CatchUpOptions
   /** The one that has waited longest comes first. */
   private readonly behind = new Set<Watch>()
-  /** The readers that are served next, from the last to the first. Without a stretch they get the state. */
-  private round: { readonly stretch: Stretch | null; readonly readers: Watch[]; readonly bodies: SharedBody[] } | null =
-    null
+  private readonly order = new WatcherOrder()
+  private round: Round | null = null
   private rounds = 0
   private reading: object | null = null
   private timer: { readonly ms: number; readonly cancel: () => void } | null = null
@@ -54,6 +65,7 @@ export class CatchUp {
   add(reader: Watch): void {
     this.behind.add(reader)
     if (reader.after !== null) this.options.history.keepTail(true)
+    else if (this.round !== null && this.round.readers.length > 0) join(this.round, reader)
     this.wake()
   }
 
@@ -77,10 +89,12 @@ export class CatchUp {
   step(): void {
     const { clock, applied } = this.options
     const [until, upTo] = [clock.now() + TURN_MS_MAX, applied()]
+    const isUsedUp = () => this.sentBytes > STEP_BYTES || clock.now() > until
     for (this.sentBytes = 0; upTo !== null && this.behind.size > 0; ) {
-      if (this.sentBytes > STEP_BYTES || clock.now() > until) return this.stepAfter(0)
-      const reader = this.round?.readers.pop()
-      if (reader !== undefined) this.serve(reader, upTo)
+      if (isUsedUp()) return this.stepAfter(0)
+      const { round } = this
+      if (round !== null && round.readers.length > 0)
+        round.readers.serve({ isFull: isUsedUp, serve: (reader) => this.serve(reader, upTo) })
       else if (!this.beginRound(upTo)) return
     }
   }
@@ -101,31 +115,35 @@ export class CatchUp {
   }
 
   private ready(): Watch[] {
-    return [...this.behind].filter(hasRoom).reverse()
+    return [...this.behind].filter(hasRoom)
   }
 
   /** @returns whether somebody can be served at once */
   private beginRound(upTo: number): boolean {
     const ready = this.ready()
-    // A state needs no disk, so it does not wait for one.
-    const readers = ready.filter(({ after }) => after === null || after >= upTo)
-    this.round = readers.length > 0 ? { stretch: null, readers, bodies: [] } : null
-    if (this.round !== null || this.reading !== null) return this.round !== null
-    if (ready.length > 0) this.read(this.nextPlace(ready.map(({ after }) => after ?? 0)))
-    else {
+    const needsNoDisk = ({ after }: Watch) => after === null || after >= upTo
+    const [ofState, ofHistory] = [ready.filter(needsNoDisk), ready.filter((reader) => !needsNoDisk(reader))]
+    // States go first, but not twice in a row, since new watches may come without end.
+    const isHistoryDue = ofState.length === 0 || this.round?.stretch === null
+    this.round = null
+    if (this.reading === null && ready.length === 0) {
       this.stuckSince = null
       this.retry()
     }
+    if (this.reading === null && ofHistory.length > 0 && isHistoryDue) this.read(this.nextPlace(ofHistory))
+    // A state does not wait for the disk.
+    if (ofState.length > 0) this.round ??= roundOf(null, ofState)
     return this.round !== null
   }
 
   /**
-   * Three readers take turns. The nearest is soon done, the furthest takes all others along on its way, and the one
+   * Three readers take turns. The nearest is soon done, the furthest takes all others along on its way, and the citizen
    * that has waited longest must not starve.
    */
-  private nextPlace(places: readonly number[]): number {
+  private nextPlace(readers: readonly Watch[]): number {
     const turn = this.rounds++ % 3
-    return places.reduce((a, b) => (turn === 0 ? Math.max(a, b) : turn === 1 ? Math.min(a, b) : b))
+    if (turn === 2) return this.order.next(readers)?.after ?? 0
+    return readers.map(({ after }) => after ?? 0).reduce((a, b) => (turn === 0 ? Math.max(a, b) : Math.min(a, b)))
   }
 
   private read(after: number): void {
@@ -142,17 +160,21 @@ export class CatchUp {
       if (typeof read === 'string')
         for (const reader of this.behind)
           if (reader.after === after) Object.assign(reader, { after: null, lacks: read })
-      this.round = { stretch: typeof read === 'string' ? null : read, readers: this.ready(), bodies: [] }
+      this.round = roundOf(typeof read === 'string' ? null : read, this.ready())
       if (reading.isAwaited) this.step()
     })
     reading.isAwaited = true
   }
 
-  private serve(reader: Watch, upTo: number): void {
-    if (!this.behind.has(reader) || !hasRoom(reader)) return
+  /** @returns what it has cost, in bytes */
+  private serve(reader: Watch, upTo: number): number {
+    if (!this.behind.has(reader) || !hasRoom(reader)) return 0
+    const { clock } = this.options
+    const [sentBefore, startedAt] = [this.sentBytes, clock.now()]
     if (reader.after === null) this.sentBytes += REPLY_BYTES + this.options.sendState(reader)
     else this.sendStretch(reader, reader.after)
     if (reader.after === upTo) this.delete(reader)
+    return this.sentBytes - sentBefore + (clock.now() - startedAt) * ROUND_BYTES
   }
 
   private sendStretch(reader: Watch, after: number): void {
@@ -179,4 +201,20 @@ export class CatchUp {
     this.behind.add(reader)
     if (ends) this.options.advanced(reader, reader.after)
   }
+}
+
+function roundOf(stretch: Stretch | null, ready: readonly Watch[]): Round {
+  const readers = new Turns<Watch>(
+    ({ watcher }) => watcher,
+    () => REPLY_BYTES,
+  )
+  for (const reader of ready) readers.push(reader)
+  return { stretch, readers, bodies: [], joined: new Map() }
+}
+
+function join({ readers, joined }: Round, reader: Watch): void {
+  const count = joined.get(reader.watcher) ?? 0
+  if (count >= JOINED_MAX) return
+  joined.set(reader.watcher, count + 1)
+  readers.push(reader)
 }

@@ -3,7 +3,7 @@ import { isTemporaryError, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
 import type { PastSource } from './change-history.js'
 import { concerns, encodeIn, nameIn } from './topics.js'
-import { hasRoom, type Lack, send, type Watch } from './watch-kinds.js'
+import { hasRoom, type Lack, send, type Watch, WatcherOrder } from './watch-kinds.js'
 
 export interface PastStatesOptions extends PastSource {
   readonly clock: Clock
@@ -32,7 +32,7 @@ interface Scan {
 
 /**
  * Sends watches of the kind `past` the keys of a snapshot, after `CatchUp` has sent them the changes that follow it.
- * The citizen puts the two together, so no earlier state is ever built here. The watches take turns, and one piece of a
+ * The citizen puts the two together, so no earlier state is ever built here. Citizens take turns, and one piece of a
  * snapshot is read at a time. Between two turns a watch is only an offset.
  */
 export class PastStates {
@@ -43,6 +43,7 @@ export class PastStates {
   private readonly scans = new Map<Watch, Scan>()
   /** Those that have all changes. The one that has waited longest comes first. */
   private readonly due = new Set<Watch>()
+  private readonly order = new WatcherOrder()
   private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
   /** The turn that is under way. */
   private turn: object | null = null
@@ -97,7 +98,7 @@ export class PastStates {
   wake(): void {
     if (this.turn !== null || this.due.size === 0) return
     this.cancelRetry()
-    const watch = [...this.due].find(hasRoom)
+    const watch = this.order.next([...this.due].filter(hasRoom))
     const scan = watch && this.scans.get(watch)
     if (watch === undefined || scan === undefined) {
       this.stuckSince = null

@@ -100,3 +100,18 @@ export function send(watch: Watch, decree: number, body: Uint8Array): void {
   useWindow(watch, body)
   watch.watcher.push({ type: 'event', id: watch.id, decree, body })
 }
+
+/** Gives the disk to citizens in turn, however many watches each has. */
+export class WatcherOrder {
+  private readonly lastTurns = new WeakMap<Watcher, number>()
+  private turns = 0
+
+  /** The first watch of the citizen whose last turn is longest ago. It has its turn now. */
+  next(watches: readonly Watch[]): Watch | undefined {
+    const lastTurnOf = ({ watcher }: Watch) => this.lastTurns.get(watcher) ?? 0
+    let [next] = watches
+    for (const watch of watches) if (next !== undefined && lastTurnOf(watch) < lastTurnOf(next)) next = watch
+    if (next !== undefined) this.lastTurns.set(next.watcher, ++this.turns)
+    return next
+  }
+}

@@ -30,6 +30,7 @@ export const PARLIAMENT = '0'.repeat(32)
 export class TestRequester implements Requester {
   gone = false
   isCongested = false
+  unreadBytes = 0
   readonly isPriest: boolean
   readonly replies: CitizenReply[] = []
 

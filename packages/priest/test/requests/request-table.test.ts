@@ -144,8 +144,9 @@ test("a request is forwarded with a tenth less time than is left and a tag of th
 test('a later page of a list leaves for the priest that keeps its state in a turn of its own', () => {
   const bench = new Bench()
   bench.ask({ ...inquiry(1), copy: { decree: 7, by: BETA } })
-  expect(bench.carried).toMatchObject([{ to: 'beta', requests: [{ type: 'inquiry' }] }])
   expect(bench.turnsAskedFor).toBe(1)
+  bench.requestTable.dispatch()
+  expect(bench.carried).toMatchObject([{ to: 'beta', requests: [{ type: 'inquiry' }] }])
 })
 
 test('a request is not forwarded to a president that is not connected', () => {

@@ -1,0 +1,64 @@
+import { ManualClock } from '@paxon/messenger'
+import { CatchUp } from '../../src/store/catch-up.js'
+import type { Watch, Watcher } from '../../src/store/watch-kinds.js'
+
+const LAST = 1_000
+const citizen = (): Watcher => ({ push: () => {}, unreadBytes: 0, version: 4 })
+
+/** A state takes 1 ms, and a stretch of the history has one decree. */
+function setUp() {
+  const clock = new ManualClock()
+  let usedMs = 0
+  jest.spyOn(clock, 'now').mockImplementation(() => usedMs)
+  const catchUp = new CatchUp({
+    clock,
+    history: { keepTail: () => {}, read: (after, done) => done({ after, to: after + 1, changed: [] }) },
+    applied: () => LAST,
+    sendState: (watch) => {
+      usedMs += 1
+      watch.after = LAST
+      return 0
+    },
+    advanced: () => {
+      usedMs += 1
+    },
+  })
+  const add = (watcher: Watcher, after: number | null = null): Watch => {
+    const kind = after === null ? 'mirror' : 'history'
+    const rest = { id: 1, topic: { key: 'k' }, attached: undefined, beginsAt: 0, upTo: LAST, room: 1, lacks: null }
+    const watch: Watch = { ...rest, kind, watcher, after }
+    catchUp.add(watch)
+    return watch
+  }
+  return { catchUp, add }
+}
+
+test.each([
+  ['new watches', null],
+  ['readings of the history', 0],
+])('a new watch does not wait for the thousand %s of another citizen', (_, after) => {
+  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+  for (let i = 0; i < 1_000; i++) add(flooder, after)
+  catchUp.step()
+  const watch = add(citizen())
+  catchUp.step()
+  expect(watch.after).toBe(LAST)
+})
+
+test('a reading of the history goes on while another citizen begins watches without end', () => {
+  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+  const reading = add(citizen(), 0)
+  for (let step = 0; step < 10; step++) {
+    for (let i = 0; i < 12; i++) add(flooder)
+    catchUp.step()
+  }
+  expect(reading.after).toBeGreaterThan(0)
+})
+
+test('a reading of the history does not wait for a turn of each reading of another citizen', () => {
+  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+  for (let i = 0; i < 200; i++) add(flooder, i < 100 ? 2 * i : 600 + 2 * i - 200)
+  const reading = add(citizen(), 500)
+  for (let step = 0; step < 10; step++) catchUp.step()
+  expect(reading.after).toBeGreaterThan(505)
+})

@@ -1,0 +1,43 @@
+import { fileURLToPath } from 'node:url'
+
+/** @typedef {import('./cluster.js').Cluster} Cluster */
+
+/** The kinds of flooder.js. The writes come last, since they push the keys that others read out of the history. */
+export const FLOODS = [
+  'lists',
+  'later pages',
+  'histories',
+  'past',
+  'watches',
+  'connections',
+  'lists over HTTP',
+  'failing transactions',
+  'writes',
+]
+
+/** Writes the 400 kB that floods read. @param {Cluster} cluster under `serve` @returns a decree after them */
+export async function stock(cluster) {
+  const citizen = cluster.citizen()
+  await citizen.putAll(Array.from({ length: 2_000 }, (_, i) => [`items/${i}`, 'x'.repeat(200)]))
+  const { decree } = await citizen.put('plan', 'ready')
+  citizen.close()
+  return decree
+}
+
+/**
+ * Starts a program that floods one priest, and waits until it has had its first answer.
+ * @param {Cluster} cluster @param {string} kind @param {string} priest @param {number} decree from {@link stock}
+ */
+export async function flood(cluster, kind, priest, decree) {
+  const program = fileURLToPath(new URL('flooder.js', import.meta.url))
+  const flooder = cluster.launch([process.execPath, program, kind, cluster.urlOf(priest), cluster.charter, `${decree}`])
+  await flooder.line('"flooding"')
+  return {
+    pid: flooder.child.pid,
+    /** @returns how many of its calls were `done`, and how many have `failed` */
+    async stop() {
+      await flooder.stop()
+      return flooder.said.at(-1) ?? {}
+    },
+  }
+}
