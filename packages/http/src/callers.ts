@@ -1,5 +1,5 @@
 import type { HttpConnection } from '@paxon/messenger'
-import type { Bearer } from '@paxon/priest'
+import type { Bearer, CallerRecord } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
 import { type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
@@ -8,6 +8,9 @@ export interface Caller {
   readonly connection: HttpConnection
   /** Of its last request that was let in. A proxy sends those of many programs over one connection. */
   admitted: { readonly bearer: Bearer; readonly release: () => void } | null
+  /** Where its requests are counted, from the first one that was let in; and the user agent that this is for. */
+  record: CallerRecord | null
+  agent?: string | undefined
   /** The request that has no answer yet. One that closes the connection stays here. */
   request: { callerGone(): void } | null
   /** Bytes of its answer that are made and not written yet. They count as unread. */
@@ -39,7 +42,7 @@ export class Callers {
   of(connection: HttpConnection): Caller {
     const known = this.known.get(connection)
     if (known !== undefined) return known
-    const caller: Caller = { connection, admitted: null, request: null, heldBytes: 0, answerBytes: 0 }
+    const caller: Caller = { connection, admitted: null, record: null, request: null, heldBytes: 0, answerBytes: 0 }
     this.known.set(connection, caller)
     connection.onClose = () => this.forget(caller)
     return caller
@@ -105,6 +108,7 @@ export class Callers {
     caller.heldBytes = 0
     this.count(caller, 0)
     caller.request?.callerGone()
+    caller.record?.leave()
   }
 }
 

@@ -3,6 +3,7 @@ import type { HttpExchange } from '@paxon/messenger'
 import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
+import { countRequest, identify } from './counting.js'
 import { ERROR_STATUSES, HttpError } from './error-statuses.js'
 import { HTTP_LIMITS, type HttpLimits, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
@@ -132,9 +133,11 @@ export class Door implements HttpDoor {
     const bearer = bearerOf(exchange, this.host)
     if (this.onFinished !== null) throw this.leavingError()
     this.context.callers.admit(request.caller, bearer)
+    identify(request.caller, exchange.header('user-agent'), bearer.entry, this.host)
     const { route, key } = routeOf(method, path)
     const condition = preconditionOf(exchange, route.path === KEY_PATH)
     const body = await request.body(bodyBytesMax(route))
+    countRequest(request.caller, route.id, key.length + body.length, this.host.clock.now())
     await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
     const share = LASTING_SHARES[route.path]

@@ -161,6 +161,7 @@ export class OpenRequest {
   /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
   refuse(given: ParliamentError): void {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
+    if (!this.isGone) this.caller.record?.refused(error.code)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), error instanceof HttpError ? error.headers : [])
   }
@@ -173,6 +174,7 @@ export class OpenRequest {
     const closes = this.isBodyUnread || this.isEarly || caller.admitted === null
     this.writtenBytes = Buffer.byteLength(body)
     caller.answerBytes = this.writtenBytes
+    caller.record?.sent(this.writtenBytes)
     const length = status === 304 ? [] : ['content-length', String(this.writtenBytes)]
     this.begin(status, type, [...length, ...headers], closes)
     if (this.isBodyUnread && !this.isEarly) return this.linger(body)
@@ -202,6 +204,7 @@ export class OpenRequest {
   writeLine(value: object): boolean {
     const line = lineOf(value)
     this.writtenBytes += line.length
+    this.caller.record?.sent(line.length)
     const hasRoom = this.exchange.write(bytesIfLong(line))
     if (!hasRoom) this.countSoon()
     return hasRoom
@@ -214,6 +217,7 @@ export class OpenRequest {
   writeText(text: string): boolean {
     if (this.isGone) return true
     this.writtenBytes += text.length
+    this.caller.record?.sent(text.length)
     const end = text.lastIndexOf('\n') + 1
     let hasRoom = true
     if (end > 0)

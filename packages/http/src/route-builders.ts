@@ -2,6 +2,7 @@ import type { Citizen } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
+import { noteKey } from './counting.js'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import { JSON_BYTES_MAX } from './limits.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
@@ -55,6 +56,7 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
   const serve = async ({ citizen, request, query, body }: RouteCall) => {
     if (query !== '') throw badRequest(`/v1/${id} has no query: its arguments are JSON in the body.`)
     const given = checked('The body', takes, bodyJson(body))
+    noteKey(request.caller, given, body)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
     await (kind === null ? answer(given) : request.inTurn(kind, given, answer))
   }
@@ -74,6 +76,7 @@ export function byUrl<Takes extends z.ZodObject>(
   const serve = (call: RouteCall) => {
     const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
     const given = call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes))
+    noteKey(call.request.caller, route.path === KEY_PATH ? texts : (given ?? {}), call.body)
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
     return call.request.inTurn('call', given, (options) => run(call, options, texts))
   }

@@ -263,7 +263,8 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ token, lease, validMs: s.validMs }),
     },
-    (citizen, { name, ...options }, { signal }) => Citizen.handed(citizen).lock(name, { ...options, signal }),
+    (citizen, { name, ...options }, { signal, caller }) =>
+      Citizen.handed(citizen).lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease)),
     null,
   ),
   post(
@@ -273,7 +274,11 @@ const OF_LOCKS: readonly Route[] = [
       takes: z.strictObject({ ttlMs: s.leaseTtlMs, ...ofCall }),
       gives: z.object({ lease, validMs: s.validMs }),
     },
-    (citizen, options) => Citizen.handed(citizen).lease(options),
+    async (citizen, options, { caller }) => {
+      const begun = await Citizen.handed(citizen).lease(options)
+      caller.record?.keeps(begun.lease)
+      return begun
+    },
   ),
   post(
     'renew',
@@ -286,7 +291,10 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ decree, locks: s.listOf(z.object({ name: s.lockName, token })) }),
     },
-    (citizen, { lease, token, ...options }) => Citizen.handed(citizen).renew(lease, token, options),
+    (citizen, { lease, token, ...options }, { caller }) => {
+      caller.record?.keeps(lease)
+      return Citizen.handed(citizen).renew(lease, token, options)
+    },
     null,
   ),
   post(

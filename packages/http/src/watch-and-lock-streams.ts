@@ -53,6 +53,8 @@ export class Streams {
     if (request.isHead) return request.endStream()
     if (this.open.size === 0) this.look(this.host.clock.now())
     this.open.add(request)
+    const { record } = request.caller
+    if (record) record.watches += 1
     try {
       for (let place = options.after; !signal.aborted; events = watch(place)) {
         const stop = await this.writeEvents(request, events, place, (event, after) => this.stopHere(event, after))
@@ -64,6 +66,7 @@ export class Streams {
       }
       throw signal.reason
     } finally {
+      if (record) record.watches -= 1
       this.open.delete(request)
       if (this.open.size === 0) this.cancelLook()
     }

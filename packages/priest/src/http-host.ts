@@ -49,7 +49,7 @@ export interface HttpHost {
 /** Where the requests of a caller are counted. */
 export type CallerRecord = Pick<
   ClientRecord,
-  'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
+  'entry' | 'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
 >
 
 /** Those who show the token of one secret. */

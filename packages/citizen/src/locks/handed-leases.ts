@@ -50,11 +50,17 @@ export class HandedLeases {
   /**
    * Takes a lock with a lease of its own, and renews that only while it waits. If the call fails or is aborted, nobody
    * is told of the lease, and so it is ended.
+   * @param onLease is told each lease that is begun for this, before it waits
    * @throws ParliamentError LOCKED after `waitMs`
    */
-  async lock(name: string, options: LockOptions): Promise<HandedLease & { readonly token: number }> {
+  async lock(
+    name: string,
+    options: LockOptions,
+    onLease?: (lease: number) => void,
+  ): Promise<HandedLease & { readonly token: number }> {
     const askedAt = this.#clock.now()
     const leases = new LeasesOfOneLock(this.#calls, this.#clock, () => {})
+    leases.onBegun = onLease
     try {
       const held = await this.#locksOver(leases).acquire(name, options)
       if (held === null) throw lockedError(name, options.waitMs ?? 0)
@@ -111,10 +117,12 @@ const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLea
 class LeasesOfOneLock extends LeaseRenewer {
   /** Null if it could not begin. */
   last: Promise<KeptLease | null> = Promise.resolve(null)
+  onBegun: ((lease: number) => void) | undefined
 
   override begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
     const begun = super.begin(ttlMs, limits)
     this.last = begun.catch(() => null)
+    void this.last.then((lease) => lease && this.onBegun?.(lease.id))
     return begun
   }
 }

@@ -62,6 +62,7 @@ test('no changes are gathered for a reader that is behind, and it goes on where 
   let drain = () => {}
   // Only the first line finds no room.
   const request = {
+    caller: { record: null },
     signal: stop.signal,
     beginStream: () => {},
     writeLine: ({ kind }: { kind: string }) => kinds.push(kind) > 1,

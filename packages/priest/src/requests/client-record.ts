@@ -23,8 +23,7 @@ export interface RecordKeeper {
 const HEAD_BYTES = 160
 const KEY_CHARS_MAX = 128
 /** Within a string of JSON a quotation mark is escaped, so this finds no part of a value. */
-const KEY_FIELD =
-  /"(?:key|prefix|from|lock|name|held|put|get|increment|delete|deletePrefix)"\s*:\s*"((?:[^"\\]|\\.)*)("?)/
+const KEY_FIELD = /"(?:key|prefix|from|lock|held|put|get|increment|delete|deletePrefix)"\s*:\s*"((?:[^"\\]|\\.)*)("?)/
 /** The bodies that begin and end a lease are shorter. */
 const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')
@@ -163,6 +162,9 @@ export class ClientRecord {
   beginPeriod(): void {
     this.beforeRecent = this.beforePeriod
     this.beforePeriod = { ...this.counts }
+    // The key takes less memory than the buffer, which an idle client does not need again.
+    this.last = this.lastKey()
+    this.head = null
   }
 
   /** Takes over the counts of another connection that has ended. */

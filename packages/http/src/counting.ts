@@ -1,0 +1,29 @@
+import type { HttpHost } from '@paxon/priest'
+import type { Caller } from './callers.js'
+
+// Tells the priest's list of clients what the callers of the door do.
+
+/** The ids of the routes that become decrees. */
+const WRITES: ReadonlySet<string> = new Set(
+  'putValue deleteValue put delete cas increment transact lock lease end unlock'.split(' '),
+)
+
+/** Gives a caller its record. A proxy sends the requests of many programs over one connection, so that may change. */
+export function identify(caller: Caller, agent: string | undefined, entry: string | null, host: HttpHost): void {
+  if (caller.record !== null && caller.agent === agent && caller.record.entry === entry) return
+  caller.record?.leave()
+  caller.agent = agent
+  caller.record = host.recordOf(caller.connection.remote, agent, entry)
+}
+
+/** @param bytes of its key and its body */
+export function countRequest({ record }: Caller, routeId: string, bytes: number, now: number): void {
+  record?.asked(now, WRITES.has(routeId) ? bytes : null)
+}
+
+/** Notes the key, prefix or lock among the arguments of a request. A transaction has its first one in the body. */
+export function noteKey({ record }: Caller, given: Readonly<Record<string, unknown>>, body: Uint8Array): void {
+  const key = given.key ?? given.prefix ?? given.name
+  if (typeof key === 'string') record?.touched(key)
+  else if ('then' in given) record?.keepHead(body)
+}
