@@ -22,11 +22,19 @@ export interface SnapshotSaverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
   readonly log: Log
+  /** About how many bytes of the ledger follow a decree. */
+  readonly bytesAfter: (number: number) => number
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
-/** After each piece the saver rests for this many times as long as the piece took, unless more wait in memory. */
+/** After each piece the saver rests for this many times as long as the piece took, unless it has to hurry. */
 const REST = 3
+/**
+ * Nothing is cut until the snapshot is done, and under heavy writes the ledger grows ten times as fast as a snapshot
+ * with rests. So the saver hurries once the ledger has gained more than this, and more than has been saved. It also
+ * hurries while pieces wait in memory.
+ */
+const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
 /**
  * Writes the state of the law to the disk while decrees go on. One piece is drawn and written at a time. Between two of
@@ -107,7 +115,7 @@ export class SnapshotSaver {
   }
 
   private writeNext(writer: SnapshotWriter, number: number, pieces: SnapshotPieces): void {
-    const { clock } = this.options
+    const { clock, bytesAfter } = this.options
     const begun = clock.now()
     let piece: Uint8Array | null
     try {
@@ -119,7 +127,8 @@ export class SnapshotSaver {
     writer.write(piece, (error) => {
       if (this.current?.writer !== writer) return
       if (error !== null) return this.failed(number, error)
-      clock.after(pieces.isAhead ? 0 : REST * (clock.now() - begun), () => {
+      const hurries = pieces.isAhead || bytesAfter(number) > Math.max(LEDGER_LEAD_BYTES, writer.offset)
+      clock.after(hurries ? 0 : REST * (clock.now() - begun), () => {
         if (this.current?.writer === writer) this.writeNext(writer, number, pieces)
       })
     })

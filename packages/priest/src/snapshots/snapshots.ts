@@ -135,6 +135,7 @@ export class Snapshots {
       store: ledger.snapshots,
       clock,
       log,
+      bytesAfter: (number) => ledger.bytesAfter(number),
       onSaved: () => this.changed(),
     })
     this.sender = new SnapshotSender({

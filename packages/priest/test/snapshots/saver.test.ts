@@ -7,7 +7,7 @@ import { SnapshotSaver } from '../../src/snapshots/saver.js'
 const WRITE_MS = 5
 
 /** A saver over a disk that takes its time, and what it has saved. */
-function slowSaver() {
+function slowSaver(bytesAfter = (_: number) => 0) {
   const clock = new ManualClock()
   const info: SnapshotInfo = { number: 7, digest: '0'.repeat(32), bytes: 3, agreed: false }
   const writer = {
@@ -18,8 +18,8 @@ function slowSaver() {
   }
   const store = { all: [], write: () => writer } as unknown as SnapshotStore
   const saved: SnapshotInfo[] = []
-  const saver = new SnapshotSaver({ store, clock, log: silentLog, onSaved: (one) => saved.push(one) })
-  return { clock, info, saver, saved }
+  const saver = new SnapshotSaver({ store, clock, log: silentLog, bytesAfter, onSaved: (one) => saved.push(one) })
+  return { clock, info, saver, saved, writer }
 }
 
 test('it rests after each piece, three times as long as the piece took', () => {
@@ -34,6 +34,21 @@ test('it rests after each piece, three times as long as the piece took', () => {
   clock.advance(1_000)
   expect(drawnAt).toEqual([0, 4 * WRITE_MS, 8 * WRITE_MS])
   expect(saved).toEqual([info])
+})
+
+test.each([
+  { ledgerMiB: 30, writtenMiB: 1, pieceMs: 4 * WRITE_MS },
+  { ledgerMiB: 40, writtenMiB: 1, pieceMs: WRITE_MS },
+  { ledgerMiB: 40, writtenMiB: 50, pieceMs: 4 * WRITE_MS },
+])('it does not rest while the ledger outgrows it: %j', ({ ledgerMiB, writtenMiB, pieceMs }) => {
+  const { clock, saver, writer } = slowSaver((number) => (number === 7 ? ledgerMiB * 2 ** 20 : 0))
+  writer.offset = writtenMiB * 2 ** 20
+  const drawnAt: number[] = []
+  saver.save(7, function* () {
+    while (drawnAt.push(clock.now()) < 3) yield new Uint8Array(1)
+  })
+  clock.advance(1_000)
+  expect(drawnAt).toEqual([0, pieceMs, 2 * pieceMs])
 })
 
 test('a law that cannot give a later state does not end the snapshot that is being written', () => {
