@@ -27,11 +27,8 @@ await runOnProduct(
     const citizen = await product.connect({ deadlineMs: 120_000 })
     try {
       await citizen.putAll(Array.from({ length: KEYS }, (_, i) => [keyOf(i), VALUE]))
-      // The keys are to be older than the last snapshot, as settings are.
-      const { passed } = await citizen.status()
-      const isSaved = ({ snapshot }) => snapshot?.state === 'agreed' && snapshot.decree > passed
-      while (!isSaved(await citizen.status()))
-        await Promise.all(Array.from({ length: 1_000 }, () => citizen.put('other', VALUE)))
+      // The keys are to be older than the last snapshot, as settings are. A backup begins with one.
+      for await (const _ of citizen.backup()) break
       for (let i = 0; i < 10; i++) await Promise.all(Array.from({ length: 1_000 }, () => citizen.put('other', VALUE)))
       const key = keyOf(KEYS - 1)
       const { decree: before } = await citizen.put(key, 'a mistake')
