@@ -1,5 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { badRequest } from '@paxon/wire'
+import { badRequest, type ParliamentError } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.js'
 import { LOCKS_AT_ONCE_MAX } from '../defaults-and-limits.js'
 import { abortedError, lockedError, lockLostError } from '../errors.js'
@@ -72,6 +72,12 @@ export async function underLocks<T>(
   return resultOf(ending, all[wereHeld.indexOf(false)])
 }
 
+/**
+ * With less time to wait, a list asks for its locks in order. Two equal lists that ask at once may each get a part, and
+ * then one needs the time to wait until the other has given its part back.
+ */
+const AT_ONCE_MS = 1_000
+
 /** @returns null if one was lost before the last was granted. To take only that one again would break the order. */
 async function takeAll(
   { calls, locks, leases, clock }: LockParts,
@@ -81,9 +87,13 @@ async function takeAll(
   const all: OwnLock[] = []
   const lost = () => all.find(({ signal }) => signal.aborted)
   const { waitMs = 0, limits } = wishes[0] ?? {}
+  const askedAt = clock.now()
   const leftMs = () => Math.max(0, begunAt + waitMs - clock.now())
   try {
-    for (const wish of wishes) {
+    if (wishes.length > 1 && waitMs >= AT_ONCE_MS && leftMs() > AT_ONCE_MS / 2)
+      all.push(...(await takeFree(locks, wishes)))
+    const rest = wishes.slice(all.length)
+    for (const wish of rest) {
       const { signal, detach } = anyOf([limits?.signal, ...all.map((held) => held.signal)])
       const held = await locks
         .take({ ...wish, waitMs: leftMs(), holdMs: undefined, limits: { ...limits, signal } })
@@ -92,8 +102,9 @@ async function takeAll(
       all.push(held)
     }
     // Somebody may have freed an earlier one during the wait, which the next renewal would show too late.
+    const earlier = rest.length > 0 ? all.slice(0, -1) : clock.now() - askedAt < AT_ONCE_MS ? [] : all
     await Promise.all(
-      all.slice(0, -1).map(async (held) => {
+      earlier.map(async (held) => {
         const { decree, holders } = await lockStatus(calls, held.name, limits)
         if (!holders.some(({ token }) => token === held.token)) OwnLock.placeOf(held).notHeld(decree, false)
       }),
@@ -109,6 +120,28 @@ async function takeAll(
     if (leftMs() === 0) throw loss.signal.reason
     return null
   }
+}
+
+/**
+ * Asks for all locks at once, and waits in no queue. Those after the first that is taken are released again, since to
+ * wait for a lock while holding a later one could deadlock.
+ * @returns the locks before that one
+ */
+async function takeFree(locks: LockTaker, wishes: readonly Wish[]): Promise<OwnLock[]> {
+  const errors: unknown[] = []
+  const failed = (error: unknown) => {
+    // A lease that was lost twice is no reason to give up while there is time to wait.
+    if ((error as Partial<ParliamentError>).code !== 'LEASE_ENDED') errors.push(error)
+    return null
+  }
+  const all = await Promise.all(
+    wishes.map((wish) => locks.take({ ...wish, waitMs: 0, holdMs: undefined }).catch(failed)),
+  )
+  const granted = all.filter((held) => held !== null)
+  const kept = errors.length > 0 ? 0 : all.includes(null) ? all.indexOf(null) : all.length
+  await releaseAll(granted.slice(kept))
+  if (errors.length > 0) throw errors[0]
+  return granted.slice(0, kept)
 }
 
 const releaseAll = (all: readonly HeldLock[]): Promise<boolean[]> => Promise.all(all.map((held) => held.release()))

@@ -150,12 +150,69 @@ describe('a list of locks', () => {
   test('ends by its deadline if an outage begins with the last grant', async () => {
     const { island, ada, soon, cut, holders } = await twoPrograms({ deadlineMs: 500 })
     island.delayMs = (from) => (from === 'ada' ? 20 : 0)
-    const working = ada.lock(['a', 'b'], () => 'worked', { ttlMs: 3_600_000 })
+    const working = ada.lock(['a', 'b'], () => 'worked', { ttlMs: 3_600_000, waitMs: 900 })
     while ((await holders('b')).length === 0) await island.pass(1)
     island.delayMs = () => 100_000
     await island.pass(2)
     cut('ada')
     await expect(soon(working)).rejects.toMatchObject({ outcome: 'none' })
+  })
+
+  test.each([2, 5, 100])('of %i free ones is taken and released in the time of a single lock', async (length) => {
+    const { island, ada, soon } = await twoPrograms()
+    island.delayMs = (from) => (from === 'ada' ? 50 : 0)
+    await soon(ada.lock('first', () => {}))
+    const begunAt = island.clock.now()
+    await soon(
+      ada.lock(
+        Array.from({ length }, (_, i) => `${i}`),
+        () => {},
+      ),
+    )
+    expect(Math.round((island.clock.now() - begunAt) / 50)).toBe(2)
+  })
+
+  test('holds no later lock while it waits for an earlier one, and then takes its place in the queue', async () => {
+    const { island, ada, bob, soon, holders } = await twoPrograms()
+    const order: string[] = []
+    const b = await soon(bob.acquire('b'))
+    const working = ada.lock(['a', 'b', 'c'], () => order.push('ada'))
+    await island.pass(100)
+    expect([(await holders('a')).length, await holders('c')]).toEqual([1, []])
+    const c = await soon(bob.acquire('c'))
+    const waiting = bob.lock('c', () => order.push('bob'))
+    await island.pass(100)
+    await soon(b.release())
+    await island.pass(100)
+    await soon(Promise.all([c.release(), working, waiting]))
+    expect(order).toEqual(['bob', 'ada'])
+  })
+
+  test.each([0, 999])(
+    'is asked for in order with a waitMs of %i, so it takes nothing after a held one',
+    async (waitMs) => {
+      const { ada, bob, soon } = await twoPrograms()
+      await soon(bob.acquire('a'))
+      const events = bob.leaders('b')
+      await soon(events.next())
+      const told = jest.fn()
+      void events.next().then(told)
+      await expect(soon(ada.lock(['a', 'b'], () => {}, { waitMs }))).rejects.toMatchObject({ code: 'LOCKED' })
+      expect(told).not.toHaveBeenCalled()
+    },
+  )
+
+  test('releases what it has got at once if it is aborted meanwhile', async () => {
+    const { island, ada, soon, holders } = await twoPrograms()
+    await soon(ada.lock('first', () => {}))
+    island.delayMs = (_, to) => (to === 'ada' ? 50 : 0)
+    const stop = new AbortController()
+    const working = ada.lock(['a', 'b'], () => 'worked', { signal: stop.signal })
+    while ((await holders('b')).length === 0) await island.pass(1)
+    stop.abort()
+    await expect(soon(working)).rejects.toMatchObject({ code: 'ABORTED' })
+    await island.pass(200)
+    expect([await holders('a'), await holders('b')]).toEqual([[], []])
   })
 
   test('has 1 to 100 names', async () => {
