@@ -8,6 +8,7 @@ const busy: Position = {
   missedUrl: null,
   hasJustMoved: false,
   readsPages: false,
+  isAtLastResort: false,
 }
 
 test.each<[Partial<Position>, string | null]>([
@@ -19,6 +20,10 @@ test.each<[Partial<Position>, string | null]>([
   [{ hasJustMoved: true }, null],
   [{ readsPages: true }, null],
   [{ load: 'was busy' }, null],
+  [{ load: 'was busy', isAtLastResort: true }, 'president'],
+  [{ load: 'calm', homeUrl: null, isAtLastResort: true }, 'president'],
+  [{ load: 'calm', isAtLastResort: true }, 'home'],
+  [{ load: 'was busy', isAtLastResort: true, missedUrl: 'president' }, null],
   [{ load: 'calm' }, 'home'],
   [{ load: 'calm', homeUrl: null }, null],
   [{ load: 'calm', url: 'home' }, null],

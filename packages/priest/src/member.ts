@@ -81,6 +81,7 @@ export interface MemberOptions {
   readonly times: Times
   readonly timing: Timing
   readonly bounds: Partial<Bounds>
+  readonly isLastResort: boolean
   readonly requestLimits: Partial<RequestLimits>
   /** The highest feature level that this priest supports. */
   readonly latestLevel: number
@@ -216,6 +217,7 @@ export class Member implements LoopListener, MemberFacts {
       transitOf: (name) => messenger.transitOf(name),
       timing,
       bounds,
+      isLastResort: options.isLastResort,
     })
     this.core = core
     this.messagebook = options.openBook(core, durableState)

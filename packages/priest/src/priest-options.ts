@@ -76,6 +76,11 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
    */
   readonly noSeat?: boolean | undefined
   /**
+   * This priest is far away or weak, and should preside only if no other can. It votes as always. While another priest
+   * presides, its clients move there.
+   */
+  readonly lastResort?: boolean | undefined
+  /**
    * While this priest has a seat, the feature level does not rise above this one, so that an upgrade can be taken back.
    * A level that is higher already stays. Default: it rises once all priests support the next one.
    */
@@ -144,6 +149,7 @@ export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   log: 'rare',
   resume: true,
   noSeat: 'rare',
+  lastResort: 'rare',
   holdLevel: true,
   environment: 'rare',
   pageBytes: 'rare',

@@ -24,6 +24,7 @@ export interface StatusFacts {
   readonly onOtherSecrets: number | null
   readonly unusableFiles?: boolean
   readonly noSeat?: boolean
+  readonly lastResort?: boolean
   readonly parliament?: string | null
   readonly certificateEndsAt?: number | null
   readonly environment: Environment

@@ -96,10 +96,12 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
   const ways = hasFaults ? 5 : 2.25
   const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
   const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
+  // A marked priest that has come to preside hands over, and the others may not be able to keep the office.
+  const handovers = all.some(({ lastResort }) => lastResort) ? 1 + 2 * plan.faults.length : 0
   return {
     pauseMs,
     phaseMs,
-    ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0),
+    ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0) + handovers,
     bytes: (ballots: number) =>
       Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
   }

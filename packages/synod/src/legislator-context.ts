@@ -27,6 +27,8 @@ export class LegislatorContext {
   readonly recentDecrees: RecentDecrees
   readonly transitOf: TransitOf
   readonly diskPace: DiskPace
+  /** This priest should preside only if no other can. */
+  readonly isLastResort: boolean
 
   /** This priest. Its incarnation has no meaning until the law has given this birth a seat. */
   me: Identity
@@ -72,7 +74,9 @@ export class LegislatorContext {
     nextBal: Ballot | null
     batch: number
     transitOf?: TransitOf | undefined
+    isLastResort?: boolean | undefined
   }) {
+    this.isLastResort = options.isLastResort === true
     this.transitOf = options.transitOf ?? (() => NOTHING_IN_TRANSIT)
     this.me = options.me
     this.rolls = options.rolls

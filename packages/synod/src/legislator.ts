@@ -55,6 +55,8 @@ export interface LegislatorOptions {
   readonly now: number
   /** The core reads this during a step, like the time. Default: each message is delivered or lost at once. */
   readonly transitOf?: TransitOf
+  /** It should preside only if no other priest can; default false. */
+  readonly isLastResort?: boolean
   readonly timing?: Partial<Timing>
   readonly bounds?: Partial<Bounds>
 }
@@ -105,6 +107,7 @@ export class LegislatorCore {
       nextBal: durableState.nextBal,
       batch: options.batch,
       transitOf: options.transitOf,
+      isLastResort: options.isLastResort,
     })
     this.context.now = options.now
     this.context.plan = options.rollChanges?.plan ?? null
@@ -502,17 +505,19 @@ export class LegislatorCore {
       ...(context.plan?.isSettled === false ? { durableTo: log.durableTo } : {}),
       ...(this.isWatched ? { isWatched: true } : {}),
       ...(this.featureLevel.hasReached(DISK_PACE_LEVEL) ? this.pace(to) : {}),
+      ...(context.isLastResort ? { isLastResort: true } : {}),
     })
   }
 
   private pace(president: Name) {
     const { context } = this
-    const { rolls, me, diskPace, now, isLeaving } = context
+    const { rolls, me, diskPace, now, isLeaving, isLastResort } = context
     const roll = rolls.current
     let reached = roll.seatOf(me)
     for (const { name } of roll.seats)
       if (name !== president && context.isConnected(name)) reached |= roll.seatNamed(name)
-    return { syncMs: diskPace.longestMs, canRelieve: roll.isMajority(reached) && !isLeaving && !diskPace.rests(now) }
+    const isWilling = !isLeaving && !isLastResort && !diskPace.rests(now)
+    return { syncMs: diskPace.longestMs, canRelieve: isWilling && roll.isMajority(reached) }
   }
 
   /** The author of this ballot, or of a higher one, is heard to preside or waited for. */

@@ -132,6 +132,8 @@ export interface BeatAnswer {
    * From feature level 6: the sender reaches a majority without the president, and would take over for its slow disk.
    */
   readonly canRelieve?: boolean
+  /** The sender should preside only if no other priest can. */
+  readonly isLastResort?: boolean
 }
 
 /**
@@ -151,6 +153,8 @@ export interface AskAnswer {
   readonly hears: Ballot | null
   readonly promised: Ballot | null
   readonly heldTo: number
+  /** As in a BeatAnswer. */
+  readonly isLastResort?: boolean
 }
 
 /** A president that resigns tells its successor, which may try a new ballot at once. */

@@ -356,6 +356,8 @@ const makeStatusSchema = () =>
     noSeat: z.boolean().optional(),
     /** When its certificate or an authority ends, in ISO 8601. Only a priest with TLS names it. */
     certificateEndsAt: z.string().optional(),
+    /** True if it should preside only when no other priest can. */
+    lastResort: z.boolean().optional(),
     pid: z.number().int(),
   })
 
@@ -403,6 +405,8 @@ const replySchema = () =>
       priests: recordSchema(z.string()),
       /** It has the built-in law, and takes bodies with attached texts at any feature level. */
       attached: z.literal(true).optional(),
+      /** It is far away or weak, so its citizens should go elsewhere unless it presides. */
+      lastResort: z.literal(true).optional(),
     }),
     answersSchema,
     object({

@@ -66,9 +66,17 @@ export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
     isWatched: optionalFlag,
     syncMs: optionalWhole,
     canRelieve: optionalFlag,
+    isLastResort: optionalFlag,
   },
   Ask: { round: whole, heldTo: whole },
-  AskAnswer: { round: whole, role, hears: ballotOrNull, promised: ballotOrNull, heldTo: whole },
+  AskAnswer: {
+    round: whole,
+    role,
+    hears: ballotOrNull,
+    promised: ballotOrNull,
+    heldTo: whole,
+    isLastResort: optionalFlag,
+  },
   Handover: { ballot, heldTo: whole },
   PageWanted: { after: whole },
   SeatWanted: {

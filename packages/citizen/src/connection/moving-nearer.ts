@@ -16,16 +16,20 @@ export interface Position {
   readonly hasJustMoved: boolean
   /** It reads the pages of a state that its priest keeps. Any other would have to forward them. */
   readonly readsPages: boolean
+  /** Its priest is marked as a last resort, and the client has been there for longer than a single command takes. */
+  readonly isAtLastResort: boolean
 }
 
 /**
  * A busy client moves to the president, which saves each call a round trip. A calm one returns, or all clients would
- * end up there. @returns the address to dial; null to stay
+ * end up there. Any client leaves a last resort that does not preside, since each call goes the long way twice.
+ * @returns the address to dial; null to stay
  */
 export function whereToMove(position: Position): string | null {
-  const { load, url, presidentUrl, homeUrl, missedUrl, hasJustMoved, readsPages } = position
-  if (load === 'was busy' || hasJustMoved || readsPages) return null
-  const to = load === 'busy' ? presidentUrl : homeUrl
+  const { load, url, presidentUrl, homeUrl, missedUrl, hasJustMoved, readsPages, isAtLastResort } = position
+  if (hasJustMoved || readsPages) return null
+  const usual = load === 'busy' ? presidentUrl : load === 'calm' ? homeUrl : null
+  const to = usual ?? (isAtLastResort ? presidentUrl : null)
   return to === url || to === missedUrl ? null : to
 }
 
@@ -60,9 +64,11 @@ export class Moves {
     const { homeUrl, missed } = this
     const missedUrl = missed !== null && now < missed.at + this.#times.presidentRetryMs ? missed.url : null
     const [hasJustMoved, readsPages] = [now < this.nextAt, now < from.pagesUntil]
-    const to = whereToMove({ load, url: from.url, presidentUrl, homeUrl, missedUrl, hasJustMoved, readsPages })
+    const { url, welcome } = from
+    const isAtLastResort = welcome.lastResort === true && from.ageMs > this.#times.firstTimeoutMs
+    const to = whereToMove({ load, url, presidentUrl, homeUrl, missedUrl, hasJustMoved, readsPages, isAtLastResort })
     if (to === null) return null
-    this.homeUrl = load === 'busy' ? (homeUrl ?? from.url) : null
+    this.homeUrl = load === 'calm' ? null : (homeUrl ?? (welcome.lastResort ? null : url))
     this.nextAt = now + this.#times.switchEveryMs
     return to
   }

@@ -68,7 +68,7 @@ export class PriestConnection implements Probed {
   hasHelped = false
   name = ''
   /** What the priest has last said of itself and the others. The version is 0 before its welcome. */
-  welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached'> = {
+  welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached' | 'lastResort'> = {
     version: 0,
     priests: {},
     president: null,
@@ -160,6 +160,10 @@ export class PriestConnection implements Probed {
 
   get presides(): boolean {
     return this.president === this.name
+  }
+
+  get ageMs(): number {
+    return this.#clock.now() - this.#dialledAt
   }
 
   gotOwnPage(body: Uint8Array, isFirst: boolean): void {

@@ -132,6 +132,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   release: null,
   noSeat: null,
   certificateEndsAt: null,
+  lastResort: null,
   pid: null,
 })
 

@@ -6,6 +6,7 @@ import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-c
 import {
   changeText,
   disputeText,
+  lastResortText,
   otherSecretsText,
   prefixTexts,
   problemTexts,
@@ -86,6 +87,7 @@ export const status = command({
       const notes = [
         changeText(lines),
         releaseText(lines),
+        lastResortText(lines),
         ...holdTexts(lines).map((text) => `The ${text}.`),
         disputeText(lines),
         ...prefixTexts(lines),

@@ -252,3 +252,8 @@ const ansi =
 
 const styles = (colours: boolean): { readonly bold: Style; readonly red: Style; readonly dim: Style } =>
   colours ? { bold: ansi(1), red: ansi(31), dim: ansi(2) } : { bold: plain, red: plain, dim: plain }
+
+export function lastResortText(lines: readonly StatusLine[]): string | null {
+  const names = lines.filter(({ lastResort }) => lastResort === true).map(({ name }) => name)
+  return names.length === 0 ? null : `President only as a last resort: ${names.join(', ')}.`
+}

@@ -94,6 +94,10 @@ export const priestSettings = {
     { ...flag('it is meant to stay a learner, and is ready once it has caught up'), env: 'PARLIAMENT_NO_SEAT' },
     { option: (noSeat) => ({ noSeat }) },
   ),
+  'last-resort': row(
+    { ...flag('it is far away or weak, and presides only if no other priest can'), env: 'PARLIAMENT_LAST_RESORT' },
+    { option: (lastResort) => ({ lastResort }) },
+  ),
   'hold-level': row(
     orNull(
       'keep the feature level from rising above this one, so that an upgrade can be taken back',

@@ -66,6 +66,7 @@ export interface DoorOptions {
   readonly maxConnections: number
   /** Whether citizens are told that they may attach texts to their JSON. */
   readonly takesAttached?: boolean
+  readonly isLastResort?: boolean
   readonly times: Times
   readonly clock: Clock
   readonly carrier: RequestCarrier
@@ -344,6 +345,7 @@ export class CitizensDoor implements Door {
       president: member()?.core.presidentName ?? null,
       priests: Object.fromEntries(citizensUrls()),
       ...(this.options.takesAttached && { attached: true }),
+      ...(this.options.isLastResort && { lastResort: true }),
     })
   }
 

@@ -84,6 +84,7 @@ export interface PriestPlan {
   readonly disk: DiskPlan
   /** The gods whose addresses it gets, in the order in which it tries them. */
   readonly gods: readonly string[]
+  readonly lastResort?: boolean
 }
 
 /** An operator gives commands that change the roll, during the faults. */
@@ -474,6 +475,7 @@ function drawPriest(name: string, chance: Chance): PriestPlan {
       shortWrites: disk.happens(0.2),
     },
     gods: [GOD],
+    lastResort: chance.split('last resort').happens(0.1),
   }
 }
 

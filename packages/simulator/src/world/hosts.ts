@@ -194,6 +194,7 @@ export class PriestHost {
       ...plan.limits,
       ...plan.snapshots,
       latestLevel: this.latestLevel,
+      lastResort: this.plan.lastResort,
       log: this.log,
       ...this.world.messagebooks.optionsOf(this.name, () => this.hasStoppedInWrite(process, network)),
       resume: true,

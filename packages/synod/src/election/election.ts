@@ -7,6 +7,9 @@ import type { President } from '../president/president.js'
 import type { Heartbeats } from './heartbeats.js'
 import type { PresidentWatch } from './president-watch.js'
 
+/** For this part of an election time, a priest that is marked as a last resort lets the others stand. */
+const LAST_RESORT_ELECTIONS = 3 / 4
+
 /** What another priest has answered to Ask. */
 interface Answer {
   readonly who: Identity
@@ -14,6 +17,7 @@ interface Answer {
   /** It may vote; a learner may not. */
   readonly isLegislator: boolean
   readonly heldTo: number
+  readonly isLastResort: boolean
   /** Monotonic ms. */
   readonly at: number
 }
@@ -72,7 +76,7 @@ export class Election {
    * over the seats may not know of them yet.
    */
   askOrStand(isRemoved: boolean): void {
-    const { now, timing, rolls, me, canServeCitizens } = this.context
+    const { now, timing, rolls, me, canServeCitizens, isLastResort } = this.context
     const roll = rolls.current
     if (
       this.president.ballot !== null ||
@@ -101,7 +105,7 @@ export class Election {
     this.asking.majoritySince ??= now
     const otherAnswersMs = roll.isAll(withoutPresident | gone) ? 0 : timing.beatMs * (1 + this.chance)
     // A priest that could not serve citizens first gives the others an election time to stand.
-    const fitterPriestsMs = canServeCitizens ? 0 : timing.electionMs
+    const fitterPriestsMs = timing.electionMs * (!canServeCitizens ? 1 : isLastResort ? LAST_RESORT_ELECTIONS : 0)
     const waitMs = this.rank() * timing.rankMs + otherAnswersMs + fitterPriestsMs
     if (now - this.asking.majoritySince < waitMs) return
     this.asking = null
@@ -119,13 +123,16 @@ export class Election {
     return !hearsPresident && isLegislator && this.context.now - at < this.context.timing.electionMs
   }
 
-  /** How many priests should stand before this one: those that hold more, then those later in the alphabet. */
+  /**
+   * How many priests should stand before this one: those that hold more, then those later in the alphabet. Only priests
+   * with the same mark are compared, since a last resort has a longer wait of its own.
+   */
   private rank(): number {
-    const { me } = this.context
+    const { me, isLastResort } = this.context
     let before = 0
     for (const answer of this.answers.values()) {
       const { who, heldTo } = answer
-      if (!this.isWithoutPresident(answer) || who.birth === me.birth) continue
+      if (!this.isWithoutPresident(answer) || who.birth === me.birth || answer.isLastResort !== isLastResort) continue
       if (heldTo > this.log.heldTo || (heldTo === this.log.heldTo && who.name > me.name)) before += 1
     }
     return before
@@ -146,6 +153,7 @@ export class Election {
       hears: this.awaitedBallot(),
       promised: this.context.nextBal,
       heldTo: this.log.heldTo,
+      ...(this.context.isLastResort ? { isLastResort: true } : {}),
     })
   }
 
@@ -170,6 +178,7 @@ export class Election {
       hearsPresident: message.hears !== null,
       isLegislator: message.role === 'legislator',
       heldTo: message.heldTo,
+      isLastResort: message.isLastResort === true,
       at: this.context.now,
     })
   }

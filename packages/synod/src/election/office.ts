@@ -9,6 +9,7 @@ import { type BallotInHand, freeNumbers } from '../president/ballot-in-hand.js'
 import type { President } from '../president/president.js'
 import type { Fitness } from '../president/replica-progress.js'
 import type { Heartbeats } from './heartbeats.js'
+import { LastResort } from './last-resort.js'
 import { type ResignReason, type Standing, whoShouldPreside, whyResign } from './resigning.js'
 
 /** An election time has proved to be enough once a president has lasted for this many of them. */
@@ -21,6 +22,7 @@ export class Office {
   private readonly president: President
   private readonly heartbeats: Heartbeats
   private readonly rollDecrees: RollDecrees
+  private readonly lastResort = new LastResort()
   /** When a refusal last made this priest try a higher ballot. */
   private lastRaisedAt = Number.NEGATIVE_INFINITY
 
@@ -42,7 +44,7 @@ export class Office {
   advance(): void {
     const { president } = this
     const { inHand } = president
-    if (inHand === null) return
+    if (inHand === null) return this.lastResort.outOfOffice()
     this.heartbeats.followRoll(inHand)
     if (inHand.status === 'trying') president.tryToPreside(inHand)
     else if (president.proposeBound(inHand)) this.rollDecrees.advance(inHand)
@@ -102,6 +104,7 @@ export class Office {
       !heartbeats.needsAnswers(inHand) &&
       inHand.progress.lawsKeepUp(context.rolls.current) &&
       this.askedSuccessor() === null &&
+      this.lastResort.successor === null &&
       !(this.log.passedTo > inHand.announcedTo && mayAwaitSuccess())
     if (!isCalm) return context.now
     const repeatAt = (president.oldestInFlight?.begunAt ?? Number.POSITIVE_INFINITY) + context.timing.beatMs
@@ -125,7 +128,18 @@ export class Office {
     if (this.handOverIfRemoved(inHand)) return
     if (inHand.status === 'trying') return this.tickTrying(inHand)
     context.electionTime.presidentHeard(context.now)
+    if (context.isLastResort) this.tickAsLastResort(inHand)
     if (!this.handOverIfUnfit(inHand)) this.tickPresiding(inHand)
+  }
+
+  private tickAsLastResort({ progress }: BallotInHand): void {
+    const { now, rolls } = this.context
+    const isFit = (name: Name) => progress.unmarkedSuccessor(rolls.current, (each) => each === name) !== null
+    // One that reaches a majority only with this priest may reach no other.
+    const best = () =>
+      progress.unmarkedSuccessor(rolls.current, (name) => progress.canRelieve(name)) ??
+      progress.unmarkedSuccessor(rolls.current, () => true)
+    this.lastResort.tick(now, isFit, best)
   }
 
   private tickTrying(inHand: BallotInHand): void {
@@ -238,6 +252,7 @@ export class Office {
     const [successor, why] = this.fitterPresident(inHand)
     if (successor === null || this.president.inFlight > 0) return false
     if (why === 'its disk is much slower than the others') this.context.diskPace.handedOver(this.context.now)
+    if (why === 'it presides only as a last resort') this.lastResort.handedOver(this.context.now)
     this.handOver(successor, why)
     return true
   }
@@ -258,8 +273,10 @@ export class Office {
   /** A citizen asks for another president. The wish lapses after an election time, so that it holds up nothing. */
   askToHandOver(name: Name): void {
     const { me, now } = this.context
-    if (this.president.inHand?.status === 'presiding')
-      this.president.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
+    if (this.president.inHand?.status !== 'presiding') return
+    this.president.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
+    // A citizen repeats its wish until that priest answers, so the wish reaches it after a handover too.
+    if (name === me.name) this.lastResort.override()
   }
 
   /** The priest that was asked for, while it has a seat in force and is ready. */
@@ -278,6 +295,7 @@ export class Office {
       diskFullMs: this.msSince(diskFullSince),
       disk: diskPace,
       asked: this.askedSuccessor(),
+      unmarked: this.lastResort.successor,
       withLaw: () => this.bestSuccessor('has room') ?? this.bestSuccessor('answers'),
       withRoom: () => (this.lacksDiskSpace ? null : this.bestSuccessor('has room')),
       withSyncsWithin: (ms) => (diskPace.rests(now) ? null : progress.successorWithin(rolls.current, ms)),

@@ -22,6 +22,7 @@ export type ResignReason =
   | 'its law answers nothing'
   | 'its disk is nearly full'
   | 'its disk is much slower than the others'
+  | 'it presides only as a last resort'
   | 'it was removed from the roll'
 
 /** A president hands over if its disk has been slow for so long, ms, and the others are so many times as quick. */
@@ -80,6 +81,8 @@ export interface Rivals {
   readonly disk: { readonly slowForMs: number; readonly usualMs: number }
   /** The one that a citizen has asked for, if it is ready. */
   readonly asked: Name | null
+  /** If the president is marked as a last resort: a priest without that mark that has been fit for a while. */
+  readonly unmarked: Name | null
   readonly withLaw: () => Name | null
   readonly withRoom: () => Name | null
   readonly withSyncsWithin: (ms: number) => Name | null
@@ -90,10 +93,11 @@ export interface Rivals {
  * which the others say whether they are any better. If none is, it goes on presiding, so that decrees pass.
  */
 export function whoShouldPreside(rivals: Rivals): readonly [successor: Name | null, why: ResignReason] {
-  const { electionMs, asked, lawSilentMs, diskFullMs, disk } = rivals
+  const { electionMs, asked, unmarked, lawSilentMs, diskFullMs, disk } = rivals
   if (asked !== null) return [asked, 'it was asked to hand over']
   if (lawSilentMs >= electionMs) return [rivals.withLaw(), 'its law answers nothing']
   if (diskFullMs >= electionMs) return [rivals.withRoom(), 'its disk is nearly full']
+  if (unmarked !== null) return [unmarked, 'it presides only as a last resort']
   const isSlow = disk.slowForMs >= SLOW_FOR_MS && disk.usualMs > 0
   return [
     isSlow ? rivals.withSyncsWithin(disk.usualMs / QUICKER_FACTOR) : null,

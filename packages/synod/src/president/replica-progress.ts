@@ -38,10 +38,11 @@ interface Replica {
   readonly isWatched: boolean
 }
 
-/** What a priest has said of its disk. */
+/** What a priest has said of its disk, and of its will to preside. */
 interface Pace {
   readonly syncMs: number
   readonly canRelieve: boolean
+  readonly isLastResort: boolean
   /** When it said so, and since when it has said that it is stalled, monotonic ms. */
   readonly at: number
   readonly stalledSince: number | null
@@ -137,14 +138,15 @@ export class ReplicaProgress {
   }
 
   /** Below feature level 6 a priest says only whether it is stalled, so its sync lasts as long as it says so. */
-  onPace(name: Name, { syncMs, canRelieve = false, stalled }: BeatAnswer): void {
+  onPace(name: Name, { syncMs, canRelieve = false, isLastResort = false, stalled }: BeatAnswer): void {
     const { rolls, now, stallMs } = this.context
     if (!rolls.knows(name)) return
     const before = this.paces.get(name)
     const stalledSince = stalled ? (before?.stalledSince ?? now) : null
     const guessedMs = stalledSince === null ? 0 : stallMs + now - stalledSince
     const isNews = syncMs !== undefined || before === undefined || guessedMs > this.syncMsOf(name)
-    this.paces.set(name, { ...(isNews ? { syncMs: syncMs ?? guessedMs, at: now } : before), canRelieve, stalledSince })
+    const pace = isNews ? { syncMs: syncMs ?? guessedMs, at: now } : before
+    this.paces.set(name, { ...pace, canRelieve, isLastResort, stalledSince })
   }
 
   /** A priest stays present while its next answer, or the beat for it, waits behind bytes that move. */
@@ -398,10 +400,27 @@ export class ReplicaProgress {
   // Who could preside instead.
 
   /**
-   * The successor: of the fit priests with a seat the one that holds most decrees, and of these the last by name. Null
-   * when no priest is fit.
+   * The successor: of the fit priests with a seat the one that holds most decrees, and of these the last by name. A
+   * priest that is marked as a last resort comes after all others. Null when no priest is fit.
    */
-  bestSuccessor(roll: Roll, fitness: Fitness, isEligible = (_: Name) => true): Name | null {
+  bestSuccessor(roll: Roll, fitness: Fitness): Name | null {
+    return this.best(roll, fitness, (name) => !this.isLastResort(name)) ?? this.best(roll, fitness, () => true)
+  }
+
+  /** The best of these priests that is wholly fit, and not marked as a last resort. */
+  unmarkedSuccessor(roll: Roll, isEligible: (name: Name) => boolean): Name | null {
+    return this.best(roll, 'has room', (name) => !this.isLastResort(name) && isEligible(name))
+  }
+
+  canRelieve(name: Name): boolean {
+    return this.paces.get(name)?.canRelieve === true
+  }
+
+  private isLastResort(name: Name): boolean {
+    return this.paces.get(name)?.isLastResort === true
+  }
+
+  private best(roll: Roll, fitness: Fitness, isEligible: (name: Name) => boolean): Name | null {
     let best: Replica | null = null
     for (const replica of this.replicas.values()) {
       const { who, heldTo } = replica
@@ -417,7 +436,7 @@ export class ReplicaProgress {
     const isQuick = (name: Name) => this.syncMsOf(name) <= syncMs
     const quick = this.presentSeats(roll, ({ who, keepsUp }) => keepsUp && isQuick(who.name))
     if (!roll.isMajority(quick & ~roll.seatOf(this.context.me))) return null
-    return this.bestSuccessor(roll, 'has room', (name) => isQuick(name) && this.paces.get(name)?.canRelieve === true)
+    return this.unmarkedSuccessor(roll, (name) => isQuick(name) && this.canRelieve(name))
   }
 
   private isFit(replica: Replica, fitness: Fitness): boolean {

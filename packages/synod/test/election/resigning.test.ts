@@ -47,6 +47,8 @@ test.each<[Partial<Rivals>, string | null]>([
   [{ asked: nameOf('asked'), lawSilentMs: 600 }, 'asked'],
   [{ lawSilentMs: 600, diskFullMs: 600 }, 'law'],
   [{ diskFullMs: 600 }, 'room'],
+  [{ unmarked: nameOf('near') }, 'near'],
+  [{ unmarked: nameOf('near'), asked: nameOf('asked') }, 'asked'],
   [{ disk: { slowForMs: 3_000, usualMs: 400 } }, 'within100'],
   [{ disk: { slowForMs: 3_000, usualMs: 0 } }, null],
 ])('with %j, a president hands over to %s', (rivals, successor) => {
@@ -56,6 +58,7 @@ test.each<[Partial<Rivals>, string | null]>([
     diskFullMs: 0,
     disk: { slowForMs: 0, usualMs: 1 },
     asked: null,
+    unmarked: null,
     withLaw: () => nameOf('law'),
     withRoom: () => nameOf('room'),
     withSyncsWithin: (ms) => nameOf(`within${ms}`),

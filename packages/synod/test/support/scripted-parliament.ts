@@ -57,6 +57,8 @@ export interface ScriptedOptions {
   readonly slowLaw?: boolean
   /** The highest feature level that the programs support; the parliament begins at 1. Default: 1. */
   readonly latestLevel?: number
+  /** The priests that are marked as a last resort. */
+  readonly lastResorts?: readonly string[]
   /** No transcript is made, for runs that only the watcher checks. */
   readonly silent?: boolean
 }
@@ -423,6 +425,7 @@ export class ScriptedParliament {
       featureLevel: { now: levelAfter(held), latest, encodeRaise: raise },
       now: this.now,
       timing: this.timing,
+      isLastResort: this.options.lastResorts?.includes(name) === true,
       ...(this.options.bounds === undefined ? {} : { bounds: this.options.bounds }),
     })
     return { me, core, law: [...held] }
