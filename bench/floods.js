@@ -14,6 +14,8 @@ import { machine, median, whole } from './report.js'
 
 const [clone = '-', seconds = '5', ...named] = process.argv.slice(2)
 const ROUNDS = 9
+/** Of the quiet client over HTTP, where each carries one request at a time. */
+const CONNECTIONS = 64
 const PLACES = ['president', 'follower']
 
 /** Reads every 10 ms, whether or not the read before has ended. Otherwise a long wait would count only once. */
@@ -33,8 +35,8 @@ async function beside(kind, { cluster, decree }, where) {
   const priest = where === 'president' ? president : cluster.names.find((name) => name !== president)
   const quiet = cluster.citizen(priest)
   const read = kind.includes('HTTP') ? readerOverHttp(cluster, priest) : () => quiet.get('plan')
-  await Promise.all(Array.from({ length: 8 }, read))
-  const flooder = await flood(cluster, kind, priest, decree)
+  await Promise.all(Array.from({ length: CONNECTIONS }, read))
+  const flooder = await flood(cluster, kind, [priest], decree)
   const ms = await latenciesOf(read)
   const { done, failed } = await flooder.stop()
   quiet.close()
@@ -44,7 +46,7 @@ async function beside(kind, { cluster, decree }, where) {
 
 function readerOverHttp(cluster, priest) {
   const { secret, tls } = cluster.access
-  const agent = new Agent({ ca: tls.ca, keepAlive: true, maxSockets: 8 })
+  const agent = new Agent({ ca: tls.ca, keepAlive: true, maxSockets: CONNECTIONS })
   const options = { agent, headers: { authorization: `Bearer ${httpToken(secret)}` } }
   const url = `${cluster.urlOf(priest).replace('wss:', 'https:')}/v1/keys/plan`
   return () =>

@@ -25,15 +25,15 @@ export async function stock(cluster) {
 }
 
 /**
- * Starts a program that floods one priest, and waits until it has had its first answer.
- * @param {Cluster} cluster @param {string} kind @param {string} priest @param {number} decree from {@link stock}
+ * Starts a program that floods these priests, and waits until its calls are under way.
+ * @param {Cluster} cluster @param {string} kind @param {string[]} priests @param {number} decree from {@link stock}
  */
-export async function flood(cluster, kind, priest, decree) {
+export async function flood(cluster, kind, priests, decree) {
   const program = fileURLToPath(new URL('flooder.js', import.meta.url))
-  const flooder = cluster.launch([process.execPath, program, kind, cluster.urlOf(priest), cluster.charter, `${decree}`])
+  const urls = priests.map((name) => cluster.urlOf(name))
+  const flooder = cluster.launch([process.execPath, program, kind, cluster.charter, `${decree}`, ...urls])
   await flooder.line('"flooding"')
   return {
-    pid: flooder.child.pid,
     /** @returns how many of its calls were `done`, and how many have `failed` */
     async stop() {
       await flooder.stop()

@@ -1,4 +1,4 @@
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
+import { isRenewal, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import type { Network } from '@paxon/messenger'
 import type { CitizenRequest } from '@paxon/wire'
 import {
@@ -176,6 +176,17 @@ describe('what a citizen sends', () => {
     for (const request of asked) alpha.say(...[alpha.answer(request)].flatMap((reply) => reply ?? []))
     await world.until(Promise.all(all))
     expect(alpha.asked('inquiry')).toHaveLength(1_500)
+  })
+
+  test('a renewal does not wait for room among these', async () => {
+    const { world, alpha, citizen } = onePriest()
+    alpha.script = (request) => (request.type === 'inquiry' ? null : alpha.answer(request))
+    const gets = Array.from({ length: 1_500 }, () => citizen.get('a'))
+    const ends = Promise.allSettled([...gets, Citizen.handed(citizen).renew(7, undefined, {})])
+    await world.pass(100)
+    expect(alpha.asked('inquiry').filter(({ body }) => isRenewal(body))).toHaveLength(1)
+    citizen.close()
+    await ends
   })
 
   test('reads that need no majority are answered even when many calls wait for one', async () => {

@@ -33,7 +33,7 @@ export const LASTING_SHARES: Readonly<Record<string, number>> = { '/v1/watch': 3
 /** A request is large if it lists keys, or if its body and the last answer on its connection have more bytes. */
 export const LARGE_BYTES = 4 * 1024
 /** With so many bytes of large requests of one program under way, its further ones wait. */
-export const SHARE_BYTES = 2 * MIB
+export const SHARE_BYTES = MIB
 /** What is expected of a page of a list, until its program has got one. */
 export const FIRST_PAGE_BYTES = MIB / 2
 /** A body of up to this size, such as that of a renewal, has room also beyond `bodiesBytesMax`. */

@@ -284,6 +284,7 @@ export class Member implements LoopListener, MemberFacts {
       lawName: options.law.name,
       roll: () => rollAnswerOf(this.lawKeeper.roll, core, messenger),
       onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
+      onDelayed: () => options.door.clients.delayed(),
       carrier: messenger,
       limits: { ...REQUEST_LIMITS, ...options.requestLimits },
       isSyncing: () => ledger.syncingSince !== null,

@@ -42,7 +42,7 @@ export interface RequestOptions {
   /** The law threw at an inquiry, and the citizen got an error. */
   readonly onLawThrew: (error: Error) => void
   /** Requests have waited for long because of load. */
-  readonly onDelayed?: () => void
+  readonly onDelayed: () => void
   readonly limits: RequestLimits
   /** Whether a sync of the ledger is under way. */
   readonly isSyncing: () => boolean

@@ -316,7 +316,7 @@ export class RequestTable {
     open.hasDeadlinePassed = false
     this.held.expire(now)
     if ([writes.queue, reads.queue, reads.pages, reads.postponed].some((queue) => this.isDelayed(queue, now)))
-      this.options.onDelayed?.()
+      this.options.onDelayed()
     for (const queue of [writes.queue, reads.vital, reads.queue])
       for (const request of queue.remove(isOver))
         open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))

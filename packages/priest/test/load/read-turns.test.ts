@@ -1,4 +1,4 @@
-import { EMPTY_QUESTION, encodeEnvelope, getQuestion, putBody } from '@paxon/law'
+import { EMPTY_QUESTION, encodeEnvelope, getQuestion, putBody, renewQuestion } from '@paxon/law'
 import type { RequestMessage } from '../../src/requests/request.js'
 import { BETA, Bench, GAMMA, inquiry, PARLIAMENT, petition, TestRequester } from '../requests/request-table-bench.js'
 
@@ -13,9 +13,10 @@ const forwarded = (bench: Bench): RequestMessage[] => bench.carried.flatMap(({ r
 /** The key `large` has a MB, and each answer about the key `slow` takes 4 ms. */
 function stocked(): Bench {
   const bench = new Bench()
+  bench.raise()
   const body = putBody('large', 'x'.repeat(1_000_000))
-  bench.executor.apply(1, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
-  bench.executor.apply(2, encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body }))
+  bench.executor.apply(2, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
+  bench.executor.apply(3, encodeEnvelope({ kind: 'decree', session: 2, seq: 1, acked: 0, time: 0, body }))
   const [inquire, now] = [bench.executor.inquire.bind(bench.executor), bench.clock.now.bind(bench.clock)]
   let usedMs = 0
   jest.spyOn(bench.clock, 'now').mockImplementation(() => now() + usedMs)
@@ -44,7 +45,7 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     for (let id = 1; id <= 100; id++) bench.ask(get(id, key))
     bench.ask(get(1, 'short'), quiet)
     for (let turn = 0; turn < 2; turn++) bench.requestTable.dispatch()
-    expect(quiet.told).toEqual(['1 answer as of 2'])
+    expect(quiet.told).toEqual(['1 answer as of 3'])
     expect(bench.citizen.replies.length).toBeLessThan(40)
   })
 
@@ -54,7 +55,7 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     confirmAll(bench)
     bench.ask({ ...get(101, 'short'), level: 'linearizable', client: 8 }, priest)
     confirmAll(bench)
-    expect(priest.told).toContain('101 answer as of 2')
+    expect(priest.told).toContain('101 answer as of 3')
     expect(priest.replies.length).toBeLessThan(40)
   })
 
@@ -71,7 +72,7 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     }
     bench.ask(get(1, 'short'), quiet)
     bench.requestTable.dispatch()
-    expect(quiet.told).toEqual(['1 answer as of 2'])
+    expect(quiet.told).toEqual(['1 answer as of 3'])
   })
 })
 
@@ -94,21 +95,36 @@ test('the reads of a citizen with many unread bytes wait until it has read them,
   bench.ask(get(1, 'short'), other)
   confirmAll(bench)
   bench.requestTable.dispatch()
-  expect([bench.citizen.told, other.told]).toEqual([['2 answer as of 2'], ['1 answer as of 2']])
+  expect([bench.citizen.told, other.told]).toEqual([['2 answer as of 3'], ['1 answer as of 3']])
   bench.citizen.unreadBytes = 0
   bench.turnsAskedFor = 0
   bench.clock.advance(50)
   expect(bench.turnsAskedFor).toBe(1)
   bench.requestTable.dispatch()
-  expect(bench.citizen.told).toEqual(['2 answer as of 2', '1 answer as of 2'])
+  expect(bench.citizen.told).toEqual(['2 answer as of 3', '1 answer as of 3'])
 })
 
-test('64 checks of a citizen overtake its own reads, and further ones wait with these', () => {
+test.each([
+  ['checks', EMPTY_QUESTION],
+  ['renewals', renewQuestion([1])],
+])('64 %s of a citizen overtake its own reads, and further ones wait with these', (_, body) => {
   const bench = stocked()
   for (let id = 1; id <= 100; id++) bench.ask(get(id, 'large'))
-  for (let id = 101; id <= 200; id++) bench.ask(check(id))
+  for (let id = 101; id <= 200; id++) bench.ask({ ...inquiry(id), body })
   confirmAll(bench)
   expect(bench.citizen.replies.filter((reply) => 'id' in reply && reply.id > 100)).toHaveLength(64)
+})
+
+test('reads that wait long for their turn are reported as delayed, and those that wait for a president are not', () => {
+  const bench = stocked()
+  bench.ask(inquiry(1))
+  bench.pass(300)
+  for (let id = 2; id <= 100; id++) bench.ask(get(id, 'large'))
+  bench.requestTable.dispatch()
+  bench.pass(200)
+  expect(bench.delays).toBe(0)
+  bench.pass(100)
+  expect(bench.delays).toBe(1)
 })
 
 test('a priest that is full has room for the first request of a citizen, and then still for checks', () => {

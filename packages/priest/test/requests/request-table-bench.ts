@@ -1,6 +1,7 @@
 import {
   type DecreeOutcome,
   encodeEnvelope,
+  isRenewal,
   KeyValueLaw,
   LATEST_LEVEL,
   LawExecutor,
@@ -79,6 +80,7 @@ export class Bench {
   isSyncing = false
   hasSwept = true
   turnsAskedFor = 0
+  delays = 0
   readonly events: Event[] = []
   onStep: (event: Event) => void = () => {}
   readonly carried: { readonly to: Name; readonly requests: readonly RequestMessage[] }[] = []
@@ -99,7 +101,8 @@ export class Bench {
       store: {
         inFormOfLevel: (body) => body,
         levelOf: (type, body) => (type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)),
-        effectOf: () => null,
+        effectOf: ({ body }) =>
+          isRenewal(body) ? { bytes: 0, refusal: null, isPossible: () => true, carryOut: () => true } : null,
         needsPreparing: maySetTtl,
         namesTtl: () => false,
         prepare: () => this.hasSwept,
@@ -108,6 +111,9 @@ export class Bench {
       watches: this.watches,
       lawName: 'key-value',
       onLawThrew: () => {},
+      onDelayed: () => {
+        this.delays += 1
+      },
       clock: this.clock,
       time: new ParliamentTime(this.clock),
       carrier: {
