@@ -16,10 +16,14 @@ const blocksOf = (name: string) =>
   [...manual(name).matchAll(/^```sh\n([^`]*(?:kubectl|restore\.sh)[^`]*)^```/gm)].map(([, lines = '']) => lines)
 const inRunbook = (start: string) => new RegExp(`\`(kubectl ${start}[^\`]*)\``).exec(manual('RUNBOOK'))?.[1] ?? 'false'
 
-/** `exec` needs a kubelet, so its command runs here, on the volume's folder. The volume CUT gets broken streams. */
+/**
+ * `exec` needs a kubelet, so its command runs here, on the volume's folder. The volume CUT gets broken streams. With
+ * `scale up` in its place, a controller starts the priests meanwhile.
+ */
 const KUBECTL = `#!/usr/bin/env bash
 real() { PATH=$REAL_PATH kubectl "$@"; }
 [[ $1 == exec ]] || { real "$@"; exit; }
+[[ $CUT != 'scale up' ]] || real scale statefulset parliament --replicas=3 >&2
 shift; [[ $1 == -i ]] && shift
 claim=$(real get pod "$1" -o 'jsonpath={..claimName}') || exit
 shift 2
@@ -63,6 +67,26 @@ else
     }
     const pods = async () => (await sh('kubectl get pods -l part!=backup -o name')).split('\n').length - 1
     const hasPods = (count: number) => eventually(`${count} pods`, async () => (await pods()) === count || null)
+
+    const create = (object: object) =>
+      sh(`echo '${JSON.stringify({ apiVersion: 'v1', ...object })}' | kubectl create -f -`)
+    const onTerminal = (line: string, typed: string) => `echo ${typed} | script -qec '${line.trim()}' /dev/null`
+
+    /** There is no provisioner, so each claim gets a volume that exists only as an object. */
+    async function bindClaims(): Promise<void> {
+      for (const name of cluster.names) {
+        const claimRef = { namespace: 'default', name: `data-${name}` }
+        const spec = {
+          claimRef,
+          capacity: { storage: '10Gi' },
+          accessModes: ['ReadWriteOnce'],
+          hostPath: { path: folder },
+        }
+        await create({ kind: 'PersistentVolume', metadata: { name }, spec })
+      }
+      const claims = cluster.names.map((name) => `pvc/data-${name}`).join(' ')
+      await sh(`kubectl wait --for=jsonpath={.status.phase}=Bound --timeout=2m ${claims}`)
+    }
 
     beforeAll(async () => {
       folder = mkdtempSync(join(tmpdir(), 'kubernetes-'))
@@ -108,10 +132,20 @@ else
       await expect(sh(restore)).rejects.toThrow('not touched')
       expect([existsSync(at('backups')), await pods()]).toEqual([false, 3])
       await sh(fetch)
+      await expect(sh(restore)).rejects.toThrow('data-parliament-0 has no volume')
+      await bindClaims()
+
+      const names = cluster.names.map((name) => `${name}=${name}.staging.example.org`).join(' ')
+      const drill = `export PARLIAMENT_CHARTER=$PWD/staging; parliament init ${names}; ${restore}`
+      await expect(sh(drill)).rejects.toThrow(/context test, namespace default: it shares no authority/)
+      await expect(sh(onTerminal(restore, 'no'))).rejects.toThrow(/namespace default\..*keys: 1\..*not touched/s)
+      expect(await pods()).toBe(3)
+
       await cluster.stop()
+      await expect(sh(onTerminal(restore, 'yes'), 'scale up')).rejects.toThrow('scaled the priests up again')
       await expect(sh(restore, 'data-parliament-1')).rejects.toThrow('stopped')
       expect(await pods()).toBe(0)
-      await sh(restore)
+      expect(await sh(onTerminal(`${restore.trim()} --yes`, 'no'))).toContain('Once the pods run')
       await hasPods(3)
       await cluster.start()
       await cluster.all('vote', ({ state }) => state === 'legislator')
@@ -129,8 +163,6 @@ else
 
     test('the runbook gives a priest on a dead node a new pod and a new volume', async () => {
       await cluster.stop()
-      const create = (object: object) =>
-        sh(`echo '${JSON.stringify({ apiVersion: 'v1', ...object })}' | kubectl create -f -`)
       const ids = async () =>
         (await sh('kubectl get pod/parliament-2 pvc/data-parliament-2 -o jsonpath={.items[*].metadata.uid}')).split(' ')
       await create({ kind: 'Node', metadata: { name: 'dead' } })

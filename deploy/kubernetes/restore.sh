@@ -4,22 +4,27 @@
 #   bash restore.sh --fetch FOLDER     copies the daily backups into a new folder, and changes nothing
 #   bash restore.sh BACKUP [FLAG...]   replaces the data of all priests; the arguments are those of `parliament restore`
 #
-# It needs `parliament` on the PATH, and the charter in ./charter or PARLIAMENT_CHARTER. It stops at the first failure.
+# It needs `parliament` on the PATH, and the charter of that cluster in ./charter or PARLIAMENT_CHARTER. On a terminal it
+# asks before it replaces anything, unless it has --yes. It stops at the first failure.
 # Each run makes a new parliament for all volumes, so after a failure run it again, and start no priest in between.
 set -euo pipefail
 
 fail() { echo "restore.sh: $1" >&2; exit 2; }
+asks=true words=()
+for word; do if [[ $word == --yes ]]; then asks=false; else words+=("$word"); fi; done
+set -- ${words[@]+"${words[@]}"}
 [[ $# -ge 1 && ($1 != -* || ($1 == --fetch && $# == 2)) ]] || fail 'give a backup, or --fetch FOLDER'
 
 pod=parliament-restore
 state='The priests were not touched.'
 work=$(mktemp -d)
+has_pod=false
 close_volume() { kubectl delete pod "$pod" --ignore-not-found --timeout=2m; }
 finish() {
   local status=$?
   rm -rf "$work"
   ((status == 0)) && return
-  close_volume || true
+  if $has_pod; then close_volume || true; fi
   echo "restore.sh has failed. $state Remove the cause, and run it again." >&2
 }
 trap finish EXIT
@@ -29,6 +34,7 @@ field() { kubectl get statefulset parliament -o "jsonpath={$1}"; }
 
 # Starts a pod with the image, the user and the restrictions of a priest, and with this volume at /data.
 open_volume() {
+  has_pod=true
   close_volume
   field .spec.template.spec | node -e '
     const [, name, claimName] = process.argv
@@ -58,23 +64,56 @@ if [[ $1 == --fetch ]]; then
   exit
 fi
 
-parliament restore "$@" --charter "${PARLIAMENT_CHARTER:-charter}" --dir "$work/restored" --json
-tar -C "$work" -czf "$work/restored.tgz" restored
+charter=${PARLIAMENT_CHARTER:-charter}
 namespace=$(field .metadata.namespace)
+# In a pod, kubectl has no context.
+target="context $(kubectl config current-context 2>/dev/null || echo '(none)'), namespace $namespace"
+parliament restore "$@" --charter "$charter" --dir "$work/restored" --json | tee "$work/backup.json"
+tar -C "$work" -czf "$work/restored.tgz" restored
+
+# The priests have the same names in every cluster, so only the authority tells staging from production.
+secret=$(field '.spec.template.spec.volumes[?(@.name=="charter")].secret.secretName')
+kubectl get secret "$secret" -o 'jsonpath={.data.ca\.crt}' >"$work/theirs"
+node -e '
+  const [, ours, theirs] = process.argv
+  const keysIn = (text) => (text.match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g) ?? [])
+    .map((pem) => new crypto.X509Certificate(pem).publicKey)
+  const known = keysIn(atob(fs.readFileSync(theirs, "utf8")))
+  process.exit(keysIn(fs.readFileSync(ours, "utf8")).some((key) => known.some((each) => each.equals(key))) ? 0 : 1)
+' "$charter/ca.crt" "$work/theirs" ||
+  fail "$charter is not the charter of the parliament in $target: it shares no authority with the Secret $secret. \
+Point kubectl at the cluster that you mean, or use the charter of this one"
+
 replicas=$(field .spec.replicas)
 folders=("$work"/restored/*/)
 count=${#folders[@]}
 ((replicas <= count)) || fail "there are $replicas pods, but the charter names $count priests: correct its config.json"
 for ((n = 0; n < count; n++)); do
   [[ -d $work/restored/parliament-$n ]] || fail "the charter does not name parliament-$n: correct its config.json"
-  kubectl get pvc "data-parliament-$n" >/dev/null || fail "apply parliament.yaml with $count replicas first"
+  # Otherwise the pod of this script would choose the volume's zone, without regard to the other priests.
+  [[ $(kubectl get pvc "data-parliament-$n" -o 'jsonpath={.status.phase}') == Bound ]] ||
+    fail "data-parliament-$n has no volume: apply parliament.yaml with $count replicas, and wait until its pods run"
 done
+
+echo "This replaces all data of the parliament in $target." >&2
+node -e '
+  const { from, date, keys, revision } = JSON.parse(fs.readFileSync(0))
+  const facts = [`decree ${from.decree}`, date ? `dated ${date}` : "date not known", keys !== null && `keys: ${keys}`]
+  console.error(`The backup is of parliament ${from.parliament}: ${facts.filter(Boolean).join(", ")}.`)
+  if (revision !== undefined)
+    console.error(`It has revision ${revision} of its law. Priests with a higher one run its migrate at once.`)
+' <"$work/backup.json"
+if $asks && [[ -t 0 ]]; then
+  read -rp 'Type "yes" to go on: ' answer || true
+  [[ ${answer:-} == yes ]] || fail 'the answer was not "yes"'
+fi
 
 state='Keep the priests stopped.'
 kubectl scale statefulset parliament --replicas=0
 kubectl wait --for=delete --timeout=5m pod -l app=parliament,part=priest ||
   fail 'a priest may still run. If its node is dead, see to it that the machine is off, and run "kubectl delete node NAME"'
 for ((n = 0; n < count; n++)); do
+  [[ $(field .spec.replicas) == 0 ]] || fail 'something has scaled the priests up again: suspend your GitOps controller'
   open_volume "data-parliament-$n"
   kubectl exec -i "$pod" -- sh -ec "tar -C /scratch -xzf -; parliament adopt /scratch/restored --charter /charter \
     --dir /data --host parliament-$n=parliament-$n.parliament.$namespace.svc --json" <"$work/restored.tgz" | tee "$work/said"
