@@ -37,7 +37,7 @@ export type Stored<Value = string> =
       readonly value: Value
       /** The number of the decree that wrote the value, for `cas` with `ifVersion`. */
       readonly version: number
-      /** What is left of its time to live, if it has one, ms. It may be a second too much. */
+      /** What is left of its time to live, if it has one, ms. It may be a minute too much. */
       readonly ttlMs?: number
     }
   /** The key does not exist. */
