@@ -10,7 +10,7 @@ export type { BookForm } from './messagebook/decree-texts.js'
 export * from './priest.js'
 export { lawObjection, OPTIONS as PRIEST_OPTIONS, type OwnGod, type PriestOptions } from './priest-options.js'
 export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
-export { FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
+export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
 export type { Here } from './requests/in-process.js'
 export {
   ACCEPTED_SECRETS_MAX,

@@ -357,7 +357,7 @@ export class Member implements LoopListener, MemberFacts {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))
       else if (part[0] === CONFIRMATIONS && this.ownLaw) this.ownLaw.confirmations.received(from, part)
       else if (part[0] === SNAPSHOTS) this.options.snapshots.received(from, part)
-      else this.options.door.receiveForwarded(from.name, part)
+      else this.options.door.receiveForwarded(from, part)
     }
   }
 

@@ -24,6 +24,12 @@ export interface PeerMet {
   readonly level?: number
 }
 
+/** A follower's word that it had promised nothing above this ballot after a certain inquiry came to it. */
+export interface Vouch {
+  readonly by: Identity
+  readonly ballot: Ballot
+}
+
 /**
  * Everything that can happen to a priest. The core has neither a clock nor a random source: the time is passed in with
  * each event, and a random number with each tick.
@@ -39,8 +45,15 @@ export type Event =
   /** `refused`: the peer's address refuses connections, so its process is gone. */
   | { readonly type: 'PeerLost'; readonly name: Name; readonly refused: boolean }
   | { readonly type: 'Petition'; readonly petitions: readonly { readonly decree: Decree; readonly tag: Tag }[] }
-  /** Inquiries that share a beat. `canWait`: none is sent for them, and the next regular one serves; default false. */
-  | { readonly type: 'Inquiry'; readonly tags: readonly Tag[]; readonly canWait?: boolean }
+  /** Inquiries that share a beat. */
+  | {
+      readonly type: 'Inquiry'
+      readonly tags: readonly Tag[]
+      /** No beat is sent for them, and the next regular one serves; default false. */
+      readonly canWait?: boolean
+      /** Further inquiries, which need a beat only if their vouches are not enough. These never wait for one. */
+      readonly vouched?: readonly { readonly tag: Tag; readonly vouch: Vouch }[]
+    }
   /** The records up to this position, counted since the start, are durable, and this is the last batch. */
   | { readonly type: 'Synced'; readonly position: number; readonly batch: number; readonly tookMs?: number | undefined }
   /** The caller has found that this ledger cannot be trusted, so this birth must never vote again. */

@@ -283,6 +283,16 @@ export class LegislatorCore {
     return this.president.presides ? this.president.ballot : this.presidentWatch.presidingBallot()
   }
 
+  /**
+   * The ballot for which this priest vouches when it forwards an inquiry now; null for none. It says as much as an
+   * answer to a beat, so it has the same conditions. It must be read after the inquiry came.
+   */
+  get vouchedBallot(): Ballot | null {
+    const ballot = this.presidentWatch.presidingBallot()
+    if (ballot === null || this.left || compareBallots(ballot, this.context.nextBal) < 0) return null
+    return this.participation.mayVote() ? ballot : null
+  }
+
   get presidentName(): Name | null {
     return this.presidingBallot?.by.name ?? null
   }
@@ -365,7 +375,7 @@ export class LegislatorCore {
         for (const { tag } of event.petitions) this.context.effects.failed.push({ tag, why: 'unproposed' })
         return
       case 'Inquiry':
-        return this.inquiries.ask(event.tags, event.canWait ?? false)
+        return this.inquiries.ask(event)
       case 'Synced':
         this.context.stalledMs = 0
         this.context.diskPace.synced(this.context.now, event.tookMs)

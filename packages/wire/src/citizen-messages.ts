@@ -139,6 +139,11 @@ const requestSchema = () =>
       copy: object({ decree: numberSchema, by: nameSchema, room: numberSchema.optional() }).optional(),
       /** A priest that forwards it says which of its citizens asks, for their turns. Priests before 0.8 ignore that. */
       client: numberSchema.optional(),
+      /**
+       * A priest that forwards it names the ballot above which it has promised nothing. From a citizen it means nothing,
+       * and priests before 0.8 ignore it.
+       */
+      vouch: z.tuple([numberSchema, z.string()]).readonly().optional(),
       bytes: bytesSchema,
     }),
     inquiriesSchema,

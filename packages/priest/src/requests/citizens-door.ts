@@ -1,5 +1,5 @@
 import type { Clock, CloseReason, Connection, Door } from '@paxon/messenger'
-import type { Name } from '@paxon/synod'
+import type { Identity, Name } from '@paxon/synod'
 import {
   CITIZEN_FRAME_BYTES_MAX,
   CITIZEN_VERSIONS,
@@ -34,7 +34,7 @@ import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
 import { Clients, type ClientsOptions, type StoreFacts } from './clients.js'
-import { decodeForwarded, ForwardingPriest, type Life } from './forwarding.js'
+import { decodeForwarded, ForwardingPriest, type Life, vouchOf } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
 import type { RequestTable } from './request-table.js'
 
@@ -206,22 +206,25 @@ export class CitizensDoor implements Door {
    * Another priest forwards requests of its citizens, or returns replies to requests that this priest forwarded.
    * @throws BadFrame
    */
-  receiveForwarded(from: Name, bytes: Uint8Array): void {
+  receiveForwarded(from: Identity, bytes: Uint8Array): void {
     const forwarded = decodeForwarded(bytes)
     if (forwarded.kind === 'replies') {
       const ours = this.options.member()?.requestTable
       // Replies to an earlier life of this priest belong to nobody: their ids are in use again.
-      if (ours?.life === forwarded.life) for (const reply of forwarded.replies) ours.forwardedReply(from, reply)
+      if (ours?.life === forwarded.life) for (const reply of forwarded.replies) ours.forwardedReply(from.name, reply)
       return
     }
-    const priest = this.forwardingPriest(from, forwarded.life)
+    const priest = this.forwardingPriest(from.name, forwarded.life)
     for (const asked of forwarded.requests) {
       if (!priest.isFirstArrival(asked.id)) continue
       const requestTable = this.options.member()?.requestTable
       priest.openRequests += 1
       if (requestTable === undefined) priest.reply(this.notReady(asked.id))
       else if (priest.openRequests > OPEN_REQUESTS_MAX) priest.reply(errorReply(asked.id, tooManyOpen(this.options.me)))
-      else requestTable.submit(pendingRequest(priest, asked, this.options.clock.now() + asked.left, forwarded.owner))
+      else {
+        const deadline = this.options.clock.now() + asked.left
+        requestTable.submit(pendingRequest(priest, asked, deadline, forwarded.owner, vouchOf(from, asked)))
+      }
     }
   }
 

@@ -1,5 +1,5 @@
 import { isOwner } from '@paxon/law'
-import type { Brand, Name } from '@paxon/synod'
+import { type Brand, type Identity, type Name, parseBallot, type Vouch } from '@paxon/synod'
 import {
   BadFrame,
   type CitizenReply,
@@ -116,6 +116,12 @@ function requestsIn(frame: Uint8Array): RequestMessage[] {
     requests.push(request)
   }
   return requests
+}
+
+/** The vouch of the priest that has forwarded this request; null if it gave none. */
+export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
+  const ballot = asked.type === 'inquiry' && asked.vouch !== undefined ? parseBallot(asked.vouch) : null
+  return ballot && { by, ballot }
 }
 
 /**

@@ -1,6 +1,6 @@
 import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
-import { invariant, type Tag } from '@paxon/synod'
+import { invariant, type Tag, type Vouch } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
 import { READS_BYTES_MAX, repliesUnread, tooLate } from '../request-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
@@ -27,8 +27,9 @@ const LOOK_MS_MAX = 32
 /**
  * The requests that are answered from the law without a decree.
  *
- * - The president gives linearizable inquiries to its core. When a majority has answered a round of heartbeats, the
- *   core calls `confirmed`, and they are answered as soon as the law has applied every decree up to there.
+ * - The president gives linearizable inquiries to its core. When a majority has answered a round of heartbeats, or
+ *   a follower's vouch is enough, the core calls `confirmed`. They are answered as soon as the law has applied every
+ *   decree up to there.
  * - Inquiries of level `local` and `at-least` are answered by any priest, the latter once its law has got far enough.
  * - An inquiry that names an earlier state is answered by the priest that keeps a copy of that state.
  * - The linearizable inquiry that keeps a mirror in touch is answered by the priest that serves the mirror, as of the
@@ -176,14 +177,21 @@ export class Reads {
   askForConfirmation(): void {
     const now = this.options.clock.now()
     const tags: Tag[] = []
+    const vouched: { tag: Tag; vouch: Vouch }[] = []
     let canWait = true
     for (const request of [...this.vital.remove(), ...this.queue.take(this.queue.length)]) {
-      const { effect } = request
+      const { effect, vouch } = request
+      // Only a heartbeat confirms a renewal.
+      if (effect === null && vouch !== null) {
+        vouched.push({ tag: this.open.tag(request, now), vouch })
+        continue
+      }
       if (effect !== null && !effect.isPossible()) this.push(request)
       else tags.push(this.open.tag(request, now))
       canWait &&= effect !== null
     }
-    if (tags.length > 0) this.options.loop.step({ type: 'Inquiry', tags, canWait })
+    if (vouched.length > 0) this.options.loop.step({ type: 'Inquiry', tags, canWait, vouched })
+    else if (tags.length > 0) this.options.loop.step({ type: 'Inquiry', tags, canWait })
   }
 
   /**

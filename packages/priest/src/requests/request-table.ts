@@ -7,7 +7,7 @@ import {
   SNAPSHOTS_LEVEL,
   TERMS_LEVEL,
 } from '@paxon/law'
-import type { Name, Tag } from '@paxon/synod'
+import { ballotJson, type Name, type Tag } from '@paxon/synod'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
 import {
@@ -164,6 +164,8 @@ export class RequestTable {
     const { core, carrier, clock, me } = this.options
     if (open.hasDeadlinePassed) this.expire(clock.now())
     this.followPresident()
+    // Reads with a vouch are answered at once, so they have to count for this turn.
+    if (core.presides && reads.unconfirmed > 0) reads.askForConfirmation()
     reads.answerOwn()
     this.held.release()
     open.turn.renew()
@@ -172,7 +174,6 @@ export class RequestTable {
     if (reads.unconfirmed + writes.queue.length === 0) return
     const president = core.presidentName
     if (core.presides) {
-      if (reads.unconfirmed > 0) reads.askForConfirmation()
       if (writes.queue.length > 0) writes.propose()
     } else if (president !== null && president !== me && carrier.isConnected(president)) this.forward(president)
   }
@@ -237,7 +238,12 @@ export class RequestTable {
     const left = request.deadline - now
     const marginMs = Math.min(this.options.times.replyMarginMs, left / 10)
     const asked = { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
-    if (asked.type === 'inquiry') asked.client = becomesDecree(asked) ? undefined : this.open.windows.enter(request)
+    if (asked.type !== 'inquiry') return asked
+    // Both fields are always set, so that nothing is passed on that the citizen has written there.
+    asked.client = becomesDecree(asked) ? undefined : this.open.windows.enter(request)
+    const isPlainRead = asked.level === 'linearizable' && asked.copy === undefined && request.effect === null
+    const ballot = isPlainRead ? this.options.core.vouchedBallot : null
+    asked.vouch = ballot === null ? undefined : ballotJson(ballot)
     return asked
   }
 

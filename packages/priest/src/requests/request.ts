@@ -6,7 +6,7 @@ import {
   ownerBytesOf,
   SESSION_ID_MIN,
 } from '@paxon/law'
-import type { Name, Tag } from '@paxon/synod'
+import type { Name, Tag, Vouch } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome, ParliamentError } from '@paxon/wire'
 import { lawPaused } from '../law/amendments.js'
 import type { LawKeeper } from '../law/law-keeper.js'
@@ -47,6 +47,8 @@ export interface PendingRequest {
   /** The decree that the law must have applied before it answers this inquiry. */
   atLeast: number
   effect: ReadEffect | null
+  /** Of the priest that has forwarded this inquiry. The field in the message does not count: a citizen can write it. */
+  readonly vouch: Vouch | null
   /** A renewal or a check, within the room that its citizen has for these. It waits for no other request. */
   isVital: boolean
   /** What its answer counts in the window of its citizen while it is forwarded. */
@@ -61,6 +63,7 @@ export const pendingRequest = (
   asked: RequestMessage,
   deadline: number,
   owner: string | null = null,
+  vouch: Vouch | null = null,
 ): PendingRequest => ({
   requester,
   owner,
@@ -75,6 +78,7 @@ export const pendingRequest = (
   wasOpenAtLastCheck: false,
   atLeast: 0,
   effect: null,
+  vouch,
   isVital: false,
   expectedBytes: 0,
 })
@@ -89,7 +93,7 @@ type EarlierState = { readonly by: Name; readonly decree: number }
 export const earlierStateOf = (asked: RequestMessage): EarlierState | undefined =>
   asked.type === 'inquiry' ? asked.copy : undefined
 
-/** It is proposed as a decree; a linearizable inquiry is confirmed by a round of heartbeats instead. */
+/** It is proposed as a decree; a linearizable inquiry is confirmed by a majority instead. */
 export const becomesDecree = (asked: RequestMessage): boolean =>
   asked.type === 'inquiry' ? asked.level === 'decree' : asked.type !== 'roll'
 

@@ -1,6 +1,6 @@
 import type { CloseReason, Connection, Door } from '@paxon/messenger'
 import { ManualClock, MemoryNetwork } from '@paxon/messenger'
-import { nameOf } from '@paxon/synod'
+import { birthOf, nameOf } from '@paxon/synod'
 import { BadFrame, type CitizenReply, CLOSE, encodeRequests, type PriestStatus } from '@paxon/wire'
 import fc from 'fast-check'
 import { Island } from '../../../../testing/priest/island.js'
@@ -21,6 +21,7 @@ import { timesFor } from '../../src/scaled-timeouts.js'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')
+const FROM_BETA = { name: BETA, incarnation: 1, birth: birthOf('00000000000000b1') }
 const LIFE = lifeOf('00000000000000aa')
 const EARLIER_LIFE = lifeOf('00000000000000bb')
 const HELLO = Buffer.concat(encodeRequests([{ type: 'hello', versions: [1, 1], parliament: null, seen: 0 }]))
@@ -118,7 +119,7 @@ describe('requests that priests forward to each other', () => {
 
   test('get replies that carry the life of the priest that forwarded them', () => {
     const { door, requesters, carried } = openDoor()
-    door.receiveForwarded(BETA, encodeForwardedRequests(EARLIER_LIFE, [session(7)]))
+    door.receiveForwarded(FROM_BETA, encodeForwardedRequests(EARLIER_LIFE, [session(7)]))
     requesters[0]?.reply(answer(7))
     door.flushForwarded()
     expect(carried.map(decodeForwarded)).toMatchObject([{ kind: 'replies', life: EARLIER_LIFE, replies: [{ id: 7 }] }])
@@ -126,16 +127,16 @@ describe('requests that priests forward to each other', () => {
 
   test('a reply to an earlier life of this priest is ignored, although its id is in use again (seed 100084)', () => {
     const { door, replies } = openDoor()
-    door.receiveForwarded(BETA, encodeForwardedReplies(EARLIER_LIFE, [answer(1)]))
+    door.receiveForwarded(FROM_BETA, encodeForwardedReplies(EARLIER_LIFE, [answer(1)]))
     expect(replies).toEqual([])
-    door.receiveForwarded(BETA, encodeForwardedReplies(LIFE, [answer(1)]))
+    door.receiveForwarded(FROM_BETA, encodeForwardedReplies(LIFE, [answer(1)]))
     expect(replies).toMatchObject([{ id: 1 }])
   })
 
   test('a priest that has restarted is a new requester, and the one before gets no reply any more', () => {
     const { door, requesters, carried } = openDoor()
-    door.receiveForwarded(BETA, encodeForwardedRequests(EARLIER_LIFE, [session(1)]))
-    door.receiveForwarded(BETA, encodeForwardedRequests(LIFE, [session(1)]))
+    door.receiveForwarded(FROM_BETA, encodeForwardedRequests(EARLIER_LIFE, [session(1)]))
+    door.receiveForwarded(FROM_BETA, encodeForwardedRequests(LIFE, [session(1)]))
     const [before, now] = requesters
     expect(before?.gone).toBe(true)
     before?.reply(answer(1))
@@ -148,7 +149,7 @@ describe('requests that priests forward to each other', () => {
     const { door, requesters } = openDoor()
     const submitted = (...ids: number[]) => {
       const before = requesters.length
-      door.receiveForwarded(BETA, encodeForwardedRequests(LIFE, ids.map(session)))
+      door.receiveForwarded(FROM_BETA, encodeForwardedRequests(LIFE, ids.map(session)))
       return requesters.length - before
     }
     expect(submitted(1, 2, 5)).toBe(3)
@@ -165,8 +166,8 @@ describe('requests that priests forward to each other', () => {
   test('one priest may have 16,384 requests without a reply, and one more is OVERLOADED', () => {
     const { door, requesters, carried } = openDoor()
     for (let n = 0; n < 16; n++)
-      door.receiveForwarded(BETA, encodeForwardedRequests(LIFE, sessions(1 + n * 1_024, 1_024)))
-    door.receiveForwarded(BETA, encodeForwardedRequests(LIFE, sessions(90_000, 1)))
+      door.receiveForwarded(FROM_BETA, encodeForwardedRequests(LIFE, sessions(1 + n * 1_024, 1_024)))
+    door.receiveForwarded(FROM_BETA, encodeForwardedRequests(LIFE, sessions(90_000, 1)))
     expect(requesters).toHaveLength(16_384)
     door.flushForwarded()
     expect(carried.map(decodeForwarded)).toMatchObject([
@@ -177,7 +178,10 @@ describe('requests that priests forward to each other', () => {
   test('the requests of 64 priests are answered; of more, the first priests are forgotten and get no reply', () => {
     const { door, requesters } = openDoor()
     for (let n = 0; n < 100; n++)
-      door.receiveForwarded(nameOf(`priest-${n}`), encodeForwardedRequests(LIFE, sessions(1, 1)))
+      door.receiveForwarded(
+        { ...FROM_BETA, name: nameOf(`priest-${n}`) },
+        encodeForwardedRequests(LIFE, sessions(1, 1)),
+      )
     expect(requesters.filter(({ gone }) => !gone)).toHaveLength(64)
     expect(requesters[35]?.gone).toBe(true)
     expect(requesters[36]?.gone).toBe(false)

@@ -62,6 +62,7 @@ export class Bench {
   readonly core = {
     presides: false,
     presidentName: null as Name | null,
+    vouchedBallot: null as LegislatorCore['vouchedBallot'],
     knownTo: 0,
     petitionRoom: 100,
     petitionRoomBytes: 4 * 1024 * 1024,

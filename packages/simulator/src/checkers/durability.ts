@@ -1,3 +1,4 @@
+import { decodeForwarded } from '@paxon/priest'
 import {
   type Ballot,
   type Birth,
@@ -8,6 +9,7 @@ import {
   type Identity,
   type Message,
 } from '@paxon/synod'
+import { tryDecode } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
 /** What a priest told others, and so must never forget. */
@@ -101,6 +103,11 @@ interface RolledBack {
  */
 const BINDING: ReadonlySet<Message['type']> = new Set(['NextBallot', 'LastVote', 'BeginBallot', 'Voted', 'BeatAnswer'])
 
+function hasVouch(part: Uint8Array): boolean {
+  const forwarded = tryDecode(decodeForwarded, part)
+  return 'requests' in forwarded && forwarded.requests.some((asked) => asked.type === 'inquiry' && asked.vouch)
+}
+
 /**
  * A priest waits 300 ms for its peers before it promises or votes. This is that time by the fastest clock of a
  * simulation.
@@ -164,9 +171,17 @@ export class RollbackChecker {
   }
 
   messageSent(from: Identity, { type }: Message): void {
+    if (BINDING.has(type)) this.bound(from, type)
+  }
+
+  /** A vouch says as much as a BeatAnswer. @param parts those that the messenger carries without reading them */
+  partsSent(from: Identity, parts: readonly Uint8Array[]): void {
+    if (this.isWatching(from.birth) && parts.some(hasVouch)) this.bound(from, 'vouch')
+  }
+
+  private bound(from: Identity, type: string): void {
     const ledger = this.ledgers.get(from.birth)
     if (ledger === undefined) return
-    if (!BINDING.has(type)) return
     this.ledgers.delete(from.birth)
     if (ledger.isNoticed)
       this.verdict.wrong(`${from.name} sent a ${type}, though a peer had told it that its ledger was rolled back`)

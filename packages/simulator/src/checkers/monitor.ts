@@ -83,6 +83,7 @@ export class Monitor {
     const frame = this.read(parts)
     if (frame === null) return
     const from = this.sender(hello)
+    this.rollback.partsSent(from, frame.forwarded)
     for (const message of frame.messages) {
       this.seats.messageSent(from, message)
       this.rollback.messageSent(from, message)

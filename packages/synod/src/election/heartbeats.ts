@@ -9,6 +9,8 @@ import type { President } from '../president/president.js'
 
 /** A parliament in which nothing passes sends one beat in this many, since each beat wakes every priest. */
 const QUIET_BEATS = 3
+/** Unanswered beats are counted up to this number, which is far more than a third of any election time has. */
+const COUNTED_BEATS_MAX = 128
 
 /** A president's heartbeats (section 3.3.1). Their answers keep it in office, and confirm inquiries. */
 export class Heartbeats {
@@ -46,9 +48,20 @@ export class Heartbeats {
     const { inHand } = this.president
     if (inHand?.status !== 'presiding') return
     inHand.progress.updateLagging(this.log.passedTo)
-    inHand.lastBeat += 1
     inHand.clock.lastBeatAt = this.context.now
-    inHand.rollChanger.beforeBeat(inHand.lastBeat, this.log.passedTo)
+    if (inHand.countedBeats.push(inHand.lastBeat + 1) > COUNTED_BEATS_MAX) inHand.countedBeats.shift()
+    inHand.rollChanger.beforeBeat(inHand.lastBeat + 1, this.log.passedTo)
+    this.sendExtraBeat()
+  }
+
+  /**
+   * Sends a beat that only confirms inquiries. Many of these are on their way at once, so they are no measure of time:
+   * a priest that is several of them behind neither lags nor is held up. The regular beats go on between them.
+   */
+  sendExtraBeat(): void {
+    const { inHand } = this.president
+    if (inHand?.status !== 'presiding') return
+    inHand.lastBeat += 1
     this.context.sendToAll({
       type: 'Beat',
       ballot: inHand.ballot,
@@ -91,9 +104,13 @@ export class Heartbeats {
    * This priest counts itself unless it has promised a higher one.
    */
   isAnsweredSince(beat: number, roll: Roll): boolean {
-    if (this.president.inHand === null) return false
-    const keepsBallot = compareBallots(this.context.nextBal, this.president.inHand.ballot) <= 0
-    return this.president.inHand.progress.isMajoritySince(beat, roll, keepsBallot)
+    return this.president.inHand?.progress.isMajoritySince(beat, roll, this.keepsBallot) ?? false
+  }
+
+  /** This priest has a ballot in hand, and has promised no higher one. */
+  get keepsBallot(): boolean {
+    const { ballot } = this.president
+    return ballot !== null && compareBallots(this.context.nextBal, ballot) <= 0
   }
 
   /** When a roll with other names comes into force, its newcomers learn of it from a beat, and can answer only then. */

@@ -186,7 +186,7 @@ export class Office {
    * the ballot is tried also LastVotes and a few passed decrees. What a priest sends while it answers beats in time
    * holds up no vote.
    */
-  private followTransit({ status, progress, clock, lastBeat }: BallotInHand): void {
+  private followTransit({ status, progress, clock, countedBeats }: BallotInHand): void {
     const { president, context } = this
     const { progressWait } = clock
     const { now, timing, transitOf } = context
@@ -196,7 +196,8 @@ export class Office {
     for (const name of context.otherLegislators()) {
       if (oldest !== undefined && (oldest.roll.seatNamed(name) & ~oldest.voters) === 0) continue
       const transit = transitOf(name)
-      const isHeldUp = (lastBeat - progress.answeredBeatOf(name)) * timing.beatMs >= timing.electionMs / 3
+      const answered = progress.answeredBeatOf(name)
+      const isHeldUp = countedBeats.filter((beat) => beat > answered).length * timing.beatMs >= timing.electionMs / 3
       progressWait.followOutgoing(transit, now, timing)
       if (oldest === undefined || status === 'trying' || isHeldUp) progressWait.followIncoming(transit, timing)
     }

@@ -43,6 +43,8 @@ export interface BallotInHand {
   announcedTo: number
   /** The number of the last beat sent. */
   lastBeat: number
+  /** The numbers of the latest beats, without the extra ones that overlapping rounds of inquiries have sent. */
+  readonly countedBeats: number[]
   readonly inheritedPetitions: InheritedPetitions
   /** Births that this ballot has proposed to give a seat. Each is proposed once. */
   readonly readmittedBirths: Set<Birth>
@@ -75,6 +77,7 @@ export function newBallotInHand(
     quorum: [],
     announcedTo: 0,
     lastBeat: before.lastBeat,
+    countedBeats: [],
     inheritedPetitions: before.inheritedPetitions,
     readmittedBirths: new Set(),
     rollChanger: new RollChanger(context, progress),
