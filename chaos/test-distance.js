@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
@@ -11,6 +10,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { parseArgs, promisify } from 'node:util'
 import { Citizen } from 'paxon/client'
+import { farAway } from '../testing/processes/far-away.js'
 import { Process } from '../testing/processes/process.js'
 import { programOf } from '../testing/processes/releases.js'
 
@@ -57,37 +57,6 @@ const serverFlags = [
 const processes = new Map()
 const say = (text) => console.log(`${(performance.now() / 1000).toFixed(1).padStart(6)} s  ${text}`)
 
-/** Hands on what one socket reads to another, and its end too, each after half a round trip. */
-function delay(from, to, notBefore) {
-  let line = Promise.resolve()
-  const later = (act) => {
-    const dueAt = Math.max(performance.now(), notBefore) + roundTripMs / 2
-    line = line.then(() => (dueAt > performance.now() ? pause(dueAt - performance.now()) : null)).then(act)
-  }
-  from.on('data', (bytes) => later(() => to().write(bytes)))
-  from.on('close', () => later(() => to().end()))
-  from.on('error', () => {})
-}
-
-/** @returns a proxy that listens, and leads to its `port` once that is set */
-async function farAway() {
-  const proxy = { url: '', port: 0 }
-  const server = createServer({ noDelay: true }, (near) => {
-    let far = null
-    const reach = () => {
-      if (far !== null) return far
-      far = connect({ host: '127.0.0.1', port: proxy.port, noDelay: true })
-      delay(far, () => near, 0)
-      return far
-    }
-    // The handshake of TCP would have taken a round trip.
-    delay(near, reach, performance.now() + roundTripMs)
-  })
-  await once(server.listen(0, '127.0.0.1'), 'listening')
-  proxy.url = `wss://127.0.0.1:${server.address().port}`
-  return proxy
-}
-
 /** Starts god or a priest, and tells its proxy the port. */
 function start(name, proxy, args) {
   const started = new Process([process.execPath, programOf(), ...args, ...serverFlags])
@@ -110,11 +79,11 @@ async function nextChange(events) {
 async function test() {
   writeFileSync(join(folder, 'secret'), secret)
   await run('sh', [MAKE_CERTIFICATES, join(folder, 'tls'), 'host', '127.0.0.1'])
-  const god = await farAway()
+  const god = await farAway(roundTripMs)
   start('god', god, ['god', '--found', NAMES.join(','), '--json'])
   const at = []
   for (const name of NAMES) {
-    const proxy = await farAway()
+    const proxy = await farAway(roundTripMs)
     start(name, proxy, ['priest', '--name', name, '--dir', folder, '--god', god.url, '--advertise', proxy.url])
     at.push(proxy.url)
   }

@@ -19,23 +19,25 @@ const QUOTA_BYTES = 8 * 2 ** 30
  * @param {string} folder for the three data folders, which must not exist yet
  * @param {'etcd3' | 'bare'} library that of the clients; the bare one can only put
  * @param {boolean} withTls between the members, and at a second port of each, which `secure` names and `connect` uses
+ * @param {(url: string) => Promise<string>} via gives the address at which the other members reach one
  * @returns {Promise<import('../measure.js').Side & { url: string, urls: string[], leader: () => Promise<string> }>}
  *   `url`: that of the first leader; `urls`: in the order of `pids`
  */
-export async function startEtcd(program, folder, library = 'bare', withTls = false) {
+export async function startEtcd(program, folder, library = 'bare', withTls = false, via = async (url) => url) {
   mkdirSync(folder)
   const ports = await freePorts(3 * MEMBERS.length)
   const take = (scheme) => ports.splice(0, MEMBERS.length).map((port) => `${scheme}://127.0.0.1:${port}`)
   const [urls, clientUrls, secureUrls] = [take(withTls ? 'https' : 'http'), take('http'), take('https')]
   const { cert, key, ca } = withTls ? makeCertificate(folder) : {}
   const tlsFlags = ['--peer-auto-tls', `--cert-file=${cert}`, `--key-file=${key}`]
-  const cluster = MEMBERS.map((name, i) => `${name}=${urls[i]}`).join()
+  const advertised = await Promise.all(urls.map(via))
+  const cluster = MEMBERS.map((name, i) => `${name}=${advertised[i]}`).join()
   const argsOf = (name, i) =>
     [
       ['--name', name],
       ['--data-dir', join(folder, name)],
       ['--listen-peer-urls', urls[i]],
-      ['--initial-advertise-peer-urls', urls[i]],
+      ['--initial-advertise-peer-urls', advertised[i]],
       ['--listen-client-urls', withTls ? `${clientUrls[i]},${secureUrls[i]}` : clientUrls[i]],
       withTls ? tlsFlags : [],
       ['--advertise-client-urls', clientUrls[i]],
