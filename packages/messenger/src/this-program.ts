@@ -10,7 +10,7 @@ import { type ClientWords, fileJson, onFirstUse } from '@paxon/wire'
 export const thisProgram: () => ClientWords = onFirstUse(() => {
   const script = scriptOf(process)
   const name = script === null ? 'node' : [packageAround(script), basename(script)].filter(Boolean).join('/')
-  return { name, host: unlessDenied(hostname), pid: process.pid }
+  return { name, host: unlessDenied('sys', hostname), pid: process.pid }
 })
 
 /** Where the code is given on the command line or on stdin, the place of the script has the first argument. */
@@ -24,14 +24,19 @@ function packageAround(path: string): string | undefined {
   if (folder === path) return undefined
   // A bundler that saw this read would take each package.json of the project for a part of the program.
   const read = () => process.getBuiltinModule('node:fs').readFileSync(join(folder, 'package.json'))
-  const name: unknown = unlessDenied(() => Object(fileJson(read())).name)
+  const name: unknown = unlessDenied('read', () => Object(fileJson(read())).name)
   return typeof name === 'string' ? name : packageAround(folder)
 }
 
-/** A file may be missing, and Node's permissions may forbid to ask. */
-function unlessDenied<T>(read: () => T): T | undefined {
+interface Deno {
+  readonly permissions: { querySync(permission: { name: string }): { readonly state: string } }
+}
+
+/** A file may be missing, and permissions may forbid to ask. Deno would stop the program to ask its user for one. */
+function unlessDenied<T>(permission: 'sys' | 'read', read: () => T): T | undefined {
   try {
-    return read()
+    const state = (globalThis as { Deno?: Deno }).Deno?.permissions.querySync({ name: permission }).state ?? 'granted'
+    return state === 'granted' ? read() : undefined
   } catch {
     return undefined
   }

@@ -147,6 +147,7 @@ export class CitizenConnection implements Requester, Watcher {
       if (!(error instanceof BadFrame)) throw error
       this.reject({ code: CLOSE.BAD_FRAME, reason: error.message })
     }
+    this.record.frameEnded()
   }
 
   private receiveRequest(request: CitizenRequest): void {

@@ -55,6 +55,8 @@ export class ClientRecord {
   /** The counts when the period before this one began, and when this one did. */
   private beforeRecent = NO_COUNTS
   private beforePeriod = NO_COUNTS
+  /** While a frame is read: the body of its last request with a key. */
+  private lastOfFrame: Uint8Array | null = null
   private head: Uint8Array | null = null
   /** The key of the last request, or the length of its beginning in `head`. */
   private last: string | number | null = null
@@ -90,18 +92,24 @@ export class ClientRecord {
       if (!hasKeys) return
       const operation = body.length < LEASE_BODY_BYTES ? nameOfOperation(body) : undefined
       if (operation === 'lease') this.leaseRequests = (this.leaseRequests ?? new Set<number>()).add(request.id)
-      else if (operation !== 'end') this.keepHead(body)
+      else if (operation !== 'end') this.lastOfFrame = body
     } else if (request.type === 'inquiry') {
       this.asked(now, null)
       if (!hasKeys || isEmptyQuestion(request.body)) return
-      if (!isRenewal(request.body)) return this.keepHead(request.body)
-      const read = readQuestion(request.body)
-      if (typeof read === 'object' && 'renew' in read) for (const lease of read.renew) this.keeps(lease)
+      if (isRenewal(request.body)) this.renews(request.body)
+      else this.lastOfFrame = request.body
     } else if (request.type === 'watch') {
       const { topic } = request
+      this.lastOfFrame = null
       this.asked(now, null)
       this.touched('key' in topic ? topic.key : 'prefix' in topic ? topic.prefix : topic.lock)
     }
+  }
+
+  /** Called after the requests of each frame. */
+  frameEnded(): void {
+    if (this.lastOfFrame !== null) this.keepHead(this.lastOfFrame)
+    this.lastOfFrame = null
   }
 
   replied(reply: CitizenReply, bytes: number): void {
@@ -211,6 +219,11 @@ export class ClientRecord {
     this.head ??= new Uint8Array(HEAD_BYTES)
     this.head.set(body.length > HEAD_BYTES ? body.subarray(0, HEAD_BYTES) : body)
     this.last = Math.min(body.length, HEAD_BYTES)
+  }
+
+  private renews(question: Uint8Array): void {
+    const read = readQuestion(question)
+    if (typeof read === 'object' && 'renew' in read) for (const lease of read.renew) this.keeps(lease)
   }
 
   private lastKey(): string | null {

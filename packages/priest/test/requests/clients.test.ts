@@ -53,6 +53,7 @@ test.each([
   const record = connect({})
   read(record, getQuestion('before'))
   send(record, body)
+  record.frameEnded()
   // The frame may be used again.
   body.fill(0)
   expect(list()).toMatchObject([{ lastKey }])
