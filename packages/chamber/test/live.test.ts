@@ -123,8 +123,13 @@ test('what god says of a process counts only while its priest is silent', () => 
   expect(scene.cuts).toEqual([['alpha']])
 })
 
-test('the table tells the president from its followers', () => {
-  expect([...healthy(), killed('delta')].map(stateOf)).toEqual(['follower', 'president', 'follower', 'killed'])
+test('the table has the word of status for each priest, and marks the president', () => {
+  expect([...healthy(), killed('delta')].map(stateOf)).toEqual([
+    'legislator',
+    'legislator, presides',
+    'legislator',
+    'killed',
+  ])
 })
 
 describe('the history', () => {

@@ -1,9 +1,16 @@
-import { Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
+import { askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
-import { type HealthReport, judgeHealth } from '@paxon/wire'
+import {
+  type ClientList,
+  type ClientsQuestion,
+  clientListOf,
+  type HealthReport,
+  judgeHealth,
+  untoldClients,
+} from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
-import { areAllAsked, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'
+import { areAllAsked, isDown, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'
 import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
@@ -11,6 +18,8 @@ const ASK_MS = 250
 const ANSWER_MS = 1_000
 /** The first question waits for the connections too, which a browser makes one after another. */
 const FIRST_ANSWER_MS = 3_000
+/** A priest under load may take so long to list its clients. */
+const CLIENTS_MS_MAX = 4_000
 /** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
 const ROUND_MS = 150
 /** A priest lags if it lacks a decree for so long. */
@@ -44,6 +53,8 @@ interface Question {
 export interface FollowerOptions {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly secret: string | null
+  /** What the list of clients calls the page. */
+  readonly name?: string | undefined
   /** By default the browser's own. */
   readonly network?: Network | undefined
   readonly founders?: readonly string[] | undefined
@@ -77,6 +88,8 @@ export class Follower {
   readonly history = new PageHistory()
   private readonly options: FollowerOptions
   private readonly known: Map<string, LivePriest>
+  /** By the name of the one priest that each reaches. */
+  private readonly citizens: ReadonlyMap<string, Citizen>
   /** What the watch has told. */
   private decrees: Passed[] = []
   /** How far a majority was in the last rounds. */
@@ -91,11 +104,17 @@ export class Follower {
     this.known = new Map(priests.map(({ name }) => [name, { name, status: null, silence: null, ledger: [] }]))
     this.citizen = this.citizenOf(priests.map(({ url }) => url))
     this.priests = wholeParliament([...this.known.values()])
-    void this.askAll(new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])])))
+    this.citizens = new Map(priests.map(({ name, url }) => [name, this.citizenOf([url])]))
+    void this.askAll()
   }
 
   get parliament(): string | null {
     return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
+  }
+
+  /** Where the page reaches a priest, or tries to. */
+  urlOf(name: string): string | undefined {
+    return this.options.priests.find((priest) => priest.name === name)?.url
   }
 
   /** The last decrees, the latest one first. */
@@ -104,6 +123,17 @@ export class Follower {
     const ledgers = this.priests.map(({ ledger }) => ledger.map(({ number, decree }) => ({ number, text: decree })))
     const [furthest = []] = ledgers.sort((a, b) => (b.at(-1)?.number ?? 0) - (a.at(-1)?.number ?? 0))
     return furthest.slice(-most).reverse()
+  }
+
+  /** It waits for no priest that is known to be down, and asks nothing that would be logged as a refusal. */
+  async askClients(question: ClientsQuestion): Promise<ClientList> {
+    const { priests, citizens } = this
+    if (priests.some(({ status }) => status?.entry !== undefined))
+      return clientListOf(priests.map(({ name }) => untoldClients(name, 'forbidden')))
+    const missing = priests.filter((priest) => !citizens.has(priest.name) || isDown(priest)).map(({ name }) => name)
+    const asked = new Map([...citizens].filter(([name]) => !missing.includes(name)))
+    const list = await askClients(asked, { ...question, deadlineMs: CLIENTS_MS_MAX })
+    return { ...list, untold: [...list.untold, ...missing.map((name) => untoldClients(name, 'no answer'))] }
   }
 
   close(): void {
@@ -116,11 +146,12 @@ export class Follower {
   }
 
   private citizenOf(at: readonly string[]): Citizen {
-    const { secret, network } = this.options
-    return new Citizen({ at, network, learn: false, ...(secret === null ? {} : { secret }) })
+    const { secret, network, name } = this.options
+    return new Citizen({ at, network, name, learn: false, ...(secret === null ? {} : { secret }) })
   }
 
-  private async askAll(citizens: ReadonlyMap<string, Citizen>): Promise<void> {
+  private async askAll(): Promise<void> {
+    const { citizens } = this
     const open = new Map<string, Question>()
     while (!this.isOver) {
       for (const [name, citizen] of citizens) {
@@ -170,12 +201,10 @@ export class Follower {
 
   /** The page tries no decree, so it measures a lag by those of others. */
   private judge(now: number): void {
-    const { priests: addresses, founders } = this.options
+    const { founders } = this.options
     this.marks = [...this.marks.filter(({ at }) => now - at < 2 * LAG_MS), { at: now, passed: passedOf(this.priests) }]
     const due = this.marks.findLast(({ at }) => now - at >= LAG_MS)?.passed ?? 0
-    const all = this.priests.map((priest) =>
-      sightingOf(priest, addresses.find(({ name }) => name === priest.name)?.url),
-    )
+    const all = this.priests.map((priest) => sightingOf(priest, this.urlOf(priest.name)))
     this.verdict = judgeHealth(all, { founders, due })
   }
 

@@ -97,6 +97,10 @@ export function sightingOf(priest: LivePriest, url = ''): Sighting {
   return { name, url, pid: null, absent, isDown: absence !== 'no answer' && absence !== 'out of sight' }
 }
 
+/** It is silent, and not only slow or hidden from this browser. */
+export const isDown = (priest: LivePriest): boolean =>
+  priest.silence !== null && absenceOf(priest) !== 'no answer' && !isOutOfSight(priest)
+
 /** Whether each priest has answered or failed to, so that something can be said of the parliament. */
 export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
   priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)

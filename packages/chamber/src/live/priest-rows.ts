@@ -10,11 +10,11 @@ export interface RollRow {
   readonly state: string
 }
 
-/** What the table of priests says of one. */
+/** What the tables of priests say of one, in the words of `parliament status`. */
 export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
   if (absence === 'out of sight') return 'up, out of sight'
-  if (absence === null && priest.status?.state === 'legislator') return presides(priest) ? 'president' : 'follower'
+  if (absence === null && presides(priest)) return `${priest.status?.state}, presides`
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
 }
 

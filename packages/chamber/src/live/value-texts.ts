@@ -11,6 +11,9 @@ export const oneLine = (text: string): string => withoutControls(text.replaceAll
 export const countText = (count: number): string =>
   count.toLocaleString('en', { maximumFractionDigits: count < 10 ? 1 : 0 })
 
+export const countOf = (count: number, one: string, many = `${one}s`): string =>
+  `${countText(count)} ${count === 1 ? one : many}`
+
 export function bytesText(bytes: number): string {
   const units = ['B', 'KiB', 'MiB', 'GiB']
   const power = Math.max(

@@ -1,10 +1,11 @@
 import { readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inBrowser } from './in-browser.js'
+import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
 
 /** `parliament console` against `serve`, in a browser that trusts no extra certificate. */
 
@@ -39,7 +40,7 @@ inBrowser(
     const shows = (selector: string, hasText: string | RegExp, options = {}) =>
       page.locator(selector, { hasText }).first().waitFor(options)
     const isHealthy = () => shows('#verdict.healthy', '3 of 3')
-    const show = (name: string) => page.getByRole('link', { name, exact: true }).press('Enter')
+    const show = (name: string) => page.getByRole('link', { name, exact: true }).first().press('Enter')
     /** In the dialog that is on top, if there is one. */
     const press = (name: string) =>
       page.locator('body, dialog').last().getByRole('button', { name, exact: true }).first().press('Enter')
@@ -61,7 +62,13 @@ inBrowser(
       )
       await page.goto(link)
       await shows('#decrees li', /put cfg\/db\/password\d{4}-.* UTC, by /)
+      await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}seatlegislator`)
+      await shows('#plots', 'decrees/s')
+      expect(await page.locator('#stage, a[target]').filter({ visible: true }).count()).toBe(0)
+      await expectUsable()
+      await show('Paxos at work')
       await shows('.drawing', 'cfg/db/pass')
+      await shows('#tours a', 'Guided tours')
       expect(await page.content()).not.toMatch(/sesame|session/)
       expect([page.url().includes('token'), await page.context().cookies()]).toEqual([false, []])
       await expectUsable()
@@ -70,11 +77,11 @@ inBrowser(
       await shows('#decrees li', 'open sesame')
       await shows('#decrees li', 'put cfg/large')
       await page.setViewportSize(PHONE)
-      for (const view of ['Keys', 'Locks', 'Roll', 'Priests']) {
+      for (const view of ['Overview', 'Clients', 'Keys', 'Locks', 'Priests']) {
         await show(view)
         await shows('#verdict.healthy', cluster.ready.parliament.slice(0, 8))
       }
-      await shows('#machines [data-name=beta]', /\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
+      await shows('#machines [data-name=beta]', /wss:.*seat.*\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
       await expectUsable()
       expect((await citizen.get('cfg/large')).decree).toBe(decree)
       expect(received).toContain('welcome')
@@ -87,7 +94,7 @@ inBrowser(
       for (const value of [good, 'host\nwrong\nport']) await citizen.put('app/db', value)
       await page.setViewportSize(PHONE)
       await page.goto(`${link}&view=keys`)
-      await press('app/db')
+      await show('app/db')
       await press('History')
       await shows('.past li:first-child del', HOSTILE)
       expect(await page.locator('.past li:first-child ins').allTextContents()).toEqual(['+ wrong'])
@@ -117,6 +124,84 @@ inBrowser(
       expect([value, ttlMs]).toEqual(['brief', undefined])
     })
 
+    test('opens a tab, a folder and a key in a new tab, with links that give a stranger nothing', async () => {
+      const key = `links/${HOSTILE} &view=locks#%41+\n/one`
+      await client().putAll([[key, 'odd'], ...Array.from({ length: 30 }, (_, at) => [`links/z/${at}`, ''] as const)])
+      const token = link.split('#token=')[1] ?? ''
+      const sent: string[] = []
+      page.context().on('request', (request) => sent.push(request.url(), request.headers().referer ?? ''))
+      await page.goto(link)
+      await isHealthy()
+      const first = page
+      const open = async (name: string | RegExp) => {
+        page = await inNewTab(page.getByRole('link', { name }).first())
+        await isHealthy()
+        expect(`${page.url()} ${await page.content()}`).not.toContain(token)
+      }
+      await open(/^Keys$/)
+      await first.close()
+      await open('links/')
+      await page.getByRole('searchbox').first().fill('links/<')
+      await open('/one')
+      expect(await page.getByRole('dialog').getByLabel('Value').inputValue()).toBe('odd')
+      const copied = page.url()
+      await press('Cancel')
+      await page.waitForURL(({ hash }) => !hash.includes('key='))
+      expect(sent.join()).not.toContain(token)
+      expect(await page.evaluate('localStorage.length + sessionStorage.length')).toBe(0)
+      page = await newPage()
+      await page.goto(copied)
+      await shows('#verdict.unknown', 'parliament console')
+    })
+
+    test('names who floods, who holds a lock and who waits, and who has filled the store', async () => {
+      const named = (name: string | false) => cluster.citizen(undefined, { name, deadlineMs: DEADLINE_MS })
+      const [flooder, filler, holder, waiter] = [named(HOSTILE), named('filler.js'), named('holder.js'), named(false)]
+      await filler.putAll([1, 2, 3].map((at) => [`blobs/${at}`, 'v'.repeat(700_000)] as const))
+      const { token } = await holder.acquire('nightly', { ttlMs: 600_000 })
+      waiter.acquire('nightly', { ttlMs: 600_000 }).catch(() => {})
+      await page.goto(link)
+      await isHealthy()
+      const flood = async () => {
+        while (await flooder.page({ prefix: 'blobs/' }).catch(() => null)) await sleep(100)
+      }
+      void flood()
+      await shows('#busiest tbody tr:first-child', HOSTILE)
+      await show('All clients')
+      await shows(
+        '#clients tbody tr:first-child',
+        new RegExp(`pid ${process.pid} on .*blobs/.*127\\.0\\.0\\.1:\\d+main secret`),
+      )
+      flooder.close()
+      await page.getByLabel('Order').selectOption('written')
+      await shows('#clients tbody tr:first-child', /filler\.js.*2 MiBin at least/)
+      await expectUsable()
+      await show('nightly')
+      await shows('#locks ul', `holder.js (pid ${process.pid} on `)
+      await shows('#locks ul', 'held for at least')
+      await shows('#locks ol', 'no name (127.0.0.1:')
+      await press(`Free nightly, token ${token}`)
+      await shows('dialog', 'holder.js (pid')
+      await press('Cancel')
+      await page.setViewportSize(PHONE)
+      await expectUsable()
+      await page.locator('#locks ol a').press('Enter')
+      await shows('#clients tbody tr:only-child', 'no name')
+      await expectUsable()
+
+      await show('Keys')
+      await press('Sizes')
+      await shows('.sizes h2', /The store has about 2 MiB in \d+ keys/)
+      await shows('.sizes tbody tr:first-child', 'blobs/32 MiB')
+      await expectUsable()
+      await show('blobs/')
+      await page.locator('.sizes').waitFor({ state: 'hidden' })
+      await press('Sizes')
+      await shows('.sizes h2', 'blobs/ has about 2 MiB in 3 keys')
+      await filler.deletePrefix('blobs/')
+      await Promise.all([waiter, holder].map((citizen) => citizen[Symbol.asyncDispose]()))
+    })
+
     test('undoes changes of settings that are older than the history, with one confirmation of its plan', async () => {
       const valuesOf = async () =>
         (await client().page({ prefix: 'old/' })).entries.map(({ key, value }) => [key, value])
@@ -128,7 +213,7 @@ inBrowser(
       await citizen.put('old/db', '{"host":"a","port":2}')
       await page.goto(`${link}&view=keys`)
       await page.getByRole('searchbox').first().fill('old/d')
-      await press('old/db')
+      await show('old/db')
       await press('History')
       await shows('.past del', /^- +"port":1$/)
       await press('Undo…')
@@ -187,15 +272,15 @@ inBrowser(
       }
       await page.setViewportSize(PHONE)
       await page.goto(`${link}&view=keys`)
-      await press('node')
+      await show('node')
       await shows('dialog .why', `lease ${lease}`)
       expect(await save('kept')).toEqual(['kept', lease])
-      await press('node')
+      await show('node')
       await page.getByLabel('Keep the lease').uncheck()
       await shows('dialog .why.bad', 'takes the lease away')
       await expectUsable()
       expect(await save('taken')).toEqual(['taken', undefined])
-      await press('node')
+      await show('node')
       await shows('dialog .why', 'Version')
       expect(await page.getByLabel('Keep the lease').isVisible()).toBe(false)
       await Promise.all([registration.end(), citizen.delete('node')])
@@ -228,14 +313,16 @@ inBrowser(
       for (let round = 0; round < 20; round++)
         await Promise.all(Array.from({ length: 500 }, () => citizen.increment('counter')))
       await page.goto(link)
-      await press('put counter')
+      await show('put counter')
       await shows('.past', 'of 10,000')
       await press('Oldest')
       await shows('.past li:last-child ins', /^\+ 1$/)
       await press('Close')
       await show('Keys')
-      await press('many/')
+      await show('many/')
       await shows('#keys tr', 'many/0')
+      await press('Sizes')
+      await shows('.sizes', /about .* in 100,000 keys.*all others99,988/)
       await citizen.deletePrefix('many/')
       await press('Deleted keys')
       await shows('.past', 'of 100,000')

@@ -1,5 +1,5 @@
 import axe from 'axe-core'
-import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
+import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core'
 import { BROWSER, launchBrowser } from '../../../../testing/browser.js'
 
 /** Opens an empty page of its own, with no memory of others. It is closed after the test. */
@@ -16,6 +16,16 @@ export async function accessibilityFaults(page: Page): Promise<string[]> {
   const options = { rules, preload: false, resultTypes: ['violations'] }
   const { violations } = await page.evaluate<axe.AxeResults>(`axe.run(${JSON.stringify(options)})`)
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))
+}
+
+/** Opens a link as a user does with Ctrl-click, which gives the new tab neither an opener nor a copy of any storage. */
+export async function inNewTab(link: Locator): Promise<Page> {
+  const [page] = await Promise.all([
+    link.page().context().waitForEvent('page'),
+    link.click({ modifiers: ['ControlOrMeta'] }),
+  ])
+  await page.bringToFront()
+  return page
 }
 
 /**

@@ -11,7 +11,7 @@ import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inBrowser } from './in-browser.js'
+import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
 
 const ROOT = join(__dirname, '../../../..')
 const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
@@ -92,8 +92,7 @@ inBrowser('the live page', isHere, (newPage) => {
       const all = await Promise.all(
         island.priests.map(async ({ name }) => {
           const status = await island.status(name)
-          const role = status?.president === name ? 'president' : 'follower'
-          const state = status?.state === 'legislator' ? role : status?.state
+          const state = `${status?.state}${status?.president === name ? ', presides' : ''}`
           const expected = status && [state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
@@ -138,7 +137,7 @@ inBrowser('the live page', isHere, (newPage) => {
 
       await show('Keys')
       await row('node', `${version}${lease.id}`).waitFor()
-      await press('users/')
+      await show('users/')
       await row('users/34', HOSTILE).waitFor()
       await press('Next')
       await row('users/35').waitFor()
@@ -147,7 +146,7 @@ inBrowser('the live page', isHere, (newPage) => {
       expect(await page.evaluate('document.activeElement.textContent')).toBe('Next')
       await press('Up')
 
-      await press('node')
+      await show('node')
       const value = page.getByRole('dialog').getByLabel('Value')
       await value.fill('mine\ntoo')
       await citizen.put('node', 'theirs\r\n', { lease })
@@ -167,7 +166,7 @@ inBrowser('the live page', isHere, (newPage) => {
       const isCalm = 'document.querySelector(".changed") === null && document.getAnimations().length === 0'
       await eventually('no row is marked', async () => ((await page.evaluate(isCalm)) ? true : null))
       await expectLegible()
-      await press(HOSTILE)
+      await show(HOSTILE)
       await press('Delete…')
       await press('Delete')
       await row(HOSTILE).waitFor({ state: 'detached' })
@@ -200,7 +199,10 @@ inBrowser('the live page', isHere, (newPage) => {
       expect(await page.evaluate('decrees.scrollHeight - decrees.clientHeight')).toBe(0)
       await show('Locks')
       await row('turned', '\\u202eworker lease').getByRole('button').click()
-      await page.getByRole('dialog').getByText('\\u202eworker holds turned').waitFor()
+      await page
+        .getByRole('dialog')
+        .getByText(/^\\u202eworker.* holds turned/)
+        .waitFor()
     } finally {
       await citizen[Symbol.asyncDispose]()
     }
@@ -211,7 +213,7 @@ inBrowser('the live page', isHere, (newPage) => {
     try {
       await citizen.put('brief', 'old', { lease: await citizen.lease({ ttlMs: 600_000 }) })
       await page.goto(`${address}&view=keys`)
-      await press('brief')
+      await show('brief')
       await page.getByRole('dialog').getByText('ends with lease').waitFor()
       await citizen.delete('brief')
       await press('Save')
@@ -242,9 +244,9 @@ inBrowser('the live page', isHere, (newPage) => {
       const change = citizen.changeRoll({ remove: [third] }, { signal: stop.signal }).catch(() => {})
       await show('Locks')
       await page.locator('#locks [aria-busy=false]').waitFor()
-      await show('Roll')
+      await show('Priests')
       await row(third, 'to be removed').waitFor()
-      await page.locator('#roll .waits', { hasText: old }).waitFor()
+      await page.locator('#machines .waits', { hasText: old }).waitFor()
       await expectLegible()
       stop.abort()
       await change
@@ -277,7 +279,7 @@ inBrowser('the live page', isHere, (newPage) => {
     ['Kill its process', 'killed'],
   ])('can do to a priest: %s, and bring it back', async (what, state) => {
     await page.goto(address)
-    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
     await choose('beta', what)
     await page.locator('#priests [data-name=beta]', { hasText: state }).waitFor()
     await page.locator('#caption', { hasText: 'beta is not there' }).waitFor()
@@ -286,18 +288,18 @@ inBrowser('the live page', isHere, (newPage) => {
     expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)
     expect(await island.status('beta')).toBeNull()
     await choose('beta', 'Bring it back')
-    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
     await island.president()
   })
 
   test('only reads without the token, and with a wrong one', async () => {
     await page.goto(new URL('/', address).href)
-    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
     await page.locator('[data-priest=beta]').click()
     await page.locator('#menu', { hasText: 'beta' }).waitFor()
     expect(await page.locator('#menu button').count()).toBe(0)
     await page.goto(`${new URL('/', address).href}?again#token=${'0'.repeat(32)}`)
-    await page.locator('#priests [data-name=beta]', { hasText: /president|follower/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
     await choose('beta', 'Kill its process')
     await page.locator('#menu', { hasText: 'token' }).waitFor()
     expect(await island.status('beta')).toMatchObject({ present: true })
@@ -377,6 +379,10 @@ inBrowser('the live page', isHere, (newPage) => {
         expect(page.url()).not.toContain('f0f0')
       }
       expect(await accessibilityFaults(page)).toEqual([])
+      const other = await inNewTab(page.getByRole('link', { name: 'Keys', exact: true }))
+      await other.locator('#keys', { hasText: 'No key is here' }).waitFor()
+      expect(other.url()).toBe(`${new URL('/', link).href}#view=keys`)
+      await other.close()
 
       const pid = Number(guarded.priests.find(({ name }) => name === 'beta')?.pid)
       process.kill(pid, 'SIGSTOP')
@@ -409,9 +415,20 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#caption', { hasText: 'presides' }).waitFor()
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
-      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['president', 0])
+      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual([
+        'legislator, presides',
+        0,
+      ])
+      await show('Clients')
+      await page.locator('#clients .untold', { hasText: 'only to the main secret' }).waitFor()
       await show('Locks')
       await page.locator('#locks .bad', { hasText: 'billing' }).waitFor()
+      await limited
+        .citizen(undefined, { secret: shared, name: 'payroll.js' })
+        .acquire('billing/run', { ttlMs: 600_000 })
+      await page.locator('#locks input').fill('billing/')
+      await page.locator('#locks .untold', { hasText: 'only to the main secret' }).waitFor()
+      expect(await row('billing/run').textContent()).not.toMatch(/payroll|pid/)
       await show('Keys')
       await page.locator('#keys .bad', { hasText: 'billing' }).waitFor()
       await page.locator('#keys input').fill('billing/')

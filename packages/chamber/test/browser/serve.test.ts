@@ -44,7 +44,7 @@ inBrowser('the page of serve', isOwn, (newPage) => {
     for (const link of await page.locator('#reach a').allTextContents())
       await openAndAccept(await page.context().newPage(), link)
     await page.bringToFront()
-    for (const name of ['beta', 'gamma']) await shows(page, name, /president|follower/)
+    for (const name of ['beta', 'gamma']) await shows(page, name, /legislator/)
     await page.locator('#reach').waitFor({ state: 'hidden' })
   })
 

@@ -16,6 +16,7 @@ const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, witho
 
 /** A dialog that creates a key, or shows its whole value and changes it. */
 class Editor {
+  readonly dialog: HTMLDialogElement
   private readonly citizen: Citizen
   /** Null while a new key is being named. A text field cannot hold every key. */
   private readonly key: string | null
@@ -30,7 +31,6 @@ class Editor {
   private readonly facts = html('p', { class: 'why', 'aria-live': 'polite' })
   private readonly answer = html('div', { role: 'alert', class: 'bad', tabindex: -1 })
   private readonly save = html('button', { class: 'main' }, 'Save')
-  private readonly dialog: HTMLDialogElement
 
   constructor(citizen: Citizen, key: string, got: Got | null, draft: string | null) {
     this.citizen = citizen
@@ -139,11 +139,17 @@ export const createKey = (citizen: Citizen, prefix: string): unknown => new Edit
  * Reads a key, and opens it.
  * @param draft stands in the field instead of its value
  */
-export async function editKey(citizen: Citizen, key: string, level: 'linearizable' | 'local', draft?: string) {
+export async function editKey(
+  citizen: Citizen,
+  key: string,
+  level: 'linearizable' | 'local',
+  draft?: string,
+): Promise<HTMLDialogElement> {
   try {
-    new Editor(citizen, key, await citizen.get(key, { level }), draft ?? null)
+    return new Editor(citizen, key, await citizen.get(key, { level }), draft ?? null).dialog
   } catch (error) {
     const close = button('Close', () => dialog.close())
     const dialog = openDialog(key, html('p', { role: 'alert', class: 'bad' }, textOf(error)), close)
+    return dialog
   }
 }

@@ -1,41 +1,13 @@
 import { STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { SAMPLES_MAX, type Sample, storeOf } from '../../live/history.js'
-import { rollOf, stateOf } from '../../live/priest-rows.js'
 import { bytesText, countText, oneLine, timeText } from '../../live/value-texts.js'
-import { shortNumber } from '../../scene/labels.js'
 import { byId, html, patch, remark, svg, table } from '../elements.js'
+import { link } from './place.js'
 
-// The panels of the live page that only show how the parliament is.
+// The panels of the live page that show the last minutes.
 
 const PLOT_HEIGHT = 30
-
-export function showPriests({ priests, verdict }: Follower): void {
-  const rows = priests.map((priest) => {
-    const { name, status, silence } = priest
-    const said = silence === null ? status : null
-    const cells = [
-      name,
-      stateOf(priest),
-      said?.president ?? '–',
-      status === null ? '–' : html('span', { title: `decree ${status.passed}` }, shortNumber(status.passed)),
-      `${said?.lag ?? '–'}`,
-    ]
-    const problem = verdict?.problems.find((each) => each.priest === name)
-    return { id: name, cells, attributes: { title: silence ?? problem?.text ?? null, class: problem ? 'bad' : null } }
-  })
-  const renamed = priests.flatMap(({ name, status }) =>
-    status && status.incarnation > 1
-      ? remark(`${name}.${status.incarnation} is ${name} with a new ledger, as after a lost disk.`)
-      : [],
-  )
-  patch(
-    byId('priests'),
-    html('h2', {}, 'Priests'),
-    table(['priest', 'state', 'president', 'passed', 'lag'], rows),
-    ...renamed,
-  )
-}
 
 export function showPlots({ history: { samples }, priests }: Follower): void {
   const store = storeOf(priests)
@@ -66,7 +38,11 @@ export function showPlots({ history: { samples }, priests }: Follower): void {
   }
   const prefixes = (store?.prefixes ?? []).map(({ prefix, usedBytes, limitBytes, usedPercent }) => ({
     id: prefix,
-    cells: [oneLine(prefix), `${bytesText(usedBytes)} (${usedPercent}%)`, bytesText(limitBytes)],
+    cells: [
+      link({ view: 'keys', prefix }, oneLine(prefix)),
+      `${bytesText(usedBytes)} (${usedPercent}%)`,
+      bytesText(limitBytes),
+    ],
     attributes: { class: usedPercent >= STORE_WARN_PERCENT ? 'bad' : null },
   }))
   patch(
@@ -84,18 +60,4 @@ export function showHappenings({ history }: Follower, now: number): void {
     html('li', { class: kind }, text, html('small', {}, isInitial ? 'at page load' : `${timeText(now - at)} ago`)),
   )
   patch(byId('happenings'), html('h2', {}, 'What has happened'), html('ol', { tabindex: 0 }, ...items))
-}
-
-export function showRoll({ roll, priests }: Follower): void {
-  const { rows, change } = rollOf(roll, priests)
-  const lines = rows.map(({ name, place, since, state }) => ({
-    id: name,
-    cells: [name, place, `${since ?? ''}`, state],
-  }))
-  patch(
-    byId('roll'),
-    html('p', { class: change === null ? null : 'waits' }, change ?? 'No change of the roll waits.'),
-    html('div', { class: 'list' }, table(['priest', 'place', 'since decree', 'state'], lines)),
-    remark('The roll is the list of members: only they have a seat and vote. A learner only copies the ledger.'),
-  )
 }

@@ -20,13 +20,18 @@ import { Drawing } from '../drawing.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { showLedgers } from '../panels.js'
 import { showMenu } from '../popup-menu.js'
+import { Access } from './access.js'
+import { BusiestPanel, ClientsView } from './clients.js'
 import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
-import { showHappenings, showPlots, showPriests, showRoll } from './health.js'
-import { KeysView, LocksView } from './lists.js'
+import { showHappenings, showPlots } from './health.js'
+import { KeysView } from './keys-view.js'
+import { LocksView } from './locks-view.js'
+import { hrefOf, placeNow } from './place.js'
 import { about, actionsFor } from './priest-actions.js'
+import { showMachines, showPriests } from './priests.js'
 import { ReachNotice } from './reach-notice.js'
-import { showBanner, showMachines, showVerdict } from './verdict.js'
+import { showBanner, showVerdict } from './verdict.js'
 import { WritesPanel } from './writes.js'
 
 /** What god or `parliament console` tells at `/parliament.json`. */
@@ -51,8 +56,10 @@ const FACTS_MS = 1_000
 const FACTS_MS_MAX = 10_000
 /** For so long the letters of a new president are drawn. */
 const ELECTED_MS = 2_500
+const LISTS = { machines: 'Priests', clients: 'Clients', keys: 'Keys', locks: 'Locks' }
 /** The ids of the views, and their titles. The first one is shown unless the address names another. */
-const VIEWS = { overview: 'Live', machines: 'Priests', keys: 'Keys', locks: 'Locks', roll: 'Roll' } as const
+const LEARNERS_VIEWS = { picture: 'Live', ...LISTS }
+const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
 const NO_CONSOLE =
@@ -61,9 +68,10 @@ const NO_CONSOLE =
 /** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
 class LivePage {
   private readonly facts: Facts
+  private readonly access: Access
   private readonly notice: ReachNotice
-  private view = 'overview'
-  private lists: Readonly<Record<string, KeysView | LocksView>> = {}
+  private view = ''
+  private lists: Readonly<Record<string, ClientsView | KeysView | LocksView>> = {}
   private readonly drawing = new Drawing({
     onForm: () => {
       this.shown = null
@@ -74,10 +82,7 @@ class LivePage {
   })
   private follower: Follower | null = null
   private writes: WritesPanel | null = null
-  /** From the link of `parliament chamber`. */
-  private linkedSecret = keptInTab('secret')
-  /** From the link of `parliament console`. */
-  private readonly consoleToken: string | null
+  private busiest: BusiestPanel | null = null
   private isConsoleGone = false
   private shown: Scene | null = null
   private isDrawn = true
@@ -87,23 +92,38 @@ class LivePage {
    */
   private isPressed = false
 
-  constructor(facts: Facts) {
+  constructor(facts: Facts, access: Access) {
     this.facts = facts
+    this.access = access
     this.notice = new ReachNotice(facts.priests, facts.isRelayed === true)
-    this.consoleToken = facts.isRelayed ? linkedToken() : null
   }
 
+  private get consoleToken(): string | null {
+    return this.facts.isRelayed ? this.access.token : null
+  }
+
+  /** With it, god changes priests. */
   private get token(): string | null {
-    return addressFields().get('token')
+    return this.facts.isRelayed ? null : this.access.token
   }
 
   start(): void {
+    const { access, facts } = this
     window.addEventListener('hashchange', () => {
+      const { token, secret } = access.takeFromAddress()
       // A console that was started again at the same port has another token.
-      if (this.facts.isRelayed && addressFields().has('token')) location.reload()
-      else if (addressFields().has('secret')) this.open()
+      if (facts.isRelayed && token !== null) location.reload()
+      else if (secret !== null) this.open()
       else this.showView()
     })
+    if (access.token === null && access.secret === null)
+      access.askOtherTabs(({ token, secret, isSeen }) => {
+        if (token !== null && (isSeen || access.token === null)) access.keep({ token })
+        if (secret === null || !(this.follower === null || (isSeen && access.secret !== null))) return
+        access.keep({ secret })
+        this.open()
+      })
+    byId(facts.isRelayed ? 'tours' : 'tour-links').hidden = false
     void this.followGod()
     byId('drawing').append(this.drawing.element)
     this.drawing.element.addEventListener('pointerdown', () => {
@@ -120,8 +140,7 @@ class LivePage {
   }
 
   private open(): void {
-    const secret = addressFields().get('secret') ?? this.linkedSecret
-    this.linkedSecret = secret
+    const { secret } = this.access
     if (!this.facts.hasSecret) this.follow(null)
     else if (secret === null) this.askSecret('This parliament has a secret.')
     else this.trySecret(secret)
@@ -156,18 +175,25 @@ class LivePage {
 
   /** Shows the view that the address names. The form for the secret is in the first one. */
   private showView(): void {
-    const fields = addressFields()
-    fields.delete('secret')
-    if (this.facts.isRelayed) fields.delete('token')
-    history.replaceState({ secret: this.linkedSecret, token: this.consoleToken }, '', `#${fields}`)
-    const wanted = fields.get('view') ?? ''
-    this.view = this.follower !== null && Object.hasOwn(VIEWS, wanted) ? wanted : 'overview'
-    const links = Object.entries(VIEWS).map(([id, title]) => {
-      byId(id).hidden = id !== this.view
-      fields.set('view', id)
-      return html('a', { href: `#${fields}`, 'aria-current': id === this.view ? 'page' : null }, title)
+    const place = placeNow()
+    const views = this.facts.isRelayed ? OPERATORS_VIEWS : LEARNERS_VIEWS
+    // Links of earlier releases name the roll, which is a column of the priests.
+    const wanted = place.view === 'roll' ? 'machines' : place.view
+    const [first = ''] = Object.keys(views)
+    const view = this.follower !== null && Object.hasOwn(views, wanted) ? wanted : first
+    this.view = view
+    for (const id of Object.keys(LISTS)) byId(id).hidden = id !== view
+    // The overview and the picture share their panels.
+    Object.assign(byId('overview'), {
+      hidden: Object.hasOwn(LISTS, view),
+      className: view === 'overview' ? 'alone' : '',
+    })
+    const links = Object.entries(views).map(([id, title]) => {
+      const href = hrefOf({ view: id, prefix: id === view ? '' : this.lists[id]?.prefix })
+      return html('a', { href, 'aria-current': id === view ? 'page' : null }, title)
     })
     patch(byId('tabs'), ...links)
+    this.lists[view]?.open(place)
     this.changed()
   }
 
@@ -182,13 +208,19 @@ class LivePage {
       parliament,
       network: token === null ? undefined : relayedNetwork(`ws://${location.host}`, token, priests),
       secret,
+      name: this.facts.isRelayed ? 'parliament console' : 'parliament chamber',
       whenSeen,
       onChange,
       onWrongSecret: () => token === null && this.askSecret('The parliament has another secret.'),
     })
     this.follower = follower
     follower.troubles = this.facts.troubles ?? {}
-    this.lists = { keys: new KeysView('keys', follower, onChange), locks: new LocksView('locks', follower, onChange) }
+    this.lists = {
+      clients: new ClientsView(follower, onChange),
+      keys: new KeysView(follower, onChange),
+      locks: new LocksView(follower, onChange),
+    }
+    this.busiest = new BusiestPanel(follower, onChange)
     this.writes = new WritesPanel(follower, isDiscreet, onChange)
     this.showWriting(follower)
     this.showView()
@@ -197,7 +229,7 @@ class LivePage {
   private askSecret(why: string): void {
     this.follower?.close()
     this.follower = null
-    this.linkedSecret = null
+    this.access.keep({ secret: null })
     const input = html('input', { type: 'password', required: true, autocomplete: 'off', 'aria-label': 'Secret' })
     const form = html('form', { id: 'secret' }, ...secretAdvice(why), input, html('button', {}, 'Open'))
     form.addEventListener('submit', (event) => {
@@ -229,14 +261,22 @@ class LivePage {
         this.facts.priests.map(({ url }) => url),
       )
     this.notice.show(follower.priests, systemClock.now())
-    if (this.view === 'overview') this.drawOverview(follower)
-    else if (this.view === 'machines') showMachines(follower)
-    else if (this.view === 'roll') showRoll(follower)
-    else this.lists[this.view]?.draw()
+    if (this.view === 'machines') showMachines(follower)
+    else if (Object.hasOwn(LISTS, this.view)) this.lists[this.view]?.draw()
+    else this.drawPanels(follower)
   }
 
-  private drawOverview(follower: Follower): void {
-    const { priests, history } = follower
+  private drawPanels(follower: Follower): void {
+    const isAlone = this.view === 'overview'
+    showPriests(follower, isAlone)
+    showPlots(follower)
+    showHappenings(follower, systemClock.now())
+    this.writes?.draw()
+    if (isAlone) this.busiest?.draw()
+    else this.drawPicture(follower)
+  }
+
+  private drawPicture({ priests, history }: Follower): void {
     const now = systemClock.now()
     const scene = liveScene(this.writes?.priests ?? [], now - history.electedAt < ELECTED_MS)
     // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
@@ -247,10 +287,6 @@ class LivePage {
       showLedgers({ ...scene, priests: scene.priests.filter(({ ledger }) => ledger.length > 0) })
     }
     byId('write').hidden = hasOwnLaw(priests)
-    showPriests(follower)
-    showPlots(follower)
-    showHappenings(follower, now)
-    this.writes?.draw()
     const isElsewhere =
       location.origin !== (this.facts.origin ?? location.origin) && priests.every(({ silence }) => silence !== null)
     const caption = isElsewhere
@@ -332,14 +368,6 @@ const readFacts = (token: string | null): Promise<Facts | null> =>
     .then((answer) => (answer.ok ? answer.json() : null))
     .catch(() => null)
 
-/** The tab keeps these parts of a link out of sight. They are needed again, since the page reloads itself. */
-const keptInTab = (field: 'secret' | 'token'): string | null => history.state?.[field] ?? null
-
-const linkedToken = (): string | null => addressFields().get('token') ?? keptInTab('token')
-
-/** The part of the address after `#`, which browsers send to no server. */
-const addressFields = (): URLSearchParams => new URLSearchParams(location.hash.slice(1))
-
 const secretAdvice = (why: string): HTMLElement[] => [
   html('p', { class: 'said' }, why),
   html('p', {}, 'With Docker, this command prints a link that opens the page:'),
@@ -354,10 +382,15 @@ const secretAdvice = (why: string): HTMLElement[] => [
 ]
 
 export async function startLive(): Promise<void> {
+  const access = new Access()
   // God needs no token, and a proxy before it may want that header for itself.
-  const facts = (await readFacts(null)) ?? (await readFacts(linkedToken()))
-  if (facts !== null) return new LivePage(facts).start()
-  byId('overview').hidden = true
+  const facts = (await readFacts(null)) ?? (await readFacts(access.token))
+  if (facts !== null) return new LivePage(facts, access).start()
   showBanner('unknown', [NO_CONSOLE])
   window.addEventListener('hashchange', () => location.reload())
+  access.askOtherTabs(async ({ token }) => {
+    if (token === access.token || (await readFacts(token)) === null) return
+    access.keep({ token })
+    location.reload()
+  })
 }

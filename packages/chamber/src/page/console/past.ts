@@ -22,8 +22,8 @@ const OUT_OF_REACH =
 const PERMANENT = 'The key comes back as a permanent one, without any lease or time to live that it had.'
 const ENDINGS: Readonly<Record<string, string>> = { ttl: 'its time to live ended', leaseEnd: 'its lease ended' }
 
-export function showKeyPast(citizen: Citizen, key: string): void {
-  openPast(
+export function showKeyPast(citizen: Citizen, key: string): HTMLDialogElement {
+  return openPast(
     `History of ${key}`,
     'changes',
     (signal) => readKeyPast(citizen, key, signal),
@@ -139,10 +139,11 @@ function openPast<P extends Past>(
   what: string,
   read: (signal: AbortSignal) => Promise<P>,
   itemOf: (change: P['changes'][number], place: number, past: P, dialog: PastDialog) => Child[],
-): void {
+): HTMLDialogElement {
   const dialog = new PagedDialog({ title, label: what, turns: ['Newer', 'Older', 'Oldest'] })
   const attempt = dialog.attempt.bind(dialog)
   reload()
+  return dialog.element
 
   function reload(news = ''): void {
     void attempt(async (signal) => {

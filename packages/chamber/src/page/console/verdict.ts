@@ -1,9 +1,8 @@
 import type { HealthReport, Problem } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
-import { stateOf } from '../../live/priest-rows.js'
-import { bytesText, dateText, oneLine } from '../../live/value-texts.js'
+import { oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
-import { byId, type Child, html, patch, remark, table } from '../elements.js'
+import { byId, type Child, html, patch } from '../elements.js'
 
 /** Says above every view, and in the title of the tab, which parliament this is and how it is. */
 export function showVerdict({ verdict, parliament, priests }: Follower, urls: readonly string[]): void {
@@ -37,45 +36,3 @@ export function showBanner(
 
 const sectionOf = (runbook: string): HTMLElement =>
   html('small', { title: runbook }, `Runbook: ${asSentence(runbook.split('#')[1]?.replaceAll('-', ' ') ?? '')}`)
-
-const HEADS = [
-  'priest',
-  'state',
-  'release',
-  'free disk',
-  'memory in use',
-  'heap limit',
-  'certificate ends',
-  'history since',
-]
-
-/** What each priest tells of its machine. A figure is marked where the verdict has a problem with it. */
-export function showMachines({ priests, verdict }: Follower): void {
-  const rows = priests.map((priest) => {
-    const { name, status, silence } = priest
-    const cell = (text: string, ...kinds: Problem['problem'][]) => {
-      const isBad = verdict?.problems.some((each) => each.priest === name && kinds.includes(each.problem))
-      return html(isBad ? 'b' : 'span', { class: isBad ? 'bad' : null }, text)
-    }
-    const state = cell(stateOf(priest), 'absent', 'cut off', 'no vote', 'no seat', 'lags', 'law', 'files')
-    if (status === null || silence !== null) return { id: name, cells: [name, state, ...HEADS.slice(2).map(() => '')] }
-    const { release = 'before 0.7', certificateEndsAt: end, historySince, historyFrom } = status
-    const size = (bytes: number | undefined) => (bytes === undefined ? '–' : bytesText(bytes))
-    const cells = [
-      name,
-      state,
-      release,
-      cell(size(status.diskFreeBytes), 'disk'),
-      size(status.rss),
-      cell(size(status.heapLimitBytes), 'memory'),
-      end === undefined ? '–' : dateText(end),
-      historySince ? dateText(historySince) : historyFrom === undefined ? '–' : `decree ${historyFrom}`,
-    ]
-    return { id: name, cells }
-  })
-  const reasons = priests.flatMap(({ name, status, silence }) => {
-    const why = silence ?? status?.why
-    return why ? [remark(html('b', {}, name), `: ${oneLine(why)}`)] : []
-  })
-  patch(byId('machines'), html('div', { class: 'list' }, table(HEADS, rows)), ...reasons)
-}

@@ -7,6 +7,7 @@ import { authorText, dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { button, byId, type Child, html, patch, remark } from '../elements.js'
 import { showKeyPast } from './past.js'
+import { link } from './place.js'
 
 const DECREES_SHOWN = 40
 const LINES_SHOWN = 8
@@ -34,7 +35,7 @@ export class WritesPanel {
       const to = Math.max(0, ...told.map(({ applied }) => applied))
       return readWrites(follower.citizen, { from: Number.isFinite(from) ? from : 1, to }, before)
     }, onChange)
-    if (isDiscreet) byId('priests').after(byId('decrees'))
+    if (isDiscreet) byId('happenings').before(byId('decrees'))
   }
 
   /** The priests with as much in their ledgers as this panel shows. */
@@ -68,9 +69,10 @@ export class WritesPanel {
 
   private writeList(): Child[] {
     const items = this.writes.toReversed().map((write) => {
-      const open = button(oneLine(writeText(write)), () => showKeyPast(this.follower.citizen, write.key), {
-        class: 'link',
-      })
+      const { key } = write
+      const open = link({ view: 'keys', history: key }, oneLine(writeText(write)), 'link', () =>
+        showKeyPast(this.follower.citizen, key),
+      )
       return html(
         'li',
         { 'data-name': write.decree },

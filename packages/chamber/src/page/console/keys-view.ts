@@ -1,0 +1,121 @@
+import { systemClock } from '@paxon/messenger'
+import { ballotText } from '@paxon/synod'
+import type { Follower } from '../../live/follower.js'
+import { storeOf } from '../../live/history.js'
+import { type KeyPage, type KeyRow, leftOf, readKeys } from '../../live/keys.js'
+import { areAllAsked, pauseOf, presidentOf } from '../../live/live-scene.js'
+import { countText, oneLine, timeText } from '../../live/value-texts.js'
+import { button, byId, type Child, html, remark, table } from '../elements.js'
+import { createKey, editKey } from './editor.js'
+import { ListView } from './list-view.js'
+import { showDeleted, showFolderPast, showKeyPast } from './past.js'
+import { hrefOf, link, notePlace, type Place, placeNow } from './place.js'
+import { SizesPanel } from './sizes.js'
+
+/** A row is marked for so long after it has changed. */
+const FRESH_MS = 1_500
+
+/** The keys with a prefix. */
+export class KeysView extends ListView<KeyPage, string> {
+  /** When each row was first seen as it is, unless that was when its page was opened. */
+  private readonly changedAt = new WeakMap<KeyRow, number>()
+
+  private readonly sizes: SizesPanel
+  /** What the link has asked to open. That waits until it is known whether there is a majority. */
+  private wanted: Place | null = null
+
+  constructor(follower: Follower, onChange: () => void) {
+    super('keys', follower, onChange)
+    this.sizes = new SizesPanel((name, isFolder) => this.linkTo(name, isFolder), onChange)
+    byId('keys').lastElementChild?.before(this.sizes.element)
+  }
+
+  override open(place: Place): void {
+    super.open(place)
+    this.wanted = place
+  }
+
+  override draw(): void {
+    super.draw()
+    this.sizes.draw()
+    if (this.wanted === null || !areAllAsked(this.follower.priests)) return
+    const { key, history } = this.wanted
+    this.wanted = null
+    if (key !== undefined) void this.openKey(key)
+    else if (history !== undefined) this.noteWhileOpen({ history }, showKeyPast(this.follower.citizen, history))
+  }
+
+  protected override narrowTo(prefix: string): void {
+    super.narrowTo(prefix)
+    this.sizes.open(prefix)
+  }
+
+  protected override tools(): Child[] {
+    return [
+      button('Up', () =>
+        location.assign(hrefOf({ view: 'keys', prefix: this.prefix.replace(/(?<![^/])[^/]*\/?$/, '') })),
+      ),
+      button('Sizes', () => void this.sizes.measure(this.follower.citizen, this.level), {
+        title: 'Read all keys of this folder, to see which take the most memory',
+      }),
+      button('Folder history', () => showFolderPast(this.follower.citizen, this.prefix)),
+      button('Deleted keys', () => showDeleted(this.follower.citizen, this.prefix)),
+      button('New key…', () => createKey(this.follower.citizen, this.prefix), { class: 'main' }),
+    ]
+  }
+
+  private get level(): 'linearizable' | 'local' {
+    return pauseOf(this.follower.priests) === 'no majority' ? 'local' : 'linearizable'
+  }
+
+  protected async read(prefix: string, from: string | null, before: KeyPage | null): Promise<KeyPage> {
+    const known = before?.rows ?? []
+    const { citizen, priests } = this.follower
+    // Time also runs under a president that only the page cannot reach.
+    const ballot = pauseOf(priests) === null ? ballotText(presidentOf(priests)?.ballot ?? null) : null
+    const page = await readKeys(citizen, { prefix, from, level: this.level, known, ballot, now: systemClock.now })
+    const isKnown = (row: KeyRow) =>
+      row.isFolder || known.some((one) => !one.isFolder && one.key === row.key && one.version === row.version)
+    for (const row of page.rows) if (before !== null && !isKnown(row)) this.changedAt.set(row, systemClock.now())
+    return page
+  }
+
+  protected nextOf({ next }: KeyPage): string | null {
+    return next
+  }
+
+  protected contents({ rows }: KeyPage): Child[] {
+    const now = systemClock.now()
+    const lines = rows.map((row) => {
+      const { key: id } = row
+      const name = this.linkTo(id, row.isFolder)
+      if (row.isFolder) return { id, cells: [name, '', '', '', ''] }
+      const ttl = row.ttl === null ? '' : timeText(leftOf(row.ttl, now))
+      const isFresh = now - (this.changedAt.get(row) ?? -FRESH_MS) < FRESH_MS
+      const cells = [name, html('code', {}, oneLine(row.value)), `${row.version}`, ttl, `${row.lease ?? ''}`]
+      return { id, cells, attributes: { class: isFresh ? 'changed' : null } }
+    })
+    const count = storeOf(this.follower.priests)?.keys
+    const all = count === undefined ? '' : `Keys in the whole store: ${countText(count)}. `
+    const stale = this.level === 'local' ? 'This is what one priest knows, and may be out of date.' : ''
+    if (rows.length === 0) return [remark(`No key is here. ${all}${stale}`)]
+    return [table(['key', 'value', 'version', 'TTL', 'lease'], lines), remark(`${all}${stale}`)]
+  }
+
+  private linkTo(name: string, isFolder: boolean): Child {
+    if (isFolder) return link({ view: 'keys', prefix: name }, oneLine(name), 'link folder')
+    return link({ view: 'keys', prefix: this.prefix, key: name }, oneLine(name), 'link', () => void this.openKey(name))
+  }
+
+  private async openKey(key: string): Promise<void> {
+    this.noteWhileOpen({ key }, await editKey(this.follower.citizen, key, this.level))
+  }
+
+  /** The address names what a dialog shows, so that it can be copied. */
+  private noteWhileOpen(what: Pick<Place, 'key' | 'history'>, dialog: HTMLDialogElement): void {
+    const note = (shown: typeof what) =>
+      placeNow().view === 'keys' && notePlace({ view: 'keys', prefix: this.prefix, ...shown })
+    note(what)
+    dialog.addEventListener('close', () => note({}))
+  }
+}

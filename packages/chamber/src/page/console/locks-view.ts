@@ -1,0 +1,118 @@
+import type { ListedLock, LockHolder } from '@paxon/citizen'
+import { systemClock } from '@paxon/messenger'
+import { type ClientIdentity, type ClientList, clientLabel, leasesOf, withClients } from '@paxon/wire'
+import type { Follower } from '../../live/follower.js'
+import { ROWS } from '../../live/keys.js'
+import { pauseOf } from '../../live/live-scene.js'
+import { RefreshedAnswer } from '../../live/refreshed-answer.js'
+import { countText, oneLine, timeText } from '../../live/value-texts.js'
+import { button, type Child, html, remark, table } from '../elements.js'
+import { CLIENTS_MS, clientLink, untoldNotes } from './clients.js'
+import { askFirst } from './dialog.js'
+import { ListView } from './list-view.js'
+
+/** So many of those who hold one lock, and of those who wait for it, are named. */
+const NAMED_MAX = 20
+
+interface LockPage {
+  readonly locks: readonly ListedLock[]
+  /** How many locks come before the next page; null for the last one. */
+  readonly next: number | null
+  readonly readAt: number
+}
+
+/** What priests have said of those who keep these leases. */
+interface Keepers {
+  readonly leases: readonly number[]
+  readonly list: ClientList
+}
+
+/** The locks with a prefix, their holders, and who waits. */
+export class LocksView extends ListView<LockPage, number> {
+  /** They are asked for apart from the locks, so that a slow priest delays only the names. */
+  private readonly keepers: RefreshedAnswer<Keepers>
+  private leases: number[] = []
+
+  constructor(follower: Follower, onChange: () => void) {
+    super('locks', follower, onChange)
+    this.keepers = new RefreshedAnswer<Keepers>(async () => {
+      const { leases } = this
+      return { leases, list: await follower.askClients({ leases }) }
+    }, onChange)
+  }
+
+  protected async read(prefix: string, start: number | null): Promise<LockPage> {
+    const locks: ListedLock[] = []
+    let count = 0
+    for await (const lock of this.follower.citizen.listLocks({ prefix })) {
+      if (locks.length === ROWS) return { locks, next: count, readAt: systemClock.now() }
+      if (count++ >= (start ?? 0)) locks.push(lock)
+    }
+    return { locks, next: null, readAt: systemClock.now() }
+  }
+
+  protected nextOf({ next }: LockPage): number | null {
+    return next
+  }
+
+  protected contents({ locks, readAt }: LockPage): Child[] {
+    const isLost = pauseOf(this.follower.priests) === 'no majority'
+    const stale = isLost ? [remark('This was read while there was a majority, and may be out of date.')] : []
+    if (locks.length === 0) return [remark('Nobody holds a lock here, or waits for one.'), ...stale]
+    const shown = ({ holders, waiting }: ListedLock) => ({
+      holders: holders.slice(0, NAMED_MAX),
+      waiting: waiting.slice(0, NAMED_MAX),
+    })
+    this.leases = leasesOf(locks.map(shown))
+    void this.keepers.refresh(`${Math.floor(systemClock.now() / CLIENTS_MS)}`)
+    const { leases: asked = [], list = null } = this.keepers.answer ?? {}
+    const isForbidden = list?.untold.some(({ why }) => why === 'forbidden')
+    const keeperOf = ({ lease, client }: { lease: number; client: ClientIdentity | null }): Child[] => {
+      if (isForbidden) return []
+      return [
+        html(
+          'p',
+          { class: 'keeper' },
+          client ? clientLink(client) : asked.includes(lease) ? `client ${clientLabel(null)}` : '…',
+        ),
+      ]
+    }
+    const rows = withClients(locks, list ?? { clients: [] }).map(({ name, holders, waiting }) => {
+      const holding = named('ul', holders, (holder) => [
+        `, token ${holder.token}, held for at least ${timeText(holder.heldMs + systemClock.now() - readAt)} `,
+        button('Free…', () => this.askFree(name, holder, holder.client), {
+          'aria-label': `Free ${name}, token ${holder.token}`,
+        }),
+        ...keeperOf(holder),
+      ])
+      return { id: name, cells: [oneLine(name), holding, waiting.length === 0 ? '' : named('ol', waiting, keeperOf)] }
+    })
+    return [...(list === null ? [] : untoldNotes(list)), table(['lock', 'held by', 'waiting'], rows), ...stale]
+  }
+
+  private askFree(name: string, { token, lease, value }: LockHolder, client: ClientIdentity | null): void {
+    const who =
+      client === null
+        ? value || `Lease ${lease}`
+        : `${value && `${value}, that is `}${clientLabel(client)}${value && ','}`
+    const why = `${who} holds ${name} with token ${token}. If it still runs, it gets no time to stop, and may go on working while the next one has the lock.`
+    askFirst('Free this lock?', why, 'Free', async () => {
+      const { freed } = await this.follower.citizen.freeLock(name, { token, lease })
+      return freed > 0 ? null : 'Nothing was freed: this holder does not have the lock any more.'
+    })
+  }
+}
+
+/** The first of those who hold a lock or wait for it. */
+function named<W extends ListedLock['waiting'][number]>(
+  tag: 'ul' | 'ol',
+  all: readonly W[],
+  more: (one: W) => Child[],
+): HTMLElement {
+  const items = all.slice(0, NAMED_MAX).map((one) => {
+    const who = `${one.value && ' '}${one.mode === 'shared' ? 'shared, ' : ''}lease ${one.lease}`
+    return html('li', { 'data-name': one.lease }, html('b', {}, oneLine(one.value)), who, ...more(one))
+  })
+  const rest = all.length > NAMED_MAX ? [remark(`and ${countText(all.length - NAMED_MAX)} more`)] : []
+  return html('div', {}, html(tag, {}, ...items), ...rest)
+}
