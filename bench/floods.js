@@ -13,7 +13,12 @@ import { startServed } from './product.js'
 import { machine, median, whole } from './report.js'
 
 const [clone = '-', seconds = '5', ...named] = process.argv.slice(2)
-const ROUNDS = 9
+const PLAIN = {
+  'gets, 1 in flight': [1, (citizen) => citizen.get('plan')],
+  'gets, 64 in flight': [64, (citizen) => citizen.get('plan')],
+  'lists, 16 in flight': [16, (citizen) => citizen.page({ prefix: 'items/' }, { limit: 2_000 })],
+}
+const ROUNDS = 5
 /** Of the quiet client over HTTP, where each carries one request at a time. */
 const CONNECTIONS = 64
 const PLACES = ['president', 'follower']
@@ -37,11 +42,13 @@ async function beside(kind, { cluster, decree }, where) {
   const read = kind.includes('HTTP') ? readerOverHttp(cluster, priest) : () => quiet.get('plan')
   await Promise.all(Array.from({ length: CONNECTIONS }, read))
   const flooder = await flood(cluster, kind, [priest], decree)
+  const begin = performance.now()
   const ms = await latenciesOf(read)
   const { done, failed } = await flooder.stop()
+  const perSecond = (1000 * done) / (performance.now() - begin)
   quiet.close()
   const p99 = ms[Math.ceil(0.99 * ms.length) - 1]
-  return `median ${whole(median(ms))} ms, p99 ${whole(p99)} ms (flooder: ${done} done, ${failed} failed)`
+  return `median ${whole(median(ms))} ms, p99 ${whole(p99)} ms (flooder: ${whole(perSecond)}/s, ${failed} failed)`
 }
 
 function readerOverHttp(cluster, priest) {
@@ -58,7 +65,7 @@ function readerOverHttp(cluster, priest) {
     })
 }
 
-async function plainReads(sides, where, inFlight) {
+async function plainReads(sides, where, [inFlight, read]) {
   const citizens = []
   for (const { cluster, connect } of sides) {
     const president = await cluster.president()
@@ -68,7 +75,7 @@ async function plainReads(sides, where, inFlight) {
   const rates = sides.map(() => [])
   for (let round = -2; round < ROUNDS; round++)
     for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
-      const { perSecond } = await load([citizens[side]], inFlight, 0.5, (citizen) => () => citizen.get('plan'))
+      const { perSecond } = await load([citizens[side]], inFlight, 0.5, (citizen) => () => read(citizen))
       if (round >= 0) rates[side].push(perSecond)
     }
   for (const citizen of citizens) citizen.close()
@@ -84,8 +91,8 @@ await runBenchmark(async (folder, started) => {
     sides.push({ ...side, decree: await stock(side.cluster), title: dir ? 'the other version' : 'this version' })
   }
   for (const where of sides.length > 1 && (named.length === 0 || named.includes('none')) ? PLACES : [])
-    for (const inFlight of [1, 64])
-      console.log(`gets at the ${where}, ${inFlight} in flight: ${await plainReads(sides, where, inFlight)}`)
+    for (const [title, reads] of Object.entries(PLAIN))
+      console.log(`${title}, at the ${where}: ${await plainReads(sides, where, reads)}`)
   for (const kind of FLOODS.filter((kind) => named.length === 0 || named.includes(kind)))
     for (const where of PLACES)
       for (const side of sides) {

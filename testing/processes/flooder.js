@@ -34,7 +34,7 @@ const FLOODS = {
     (citizen) => citizen.transact({ if: [{ key: 'items/0', is: 'other' }], then: [], else: [{ get: 'items/0' }] }),
   ],
   connections: [64, (_citizen, _i, url) => connectBriefly(url)],
-  'lists over HTTP': [200, (_citizen, _i, url) => listOverHttp(url)],
+  'lists over HTTP': [64, (_citizen, _i, url) => overHttp(url, 'list', { ...items, limit })],
 }
 
 const [count, call] = FLOODS[kind] ?? [0, null]
@@ -43,6 +43,9 @@ const ended = { done: 0, failed: 0 }
 const end = () => process.stdout.write(`${JSON.stringify({ event: 'ended', ...ended })}\n`, () => process.exit())
 process.on('SIGTERM', end)
 setTimeout(end, 60_000)
+// Its connections are made a few at a time, since handshakes are another kind of flood.
+for (let open = 8; kind.includes('HTTP') && open <= count; open += 8)
+  await Promise.all(urls.flatMap((url) => Array.from({ length: open }, () => overHttp(url, 'get', { key: 'plan' }))))
 for (const url of urls) {
   const citizen = connect(url)
   await citizen.get('plan')
@@ -86,14 +89,14 @@ async function connectBriefly(url) {
   await citizen.get('items/0').finally(() => citizen.close())
 }
 
-/** @param {string} url */
-function listOverHttp(url) {
+/** @param {string} url @param {string} route @param {object} given */
+function overHttp(url, route, given) {
   const headers = { authorization: `Bearer ${httpToken(secret)}`, 'user-agent': name }
   return new Promise((resolve, reject) => {
-    request(`${url.replace('wss:', 'https:')}/v1/list`, { method: 'POST', agent, headers }, (answer) =>
+    request(`${url.replace('wss:', 'https:')}/v1/${route}`, { method: 'POST', agent, headers }, (answer) =>
       answer.resume().on('close', answer.statusCode === 200 ? resolve : reject),
     )
       .on('error', reject)
-      .end(JSON.stringify({ ...items, limit }))
+      .end(JSON.stringify(given))
   })
 }

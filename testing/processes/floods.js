@@ -17,7 +17,7 @@ export const FLOODS = [
 
 /** Writes the 400 kB that floods read. @param {Cluster} cluster under `serve` @returns a decree after them */
 export async function stock(cluster) {
-  const citizen = cluster.citizen()
+  const citizen = cluster.citizen(undefined, { name: 'stock' })
   await citizen.putAll(Array.from({ length: 2_000 }, (_, i) => [`items/${i}`, 'x'.repeat(200)]))
   const { decree } = await citizen.put('plan', 'ready')
   citizen.close()
