@@ -180,7 +180,7 @@ async function startFarEtcd(dir, started) {
 
 async function columnOf({ connect, stop }) {
   const column = []
-  for (const [, row] of ROWS) {
+  for (const [what, row] of ROWS) {
     const clients = []
     const open = async (place) => {
       const client = await connect(place)
@@ -188,6 +188,7 @@ async function columnOf({ connect, stop }) {
       return client
     }
     column.push((await row(open))?.toFixed(1) ?? '')
+    console.error(`${what}: ${column.at(-1)}`)
     await Promise.all(clients.map((client) => client.close()))
   }
   await stop()
