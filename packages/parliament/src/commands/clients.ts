@@ -44,7 +44,7 @@ export const clients = command({
     // Each priest that tells its clients names this command among them.
     const exit = list.clients.length > 0 ? EXIT.DONE : EXIT.NOT_DONE
     if (json) print(true, list, '')
-    else if (exit === EXIT.DONE) await printLines(tableOf(list, values.all ? list.clients.length : SHOWN_MAX))
+    else if (exit === EXIT.DONE) await printLines(tableOf(list, values.by === 'load' ? 'recent' : 'total', values.all))
     if (!json) for (const { message } of list.untold) printNote(message)
     return exit
   },
@@ -52,12 +52,15 @@ export const clients = command({
 
 const mostWrittenFirst = (a: ListedClient, b: ListedClient): number => b.total.writtenBytes - a.total.writtenBytes
 
-const HEADS = ['reads', 'writes', 'refused', 'written', 'sent']
+const HEADS = ['reads', 'writes', 'refused', 'written', 'received']
 
-/** Two lines for each client. Any client chooses its name and its keys, so they are escaped also in a pipe. */
-function tableOf({ clients, recentMs, leftOut }: ClientList, most: number): string[] {
-  const shown = clients.slice(0, most)
-  const rows = shown.map(({ recent: { reads, writes, refusals, writtenBytes, sentBytes } }) => [
+/**
+ * Two lines for each client. Any client chooses its name and its keys, so they are escaped also in a pipe.
+ * @param counts those by which the list is ordered
+ */
+function tableOf({ clients, recentMs, leftOut }: ClientList, counts: 'recent' | 'total', showsAll: boolean): string[] {
+  const shown = showsAll ? clients : clients.slice(0, SHOWN_MAX)
+  const rows = shown.map(({ [counts]: { reads, writes, refusals, writtenBytes, sentBytes } }) => [
     ...[reads, writes, refusals].map(String),
     ...[writtenBytes, sentBytes].map(sizeText),
   ])
@@ -66,7 +69,7 @@ function tableOf({ clients, recentMs, leftOut }: ClientList, most: number): stri
     withoutControls([...widths.map((width, at) => (cells[at] ?? '').padStart(width)), text].join('  '))
   const more = clients.length - shown.length
   return [
-    line(HEADS, `in the last ${Math.ceil(recentMs / 1_000)} s`),
+    line(HEADS, counts === 'total' ? 'since each has come' : `in the last ${Math.ceil(recentMs / 1_000)} s at most`),
     ...shown.flatMap((client, at) => [line(rows[at] ?? [], clientLabel(client)), line([], `  ${detailsOf(client)}`)]),
     ...(more > 0 ? [`${more} more are shown with --all`] : []),
     ...(leftOut > 0 ? [`at least ${leftOut} more, which are less busy, did not fit into the answers`] : []),
@@ -79,7 +82,6 @@ function detailsOf(client: ListedClient): string {
   return [
     `at ${priests.join(', ')} for at least ${timeText(ageMs)}`,
     total.connects > 1 && counted(total.connects, 'connect'),
-    total.writtenBytes > 0 && `${sizeText(total.writtenBytes)} written in all`,
     lastKey !== null && `last key "${lastKey}"`,
     watches > 0 && `${watches} ${watches === 1 ? 'watch' : 'watches'}`,
     leaseCount > 0 && counted(leaseCount, 'lease'),

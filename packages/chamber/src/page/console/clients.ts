@@ -108,7 +108,7 @@ export class BusiestPanel {
       })
       return [
         table(['client', ...COUNTS, 'last key'], rows),
-        remark(`The counts are of the last ${timeText(recentMs)}.`),
+        remark(`The counts are of the last ${timeText(recentMs)} at most.`),
       ]
     }
     patch(
@@ -175,7 +175,7 @@ export class ClientsView {
     return [
       rows.length === 0 ? html('p', {}, 'No such client is known.') : table(heads, rows),
       remark(
-        `${countOf(clients.length, 'client')} in all.${more} The counts are of the last ${timeText(recentMs)}. A client chooses its name, host and process id itself, and only its address and entry are proven.`,
+        `${countOf(clients.length, 'client')} in all.${more} The counts are of the last ${timeText(recentMs)} at most. A client chooses its name, host and process id itself, and only its address and entry are proven.`,
       ),
       ...pageTurns(page, page < last, (to) => this.turnTo(to)),
     ]
