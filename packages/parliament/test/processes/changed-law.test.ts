@@ -43,6 +43,8 @@ test('under up an edit needs only an orderly end, and after a kill neither up no
   expect(await call('call', 'deposit', 'ada', '10')).toEqual({ code: 0, said: [{ result: 9 }] })
   expect((await call('ask', 'balance', 'ada')).said).toEqual([{ result: 109 }])
   await island.becomes('alpha', 'has bound all', ({ ownLaw, passed }) => ownLaw?.boundTo === passed)
+  // The status tells that before it is on the disk. This decree is synced behind the digest.
+  await call('call', 'deposit', 'bob', '1')
   await haveEnded([await island.signal('alpha', 'SIGKILL')])
   await call('down')
 
