@@ -50,21 +50,16 @@ async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readon
 /** Any client chooses names and values, so tabs and line ends in them are escaped. */
 function linesOf({ name, holders, waiting }: ListedLock): string[] {
   const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
-  const who = ({ lease, value, client }: LockWaiter & { readonly client?: ClientIdentity | null }) => [
-    `lease ${lease}`,
-    value,
-    ...(client === undefined ? [] : [clientLabel(client)]),
-  ]
+  // Scripts read the columns by their place, also from the end. So the program gets no column of its own.
+  const by = ({ client }: LockWaiter & { readonly client?: ClientIdentity | null }) =>
+    client === undefined ? '' : ` by ${client === null ? 'a program that is not known' : clientLabel(client)}`
   return [
-    ...holders.map((holder) =>
-      line(
-        `held for at least ${Math.floor(holder.heldMs / 1_000)} s`,
-        holder.mode,
-        `token ${holder.token}`,
-        ...who(holder),
-      ),
-    ),
-    ...waiting.map((waiter) => line('waited for', waiter.mode, 'no token', ...who(waiter))),
+    ...holders.map((holder) => {
+      const { mode, token, lease, heldMs, value: who } = holder
+      const held = `held for at least ${Math.floor(heldMs / 1_000)} s${by(holder)}`
+      return line(held, mode, `token ${token}`, `lease ${lease}`, who)
+    }),
+    ...waiting.map((each) => line(`waited for${by(each)}`, each.mode, 'no token', `lease ${each.lease}`, each.value)),
   ]
 }
 

@@ -77,7 +77,7 @@ test('readers run together; locks lists them, and unlock takes the lock from one
   const listed = (await terminal.json(['locks', 'shelf/', ...at])) as unknown as ListedLock[]
   expect(listed).toMatchObject([{ name: 'shelf/a', holders: [{ mode: 'shared' }, { mode: 'shared' }], waiting: [] }])
   const lines = (await terminal.run(['locks', 'shelf/', ...at])).stdout.trim().split('\n')
-  expect(lines.map((line) => line.split('\t').length)).toEqual([7, 7])
+  expect(lines.map((line) => line.split('\t').length)).toEqual([6, 6])
 
   const { token, lease } = listed[0]?.holders[0] ?? {}
   const unlock = (...flags: readonly string[]) => terminal.run(['unlock', 'shelf/a', ...at, ...flags])
