@@ -138,7 +138,7 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
   }
 }
 
-/** @example clientLabel(client) // → 'billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)' */
+/** One line, such as `billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)`. */
 export function clientLabel(client: ClientIdentity | null): string {
   if (client === null) return 'not known'
   const { via, name, host, pid, address, entry, connections } = client

@@ -114,6 +114,8 @@ test('without a president a stream ends, and calls are 503', async () => {
   island = await HttpIsland.start({ priests: 2, limits: { outOfTouchMs: 200 } })
   await island.call('put', { key: 'k', value: '' })
   const lines = linesOf(await island.open('/v1/watch?key=k'))
+  // A follower passes the answer to a put on before it knows that the decree has passed. Its state shows that it does.
+  expect((await lines.next()).value).toMatchObject({ kind: 'state', entries: [{ key: 'k' }] })
   island.priests[1]?.setPresent(false)
   let last: unknown
   for await (const line of lines) last = line
