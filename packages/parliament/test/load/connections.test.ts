@@ -110,7 +110,8 @@ test('OVERLOADED: a citizen that reads no replies is disconnected once 8 MiB wai
   await island.pass(5)
   island.hub.cut('alpha', 'citizen')
   const asked = { type: 'inquiry', level: 'local', seen: 0, left: 5_000, body: getQuestion('large') } as const
-  for (let frame = 0; frame < 35; frame++) {
+  // The first 16,384 reads wait, and the errors for the others fill the connection.
+  for (let frame = 0; frame < 80; frame++) {
     slow.say(...Array.from({ length: 1_000 }, (_, at) => ({ ...asked, id: 1_000 * frame + at + 1 })))
     await island.pass(1)
   }

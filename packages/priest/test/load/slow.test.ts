@@ -144,12 +144,14 @@ test('a citizen that keeps asking and reads nothing gets errors and is then disc
   const unread = bytesSent(island, president.name, 'citizen')
   const question = getQuestion('large')
   let before = -1
-  for (let round = 0; unread() > before; round++) {
+  // Its reads wait from 2 MiB on. Only when too many are open does it get errors, which fill the rest.
+  for (let round = 0; unread() > before || (unread() < 3 * MIB && round < 500); round++) {
     before = unread()
     for (let i = 0; i < 1_000; i++)
       citizen.ask({ type: 'inquiry', level: 'local', seen: 0, left: 5_000, body: question })
     await island.pass(1)
     if (round % 10 === 0) expect(await writer.session()).toBeGreaterThan(session)
+    if (round === 3) expect(unread()).toBeLessThan(3 * MIB)
   }
   expect(unread()).toBeGreaterThan(4 * MIB)
   expect(unread()).toBeLessThan(9 * MIB)

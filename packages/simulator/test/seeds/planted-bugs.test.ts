@@ -241,7 +241,7 @@ const onlyLosses =
 describe('a planted bug in the treatment of lost ledgers is found:', () => {
   it('a priest votes after its ledger was wiped, without a seat', async () => {
     jest.spyOn(OwnSeat.prototype, 'learnerReason', 'get').mockReturnValue(null)
-    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ wipe: 600, kill: 600 }) })
+    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ wipe: 600, kill: 600 }) }, 12, 'no progress')
     expect(ending).toBe('wrong')
     expect(why).toMatch(/sent a (LastVote|Voted|NextBallot) without having a seat/)
   })

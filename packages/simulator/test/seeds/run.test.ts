@@ -5,8 +5,8 @@ import { Chance } from '../../src/world/chance.js'
 import { Trace } from '../../src/world/trace.js'
 import { RESTART_SHARE } from '../../src/world/watchers.js'
 
-/** Appended to the text of each error. */
-let mockErrorSuffix = ''
+/** Changes the text of each error. */
+let mockReworded = (text: string) => text
 
 jest.mock('../../../wire/src/error-codes.js', () => {
   const actual = jest.requireActual<typeof import('../../../wire/src/error-codes.js')>(
@@ -14,7 +14,7 @@ jest.mock('../../../wire/src/error-codes.js', () => {
   )
   class ParliamentError extends actual.ParliamentError {
     constructor(...[code, message, outcome, options]: ConstructorParameters<typeof actual.ParliamentError>) {
-      super(code, `${message}${mockErrorSuffix}`, outcome, options)
+      super(code, mockReworded(message), outcome, options)
     }
   }
   return { ...actual, ParliamentError }
@@ -32,7 +32,7 @@ beforeAll(async () => {
 
 afterEach(() => {
   jest.restoreAllMocks()
-  mockErrorSuffix = ''
+  mockReworded = (text) => text
 })
 
 describe('a parliament from one seed', () => {
@@ -118,8 +118,27 @@ describe('the trace hash', () => {
 
   it('does not change if an error text is reworded', async () => {
     expect(short.calls.none).toBeGreaterThan(0)
-    mockErrorSuffix = ', in many other words'.repeat(20)
+    mockReworded = (text) => text.toUpperCase()
     expect((await simulate(SHORT)).trace).toBe(short.trace)
+  })
+
+  // Between priests a longer text can move a ping, since the messenger counts its bytes.
+  it('does not change if an error for a citizen gets longer', async () => {
+    const withOnePriest = (plan: Plan): Plan => ({
+      ...SHORT.changePlan(plan),
+      priests: plan.priests.slice(0, 1),
+      citizens: plan.citizens.map((citizen) => ({ ...citizen, at: ['alpha'] })),
+      faults: { kill: 300 },
+      lastingFaults: null,
+      gray: null,
+      rival: null,
+      limits: { requestLimits: { waitingMax: 1 } },
+    })
+    const run = () => simulate({ ...SHORT, changePlan: withOnePriest })
+    const { trace, calls } = await run()
+    expect(calls.none).toBeGreaterThan(0)
+    mockReworded = (text) => text + ', in many other words'.repeat(20)
+    expect((await run()).trace).toBe(trace)
   })
 
   it('changes if a priest decides differently', async () => {
