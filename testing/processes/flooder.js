@@ -1,5 +1,5 @@
 /**
- * A program that has run wild: node flooder.js KIND CHARTER DECREE URL... It floods these priests until SIGTERM, and for
+ * A program gone wild: node flooder.js KIND CHARTER DECREE URL... It floods these priests until SIGTERM, and for
  * a minute at most. floods.js starts it.
  */
 import { readFileSync } from 'node:fs'

@@ -140,7 +140,7 @@ const requestSchema = () =>
       /** A priest that forwards it says which of its citizens asks, for their turns. Priests before 0.8 ignore that. */
       client: numberSchema.optional(),
       /**
-       * A priest that forwards it names the ballot above which it has promised nothing. From a citizen it means nothing,
+       * A priest that forwards it names the ballot above which it has promised nothing. A citizen cannot give it,
        * and priests before 0.8 ignore it.
        */
       vouch: z.tuple([numberSchema, z.string()]).readonly().optional(),

@@ -15,7 +15,7 @@ function marked(lastResorts = ['gamma'], priests = 3): Chamber {
   return chamber
 }
 
-/** The president hands over as it does for a citizen, whose last request reaches the new president only if `isAsked`. */
+/** The president hands over for a citizen, whose last request reaches the new president only if `isAsked`. */
 function handOver(chamber: Chamber, name: string, isAsked = false): void {
   const wish = { type: 'Preside', name: nameOf(name) } as const
   chamber.step(presidentOf(chamber), wish)
