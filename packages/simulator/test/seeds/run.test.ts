@@ -132,7 +132,7 @@ describe('the trace hash', () => {
       lastingFaults: null,
       gray: null,
       rival: null,
-      limits: { requestLimits: { waitingMax: 1 } },
+      limits: { bounds: {}, requestLimits: { waitingMax: 1 } },
     })
     const run = () => simulate({ ...SHORT, changePlan: withOnePriest })
     const { trace, calls } = await run()
