@@ -10,8 +10,6 @@ const ALARM = /\[(\d\d:\d\d:\d\d\.\d+)\] (WARN|ERROR|FATAL): /
 const FORCE = / (kill (?!god)|pause |disconnect )|^parliament absent /
 /** A true report of a busy machine. What follows from it is like the loss of a priest. */
 const STALL = / stalled: /
-/** Requests pile up whenever the page takes priests away or changes the roll, since the test goes on sending them. */
-const PILED_UP = / (delays|refuses) requests for load; /
 const LOSS =
   / (hears no president|finds \w+ (absent|present)|lost (a connection|\d+ more)|cannot take part: (?!it copies)|is told that)/
 /** For so long a loss may still be told: a silent connection ends after 5 s, and a client's lock after 10 s. */
@@ -36,7 +34,7 @@ export function unexpectedAlarms(output, walked) {
     const steps = walked.filter(({ from, to }) => at >= from && at <= to + AFTERMATH_MS)
     const linesOf = (kind) =>
       steps.flatMap(({ step }) => step.blocks.filter((block) => block.kind === kind).flatMap(({ lines }) => lines))
-    if (STALL.test(line) || PILED_UP.test(line)) return true
+    if (STALL.test(line)) return true
     if (linesOf('output').some((shown) => shown.startsWith('WARN: ') && patternOf(shown).test(line))) return true
     const isForced = linesOf('commands').some((command) => FORCE.test(command))
     return LOSS.test(line) && (isForced || stalls.some((stall) => Math.abs(stall.at - at) <= AFTERMATH_MS))

@@ -5,7 +5,8 @@ import type { Log } from './log.js'
 export function logBusiestClients(log: Log, how: 'refuses' | 'delays', { clients, recentMs }: PriestClients): void {
   const seconds = Math.ceil(recentMs / 1_000)
   const named = clients.length === 0 ? 'none, so ask the other priests' : clients.map(textOf).join('; ')
-  log.warn(
+  // A failover also makes requests wait or fail for a moment, so this is no warning by itself.
+  log.info(
     { event: 'busiest clients', how, recentMs, clients: clients.map(fieldsOf) },
     `${how} requests for load; its busiest clients in the last ${seconds} s: ${named}`,
   )
