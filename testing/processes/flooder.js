@@ -6,6 +6,7 @@ import { readFileSync } from 'node:fs'
 import { Agent, request } from 'node:https'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { createSecureContext } from 'node:tls'
 import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 
@@ -13,7 +14,7 @@ const [kind = '', charter = '', decree = '', ...urls] = process.argv.slice(2)
 const [secret = '', ca = ''] = ['secret', 'ca.crt'].map((file) => readFileSync(join(charter, file), 'utf8').trim())
 const name = `flood of ${kind}`
 const connect = (/** @type {string} */ at) => new Citizen({ at, secret, tls: { ca }, learn: false, name })
-const agent = new Agent({ ca, keepAlive: true })
+const agent = new Agent({ secureContext: createSecureContext({ ca }), keepAlive: !kind.startsWith('connections') })
 const items = { prefix: 'items/' }
 const limit = 2_000
 const value = 'x'.repeat(4_000)
@@ -33,8 +34,9 @@ const FLOODS = {
     2_000,
     (citizen) => citizen.transact({ if: [{ key: 'items/0', is: 'other' }], then: [], else: [{ get: 'items/0' }] }),
   ],
-  connections: [64, (_citizen, _i, url) => connectBriefly(url)],
-  'lists over HTTP': [64, (_citizen, _i, url) => overHttp(url, 'list', { ...items, limit })],
+  connections: [200, (_citizen, _i, url) => connectBriefly(url)],
+  'connections over HTTP': [200, (_citizen, _i, url) => overHttp(url, 'get', { key: 'items/0' })],
+  'lists over HTTP': [200, (_citizen, _i, url) => overHttp(url, 'list', { ...items, limit })],
 }
 
 const [count, call] = FLOODS[kind] ?? [0, null]
@@ -43,9 +45,6 @@ const ended = { done: 0, failed: 0 }
 const end = () => process.stdout.write(`${JSON.stringify({ event: 'ended', ...ended })}\n`, () => process.exit())
 process.on('SIGTERM', end)
 setTimeout(end, 60_000)
-// Its connections are made a few at a time, since handshakes are another kind of flood.
-for (let open = 8; kind.includes('HTTP') && open <= count; open += 8)
-  await Promise.all(urls.flatMap((url) => Array.from({ length: open }, () => overHttp(url, 'get', { key: 'plan' }))))
 for (const url of urls) {
   const citizen = connect(url)
   await citizen.get('plan')

@@ -10,6 +10,7 @@ export const FLOODS = [
   'past',
   'watches',
   'connections',
+  'connections over HTTP',
   'lists over HTTP',
   'failing transactions',
   'writes',

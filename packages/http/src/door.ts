@@ -5,7 +5,7 @@ import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { countRequest, identify } from './counting.js'
 import { ERROR_STATUSES, HttpError } from './error-statuses.js'
-import { HTTP_LIMITS, type HttpLimits, LASTING_SHARES } from './limits.js'
+import { HTTP_LIMITS, type HttpLimits, LASTING_RESERVE, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
 import { bearerOf, refuseForeignPages } from './origins-and-tokens.js'
@@ -45,8 +45,9 @@ export class Door implements HttpDoor {
   private readonly citizens = new Map<string | null, Citizen>()
   /** Also those whose callers have gone, while their calls go on. */
   private readonly open = new Set<OpenRequest>()
-  /** Those of them that watch, or wait for a lock. */
-  private readonly lasting = new Set<OpenRequest>()
+  /** Those of them that watch, or wait for a lock, each with its program; and how many each program has. */
+  private readonly lasting = new Map<OpenRequest, string>()
+  private readonly lastingByProgram = new Map<string, number>()
   private turn: Promise<void> | null = null
   /** Null until the priest leaves. */
   private onFinished: (() => void) | null = null
@@ -86,7 +87,7 @@ export class Door implements HttpDoor {
     const ended = () => {
       request.release()
       this.open.delete(request)
-      this.lasting.delete(request)
+      this.endLasting(request)
       if (this.open.size === 0) this.onFinished?.()
     }
     this.serve(request).then(ended, (error) => {
@@ -149,9 +150,23 @@ export class Door implements HttpDoor {
 
   private admitLasting(request: OpenRequest, share: number): void {
     const { size } = this.lasting
-    if (size >= share * this.limits.connectionsMax)
+    const { program } = request
+    const { connectionsMax } = this.limits
+    const own = this.lastingByProgram.get(program) ?? 0
+    const reserve = own < LASTING_RESERVE.each ? Math.floor(LASTING_RESERVE.share * connectionsMax) : 0
+    if (size >= share * connectionsMax + reserve)
       throw new ParliamentError('OVERLOADED', `${size} watches and waits for locks are open: ask another priest.`)
-    this.lasting.add(request)
+    this.lasting.set(request, program)
+    this.lastingByProgram.set(program, own + 1)
+  }
+
+  private endLasting(request: OpenRequest): void {
+    const program = this.lasting.get(request)
+    if (program === undefined) return
+    this.lasting.delete(request)
+    const left = (this.lastingByProgram.get(program) ?? 1) - 1
+    if (left === 0) this.lastingByProgram.delete(program)
+    else this.lastingByProgram.set(program, left)
   }
 
   /** The requests that arrive together are called together, so that they share a frame, a batch and a sync. */

@@ -29,6 +29,8 @@ export type HttpLimits = typeof HTTP_LIMITS
  * share of the connections. So watches leave room for locks, and both for writes and renewals.
  */
 export const LASTING_SHARES: Readonly<Record<string, number>> = { '/v1/watch': 3 / 4, '/v1/lock': 7 / 8 }
+/** A further share of the connections is for the first few such requests of each program. */
+export const LASTING_RESERVE = { share: 1 / 16, each: 8 }
 
 /** A request is large if it lists keys, or if its body and the last answer on its connection have more bytes. */
 export const LARGE_BYTES = 4 * 1024

@@ -181,6 +181,16 @@ describe('limits', () => {
     expect((await Promise.all(waits)).map(({ status }) => status).sort()).toEqual([200, 503])
   })
 
+  test('a program that takes all places for watches leaves a reserve to others', async () => {
+    island = await HttpIsland.start({ limits: { connectionsMax: 32 } })
+    const watch = async (agent: string) =>
+      (await (await island.raw(head('GET /v1/watch?key=k', `user-agent: ${agent}`))).gets('\r\n\r\n')).split(' ')[1]
+    for (let i = 0; i < 24; i++) expect(await watch('greedy')).toBe('200')
+    const statuses = []
+    for (const agent of ['greedy', 'quiet', 'quiet', 'third']) statuses.push(await watch(agent))
+    expect(statuses).toEqual(['503', '200', '200', '503'])
+  })
+
   test('a caller that leaves too much unread is disconnected', async () => {
     island = await HttpIsland.start({ limits: { unreadBytesMax: 1_000 } })
     const citizen = island.citizen()

@@ -82,7 +82,7 @@ class Bucket {
  * The host that an address counts for. Of an IPv6 address these are the first 64 bits, since a network usually owns
  * all below them.
  */
-function hostOf(address: string): string {
+export function hostOf(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1]
   if (mapped !== undefined) return mapped
   if (!address.includes(':')) return address

@@ -2,6 +2,7 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
 import { pathOf } from '../websocket/http-exchange.js'
+import { HandshakeQueue } from './handshake-queue.js'
 import type { ListenTls } from './option-types.js'
 
 /** The first byte of a handshake. That of an HTTP request is a letter. */
@@ -21,7 +22,7 @@ export interface Acceptor {
  * Lets an HTTP server serve TLS and plain connections at one port. It goes on listening itself, since a server that is
  * only handed its sockets enforces none of its time limits. To be called before others listen for `connection`.
  *
- * @param limitMs how long a client may take until its handshake is complete
+ * @param limitMs how long a client may take to begin its handshake, and then to complete it
  * @param onSecured from now on the requests of this connection come from another socket
  */
 export function acceptTls(
@@ -35,6 +36,7 @@ export function acceptTls(
   const tlsServer = createServer(identity)
   /** By both of their ends, since nothing else leads from a socket of TLS to the one below it. */
   const arrivals = new Map<string, Arrival>()
+  const handshakes = new HandshakeQueue()
 
   server.removeAllListeners('connection').on('connection', arrived)
   tlsServer.on('secureConnection', (secured) => {
@@ -53,8 +55,10 @@ export function acceptTls(
     const ends = endsOf(socket)
     const remote = remoteOf(socket)
     let isHandshaking = false
+    let leaveQueue = () => {}
     const end = () => {
       isHandshaking = false
+      leaveQueue()
       clearTimeout(late)
       socket.off('close', brokenOff)
       if (arrivals.get(ends) === arrival) arrivals.delete(ends)
@@ -74,7 +78,8 @@ export function acceptTls(
       },
     }
     const brokenOff = () => arrival.fail('it broke off its handshake: it has ended, or refuses this certificate')
-    const late = setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
+    const limit = () => setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
+    let late = limit()
     arrivals.set(ends, arrival)
     socket.on('error', () => {}).once('close', brokenOff)
     socket.once('readable', () => {
@@ -83,12 +88,23 @@ export function acceptTls(
       socket.unshift(first)
       if (first[0] !== HANDSHAKE) return arrival.serve(socket)
       isHandshaking = true
-      if (identity !== tls.identity()) {
-        identity = tls.identity()
-        tlsServer.setSecureContext(identity)
-      }
-      tlsServer.emit('connection', socket)
+      // The wait for its turn is not the client's fault.
+      clearTimeout(late)
+      leaveQueue = handshakes.add(socket.remoteAddress ?? '', () => {
+        late = limit()
+        beginHandshake(socket)
+      })
     })
+  }
+
+  function beginHandshake(socket: Socket): void {
+    // A socket tells of its end only later in the turn.
+    if (socket.destroyed) return
+    if (identity !== tls.identity()) {
+      identity = tls.identity()
+      tlsServer.setSecureContext(identity)
+    }
+    tlsServer.emit('connection', socket)
   }
 
   function refuses(request: IncomingMessage, isUpgrade: boolean): boolean {

@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import { ClientRequest } from 'node:http'
+import { createConnection, type Socket } from 'node:net'
 import { connect, type TLSSocket } from 'node:tls'
 import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
 import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
@@ -92,6 +93,24 @@ describe('a port with a certificate', () => {
     expect(await dial(new Side(good), plain.ws)).toEqual(failedWith(/no TLS/))
     expect(plain.accepted.peer).toEqual([])
   })
+})
+
+test('handshakes that arrive together are spread over turns of the event loop, and all succeed', async () => {
+  const { number, http } = await open(new Side(good))
+  const sockets = Array.from({ length: 40 }, () => createConnection(number, '127.0.0.1'))
+  await Promise.all(sockets.map((socket) => once(socket, 'connect')))
+  // The port accepts connections in their order, so it has all of them once it has answered.
+  await fetch(`${http}/live`)
+  let [inThisTurn, most] = [0, 0]
+  const shake = async (socket: Socket) => {
+    const secured = connect({ socket, ca, host: '127.0.0.1' })
+    await once(secured, 'secureConnect')
+    most = Math.max(most, ++inThisTurn)
+    setImmediate(() => (inThisTurn = 0))
+    secured.destroy()
+  }
+  await Promise.all(sockets.map(shake))
+  expect(most).toBeLessThan(sockets.length / 2)
 })
 
 test('a dial gives its socket to the HTTP client only after the handshake', async () => {
