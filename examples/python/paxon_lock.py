@@ -17,7 +17,7 @@ class Refused(Exception):
 
 
 class Unavailable(Exception):
-    """No priest could answer."""
+    """No priest could answer. The message has the reason for each."""
 
 
 class LockLost(Exception):
@@ -32,6 +32,8 @@ class Lock:
 
     # Proxies give up a silent request after a minute. A longer wait asks again, and so goes to the end of the queue.
     wait_per_request = 40.0
+    # A frozen priest is as silent as one at which a request waits, so it must first show within this time that it runs.
+    probe_timeout = 3.0
 
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None):
         self.urls, self.name, self.ttl, self.wait = list(urls), name, ttl, wait
@@ -91,17 +93,27 @@ class Lock:
 
     def _call(self, route, arguments, timeout):
         """Asks one priest after another. Returns when the request was sent that got an answer, and that answer."""
-        urls = self.urls
+        urls, reasons = self.urls, []
         for at, url in enumerate(urls):
             request = urllib.request.Request(f"{url}/v1/{route}", json.dumps(arguments).encode(), self.headers)
-            sent_at = time.monotonic()
             try:
+                if route == "lock":
+                    self._probe(url)
+                sent_at = time.monotonic()
                 with urllib.request.urlopen(request, timeout=timeout) as answer:
                     self.urls = urls[at:] + urls[:at]
                     return sent_at, json.load(answer)
             except urllib.error.HTTPError as answer:
                 if answer.code < 500:
                     raise Refused(json.load(answer)["error"]) from None
-            except (OSError, http.client.HTTPException):
-                pass
-        raise Unavailable(route)
+                reasons.append(f"{url}: {answer}")
+            except (OSError, http.client.HTTPException) as error:
+                reasons.append(f"{url}: {error}")
+        raise Unavailable(f"No priest answered /v1/{route}. " + "; ".join(reasons))
+
+    def _probe(self, url):
+        request = urllib.request.Request(f"{url}/v1/openapi.json", method="HEAD")
+        try:
+            urllib.request.urlopen(request, timeout=self.probe_timeout).close()
+        except urllib.error.HTTPError:
+            pass  # Any answer will do.

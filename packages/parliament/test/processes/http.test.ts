@@ -94,6 +94,19 @@ testWith(
   },
 )
 
+testWith('python3', 'that lock passes a frozen priest, and names a certificate that it does not trust', async () => {
+  island = new Cluster()
+  await island.start()
+  const env = { ...process.env, TOKEN: String((await island.json('token')).token), no_proxy: '*' }
+  // A request for a lock may be silent for 55 s.
+  const options = { cwd: join(ROOT, 'examples/python'), timeout: 40_000 }
+  const main = (more = {}) =>
+    promisify(execFile)('python3', ['-B', 'main.py', ...urls()], { ...options, env: { ...env, ...more } })
+  await expect(main()).rejects.toMatchObject({ stderr: expect.stringContaining('CERTIFICATE_VERIFY_FAILED') })
+  await island.signal('alpha', 'SIGSTOP')
+  expect((await main({ SSL_CERT_FILE: join(island.charter, 'ca.crt') })).stdout).toContain('7 are left')
+})
+
 /** Runs the block of the manual, with 2 s for an answer instead of 60. */
 async function behindNginx(check: (url: string) => Promise<void>): Promise<void> {
   const host = `127.0.0.1:${await freePort()}`
