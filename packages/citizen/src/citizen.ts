@@ -407,6 +407,7 @@ export class Citizen {
    * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen
    * ends. The very first call begins with the changes after the present state, and `ready` tells when that is fixed.
    * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
+   * A consumer of other keys needs another name, or each would move the cursor past the changes of the other.
    * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
    * writes pass together with the cursor. It may run again, so its other effects happen at least once.
    * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs

@@ -163,5 +163,9 @@ export function nameValue(given: unknown): string {
   if (typeof given === 'string') return `the text ${quoted(given)}`
   if (Array.isArray(given)) return 'a list'
   if (typeof given === 'function') return 'a function'
+  if (isThenable(given)) return 'a promise (an await may be missing)'
   return typeof given === 'object' && given !== null ? 'an object' : String(given)
 }
+
+export const isThenable = <T>(given: T | PromiseLike<T>): given is PromiseLike<T> =>
+  typeof given === 'object' && given !== null && 'then' in given && typeof given.then === 'function'

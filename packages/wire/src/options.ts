@@ -1,4 +1,4 @@
-import { nameValue, ParliamentError, quoted } from './error-codes.js'
+import { isThenable, nameValue, ParliamentError, quoted } from './error-codes.js'
 import { nearestName } from './user-text.js'
 
 // Checks of what programs hand over, for those that are written without types. Each error names the argument.
@@ -62,8 +62,9 @@ export function optionChecks(warn: (code: string, message: string) => void) {
   return { checkOptionsOf, warnOfIgnored }
 }
 
+/** A promise has no fields, so a lock that was not awaited would pass for empty options, and fence nothing. */
 const isObject = (given: unknown): given is object =>
-  typeof given === 'object' && given !== null && !Array.isArray(given)
+  typeof given === 'object' && given !== null && !Array.isArray(given) && !isThenable(given)
 
 /** The most fields that are remembered, since their names may come from data. */
 const REMEMBERED_MAX = 1_000
@@ -83,9 +84,13 @@ export function checkOptions(what: string, given: unknown, names: readonly strin
     if (harmless.has(field)) continue
     const meant = optionMeant(name, names)
     if (meant === null && harmless.size < REMEMBERED_MAX) harmless.add(field)
-    if (meant !== null && !(meant in given)) throw badRequest(`"${name}" is not among ${what}: write ${meant}.`)
+    if (meant === null || meant in given) continue
+    const advice = meant === 'deadlineMs' && names.includes('waitMs') ? TIMES_OF_LOCK : meant
+    throw badRequest(`"${name}" is not among ${what}: write ${advice}.`)
   }
 }
+
+const TIMES_OF_LOCK = 'waitMs to limit the wait for the lock, since deadlineMs limits only each request'
 
 /** Names that other libraries have for an option, in small letters. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {

@@ -223,7 +223,7 @@ export class Call {
     const why = last === null ? '' : ` (the last try: ${last.message})`
     const options = last === null ? {} : { cause: last }
     if (this.outcome === 'unknown') {
-      const message = `${after}${why}. The decree may have passed, or may still.`
+      const message = `${after}${why}. One of the tries may have passed, or may still.`
       return new ParliamentError(
         last?.code === LAW_STOPPED ? LAW_STOPPED : 'OUTCOME_UNKNOWN',
         message,

@@ -10,7 +10,16 @@ import {
   VALUE_BYTES_MAX,
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, checkMs, checkOptions, nameValue, type Outcome, ParliamentError, utf8 } from '@paxon/wire'
+import {
+  badRequest,
+  checkMs,
+  checkOptions,
+  isThenable,
+  nameValue,
+  type Outcome,
+  ParliamentError,
+  utf8,
+} from '@paxon/wire'
 import { isRefusedAsUnknown } from '../connection/abilities.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
@@ -92,7 +101,7 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
  */
 export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {
   if (typeof text !== 'string') {
-    const advice = name === 'value' || name === 'to' ? ' For other values use json().' : ''
+    const advice = (name === 'value' || name === 'to') && !isThenable(text) ? ' For other values use json().' : ''
     throw badRequest(`${name} is ${nameValue(text)}: it must be a string.${advice}`)
   }
   // Browsers from before 2023 do not have the method.

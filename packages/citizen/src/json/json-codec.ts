@@ -1,6 +1,5 @@
 import { exactJson, InexactJson, pathText } from '@paxon/law'
-import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
-import { isThenable } from '../keys/time-budget.js'
+import { badRequest, isThenable, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { fingerprint } from './fingerprint.js'
 
 /** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */

@@ -1,6 +1,6 @@
 import { badRequest, type ErrorCode, nameValue, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
-import { Attempt, type Ending } from './attempt.js'
+import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
@@ -27,10 +27,11 @@ export async function atomically<T>(
   parts: UpdateParts,
   work: (tx: Attempt) => T | Promise<T>,
   options?: AtomicallyOptions,
+  call: TxCall = { name: 'atomically', ownSteps: 0 },
 ): Promise<T> {
   if (typeof work !== 'function')
     throw badRequest(`The work of atomically is ${nameValue(work)}: it must be a function that gets the transaction.`)
-  const ending = await new AtomicCall(parts, options).run(work)
+  const ending = await new AtomicCall(parts, options, call).run(work)
   if ('error' in ending) throw ending.error
   return ending.result
 }
@@ -40,11 +41,13 @@ class AtomicCall {
   readonly #parts: UpdateParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
+  readonly #call: TxCall
   #turn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
-  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
+  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined, call: TxCall) {
+    this.#call = call
     this.#fence = termsOf('atomically', options).fence
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
@@ -72,15 +75,17 @@ class AtomicCall {
 
   async #attempt<T>(work: (tx: Attempt) => T | Promise<T>): Promise<{ attempt: Attempt; ending: Ending<T> }> {
     const underWay = new Set<Promise<unknown>>()
-    const attempt = new Attempt(async (key) => {
+    const readKey = async (key: string) => {
       const known = this.#known.get(key)
       if (known !== undefined) return known
       const read = readState(this.#parts, key, this.#budget.rest())
       underWay.add(read)
       return await read
-    }, this.#fence.conditions.length)
+    }
+    const attempt = new Attempt(readKey, this.#fence.conditions.length, this.#call)
+    const { name, ifLate } = this.#call
     try {
-      const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
+      const ending = await this.#budget.awaitProgram(`The function of ${name}`, attempt.run(work), this.#turn, ifLate)
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
@@ -122,7 +127,7 @@ class AtomicCall {
     } catch (error) {
       if (then.length > 0 || !(error instanceof ParliamentError) || error.outcome === 'none') throw error
       const code = error.code === 'OUTCOME_UNKNOWN' ? 'NO_MAJORITY' : error.code
-      const message = `The parliament has not confirmed the reads of atomically (${error.code}). Nothing was written.`
+      const message = `The parliament has not confirmed the reads of ${this.#call.name} (${error.code}). Nothing was written.`
       throw new ParliamentError(code, message, 'none', { cause: error })
     }
   }

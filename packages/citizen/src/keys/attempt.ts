@@ -1,7 +1,6 @@
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { badRequest, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
-import { isThenable } from './time-budget.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
 import { checkWriteOptions } from './write-options.js'
@@ -24,12 +23,22 @@ export interface Tx<Input = string, Output = Input> {
 /** How the program's function has ended. */
 export type Ending<T> = { readonly result: T } | { readonly error: unknown }
 
+/** What the errors of a transaction say of the call that the program has made. */
+export interface TxCall {
+  readonly name: string
+  /** How many of the reads and writes are not the program's. */
+  readonly ownSteps: number
+  /** Advice for a function that has missed its deadline, if the usual one does not fit. */
+  readonly ifLate?: string
+}
+
 /** One run of the function of `atomically`, with what it has read and wants to write. */
 export class Attempt implements Tx {
   readonly reads = new Map<string, KeyState>()
   /** Null deletes the key. They are complete when `run` has resolved with a result. */
   readonly writes = new Map<string, PutStep | null>()
   readonly #read: (key: string) => Promise<KeyState>
+  readonly #call: TxCall
   readonly #asked = new Map<string, Promise<KeyState>>()
   /** Those of `writes` whose value an asynchronous schema still checks. */
   readonly #checks = new Map<PutStep, Promise<PutStep>>()
@@ -41,7 +50,8 @@ export class Attempt implements Tx {
   /** Why the transaction has ended before its function. */
   #cutShortBy: unknown
 
-  constructor(read: (key: string) => Promise<KeyState>, otherConditions: number) {
+  constructor(read: (key: string) => Promise<KeyState>, otherConditions: number, call: TxCall) {
+    this.#call = call
     this.#read = read
     this.#size = otherConditions
   }
@@ -70,7 +80,7 @@ export class Attempt implements Tx {
       for (const key of this.#asked.keys())
         if (!this.reads.has(key))
           throw badRequest(
-            `The function of atomically has returned while it still read ${quoted(key)}: await each get.`,
+            `The function of ${this.#call.name} has returned while it still read ${quoted(key)}: await each get.`,
           )
       for (const [step, check] of this.#checks) {
         const checked = await check
@@ -155,11 +165,13 @@ export class Attempt implements Tx {
       throw new ParliamentError('BAD_REQUEST', message, 'none', { cause })
     }
     if (this.#isOver)
-      throw badRequest(`${quoted(key)} is used after the function of atomically has ended: await all of its work.`)
+      throw badRequest(
+        `${quoted(key)} is used after the function of ${this.#call.name} has ended, so its transaction goes without it, and is not repeated for that: await all of its work.`,
+      )
     if (among.has(key)) return
     if (this.#size === TRANSACTION_SIZE_MAX) {
       this.#excess = badRequest(
-        `With ${quoted(key)}, atomically has more than ${TRANSACTION_SIZE_MAX} reads and writes: divide the work.`,
+        `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`,
       )
       throw this.#excess
     }

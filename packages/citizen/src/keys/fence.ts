@@ -39,11 +39,19 @@ export function fenceIn(options: WriteOptions): Fence {
   if (conditions !== null) return { conditions, lock }
   if (lock !== options)
     throw badRequest(`lock is ${nameValue(lock)}: it must be a lock that is held, with its name and token.`)
-  if (conditionsOf(locks) !== null) throw badRequest('A write has no option "locks": give them as { lock: locks }.')
+  if (conditionsOf(locks) !== null) throw misnamedLock('locks')
   if (typeof token === 'number')
     throw badRequest('A token alone cannot fence a write: give the whole lock as { lock }, or leave the token out.')
   return NO_FENCE
 }
+
+/** For options that are refused. A lock under another name is the likelier mistake than the one that was found. */
+export function misnamedLockIn(options: unknown): ParliamentError | null {
+  const [name] = Object.entries(Object(options)).find(([, value]) => conditionsOf(value) !== null) ?? []
+  return name === undefined ? null : misnamedLock(name)
+}
+
+const misnamedLock = (name: string) => badRequest(`A write has no option "${name}": write { lock: ${name} }.`)
 
 /** @returns null for what is no lock */
 function conditionsOf(lock: unknown): Held[] | null {

@@ -3,7 +3,7 @@ import { badRequest, type OptionNames } from '@paxon/wire'
 import { keyTtlFrom } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { checkCall, OF_EVERY_CALL } from '../options.js'
-import { type Fence, fenceIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
+import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
 import { type Lifetime, PERMANENT } from './write.js'
 
 /** Options of `put`, `cas` and `update`. */
@@ -129,7 +129,11 @@ export function checkWriteOptions(call: WriteCall, given: PutOptions & KeyTtl, h
     return { fence: NO_FENCE, takesTtl }
   }
   const fence = fenceIn(given)
-  checkCall(call, given, fence.lock === given ? { ...names, ...OF_LOCK } : names, { advice })
+  try {
+    checkCall(call, given, fence.lock === given ? { ...names, ...OF_LOCK } : names, { advice })
+  } catch (error) {
+    throw (fence === NO_FENCE && misnamedLockIn(given)) || error
+  }
   return { fence, takesTtl }
 }
 

@@ -43,6 +43,9 @@ export interface Consuming extends Promise<void> {
 /** A batch aims at this time, ms, and at this part of its deadline and of the lock's TTL, since `handle` may block. */
 const BATCH_TIME = { ms: 1_000, part: 1 / 8 }
 
+/** The calls of each citizen, with the signals that end them. */
+const running = new WeakMap<Parts, Map<Job, AbortSignal>>()
+
 export function consume(
   parts: Parts,
   name: string,
@@ -52,8 +55,8 @@ export function consume(
 ): Consuming {
   const ready = settleable()
   ready.promise.catch(() => {})
-  const running = async () => await run(parts, jobFrom(parts, name, what, handle, options), options, ready.resolve)
-  const ended = yielding(parts.clock, running()).then(
+  const checkAndRun = async () => await run(parts, jobFrom(parts, name, what, handle, options), options, ready.resolve)
+  const ended = yielding(parts.clock, checkAndRun()).then(
     () => ready.reject(options.signal?.aborted ? abortedError(options.signal, 'none') : closedError('none')),
     (error) => {
       ready.reject(error)
@@ -96,7 +99,10 @@ function jobFrom(parts: Parts, name: string, what: Watched, handle: Handle, opti
 
 async function run(parts: Parts, job: Job, options: ConsumeOptions, onReady: () => void): Promise<void> {
   const { ttlMs, value, deadlineMs } = options
+  const others = running.get(parts) ?? new Map<Job, AbortSignal>()
+  for (const [other, { aborted }] of others) if (!aborted) refuseSharedCursor(job, other)
   const { signal, detach } = anyOf([options.signal, parts.end.signal, job.givenUp.signal])
+  running.set(parts, others.set(job, signal))
   const ofLead = { onError: job.listener, signal, ttlMs, value, deadlineMs }
   try {
     // The loop of retries begins a moment later, which would be after the program's next write.
@@ -111,8 +117,17 @@ async function run(parts: Parts, job: Job, options: ConsumeOptions, onReady: () 
     if (!signal.aborted) await lead(parts, job.name, term, ofLead)
     job.givenUp.signal.throwIfAborted()
   } finally {
+    others.delete(job)
     detach()
   }
+}
+
+/** A cursor does not name its keys, so only the calls of one citizen can be compared. */
+function refuseSharedCursor({ name, topic }: Job, other: Job): void {
+  if (name === other.name && (topic.key !== other.topic.key || topic.prefix !== other.topic.prefix))
+    throw badRequest(
+      `The consumer ${quoted(name)} already runs for other keys, and each would skip the changes of the other: give this one another name.`,
+    )
 }
 
 /** A majority has confirmed the read, so a consumer without a cursor can begin at its decree. */

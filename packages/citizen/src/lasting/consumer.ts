@@ -12,7 +12,7 @@ import {
 } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import { atomically } from '../keys/atomically.js'
-import type { Attempt, Tx } from '../keys/attempt.js'
+import type { Attempt, Tx, TxCall } from '../keys/attempt.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
 import { type HeldLock, OwnLock } from '../locks/held-lock.js'
@@ -27,6 +27,8 @@ import { type AttemptLimits, type LastingOptions, mayHeal, report } from './retr
 export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 export type OnGap = (state: { readonly decree: number; readonly entries: readonly Entry[] }, lock: HeldLock) => unknown
 
+/** Each commit checks the lock, and reads and writes the cursor. */
+const CONSUME: TxCall = { name: 'consume', ownSteps: 3, ifLate: 'give consume a longer deadlineMs' }
 /** One change gets so many deadlines, since an outage may have used up most of one. */
 const LATE_ATTEMPTS = 3
 /**
@@ -117,11 +119,14 @@ export class Consumer {
   /** Reads the cursor. If somebody has deleted it, the consumer goes on at the decree of that read. */
   async #begin(): Promise<Progress> {
     const { calls, search } = this.#parts
-    const { name } = this.#job
+    const { name, listener } = this.#job
     const { value, decree } = await get(calls, name, this.#limits)
     const progress = progressOf(name, value ?? cursorOf(search.lastSeen.parliament, decree))
-    if (value === null) await this.#commit(progress)
-    else this.#note(value, progress)
+    if (value !== null) this.#note(value, progress)
+    else {
+      report({ onError: listener }, deletedError(name, decree))
+      await this.#commit(progress)
+    }
     return progress
   }
 
@@ -157,10 +162,16 @@ export class Consumer {
       if (changes.length === 1 && (!isLate || this.#countLate() >= LATE_ATTEMPTS)) this.#giveUp(first, batch, error)
       if (!isTooMuch) this.#suspects = { error, piece: Math.ceil(changes.length / PIECES), left: changes.length }
       else if (changes.length > 1) report({ onError: job.listener }, tooMuchError(changes.length, isLate, error))
+      else if (error instanceof ParliamentError) report({ onError: job.listener }, failedAt(first, batch, error))
       return
     }
     backlog.drop(batch.events, progress.count)
     if (used !== null) job.size.passed(changes.length, used.load)
+    if (used?.excess)
+      this.#tell(
+        `The consumer ${quoted(job.name)} has committed ${nameOf(first, batch)} without a write whose error its function has caught: ${textOf(used.excess)}`,
+        used.excess,
+      )
     this.#clear(changes.length)
   }
 
@@ -184,7 +195,9 @@ export class Consumer {
   /** Names the one change of a batch, and ends the call with its error. */
   #giveUp(first: Change, batch: Batch, error: unknown): never {
     const { name, givenUp } = this.#job
-    const words = ['--if', this.#stored.text ?? '', '--', name, textOfProgress(batch.progress)]
+    // A flag that the user appends would not count after `--`.
+    const key = name.startsWith('-') ? ['--', name] : [name]
+    const words = ['--if', this.#stored.text ?? '', ...key, textOfProgress(batch.progress)]
     this.#tell(
       `The consumer ${quoted(name)} stops at ${nameOf(first, batch)}: ${textOf(error)}\nIf that trouble passes, start the consumer again. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: parliament decree cas ${words.map(shellWord).join(' ')}`,
       error,
@@ -216,7 +229,7 @@ export class Consumer {
           )
     }
     try {
-      await atomically(this.#parts, attempt, { ...this.#limits, lock: this.#lock })
+      await atomically(this.#parts, attempt, { ...this.#limits, lock: this.#lock }, CONSUME)
     } catch (error) {
       await this.#outlast(working)
       throw error
@@ -280,7 +293,13 @@ export const isWithin = (topic: Watched, key: string): boolean =>
   topic.key === undefined ? key.startsWith(topic.prefix) : key === topic.key
 
 const movedError = (name: string): ParliamentError =>
-  new ParliamentError('BEHIND', `The cursor ${quoted(name)} was written meanwhile, so the consumer goes on from there.`)
+  new ParliamentError('BEHIND', `The cursor ${quoted(name)} was changed meanwhile, so the consumer reads it again.`)
+
+const deletedError = (name: string, decree: number): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `The cursor ${quoted(name)} was deleted, so the consumer skips all changes up to decree ${decree} that it has not handled.`,
+  )
 
 const nameOf = ({ decree }: Change, { changes }: Batch): string =>
   `the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}`
@@ -293,7 +312,7 @@ const failedAt = (first: Change, batch: Batch, cause: ParliamentError): Parliame
 const tooMuchError = (changes: number, isLate: boolean, cause: unknown): ParliamentError =>
   new ParliamentError(
     'TOO_LARGE',
-    `A batch of ${changes} changes was too ${isLate ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that.`,
+    `A batch of ${changes} changes was too ${isLate ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that, unless one change alone is the cause.`,
     'none',
     { cause },
   )

@@ -147,7 +147,7 @@ export class OwnLock implements HeldLock {
     const place = held.#place
     if (holdMs === undefined || place.isLost) return
     const since = momentOf(clock)
-    const why = `The work has run past its holdMs of ${holdMs} ms: shorten it, or raise holdMs.`
+    const why = `The work has run past its holdMs of ${holdMs} ms. Unless an outage has held it up, shorten it, or raise holdMs.`
     const lose = () => place.lost(new ParliamentError('LEASE_ENDED', why))
     const stop = () => {
       for (const end of endings) end()

@@ -23,7 +23,8 @@ export interface LockOptions extends CallOptions {
   readonly waitMs?: number | undefined
   /**
    * How long a running program may hold the lock, from the grant. Its signal then aborts as for a lost lock, and the
-   * lock is released when the work ends, or a fifth of `ttlMs` later at the latest. Default: no limit.
+   * lock is released when the work ends, or a fifth of `ttlMs` later at the latest. The call itself still waits for the
+   * work. Default: no limit.
    */
   readonly holdMs?: number | undefined
   /** With `shared` this is a reader: it holds the lock together with other readers only. Default `exclusive`. */
@@ -99,7 +100,7 @@ export function checkLockName(name: unknown): void {
 }
 
 function checkLockText(what: 'name' | 'value', text: unknown): void {
-  checkText(what, text)
+  checkText(what === 'value' ? 'value of the lock' : what, text)
   // JSON has at most six bytes for a code unit.
   if (6 * text.length <= LOCK_TEXT_BYTES_MAX) return
   const bytes = utf8(JSON.stringify(text)).length - 2

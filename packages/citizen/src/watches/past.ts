@@ -138,5 +138,5 @@ const interrupted = (what: string): ParliamentError =>
 
 const tooOld = (name: string): ParliamentError =>
   badRequest(
-    `${name} runs a release before 0.8, which cannot tell an earlier state: upgrade it, or read its folder with "parliament export FOLDER".`,
+    `${name} runs a release before 0.8, which cannot tell an earlier state, and no newer priest has answered: start or upgrade one, or read a priest's folder with "parliament export FOLDER".`,
   )

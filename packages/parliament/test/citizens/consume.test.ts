@@ -251,12 +251,15 @@ describe('a batch that is too large', () => {
   })
 })
 
-test('a handler may pass over one change whose value is too large', async () => {
+test('a handler may pass over one change whose value is too large, which is reported', async () => {
   const { bob, soon, consume, storeCursor, comesTo } = await setUp()
   await storeCursor()
   await soon(bob.transact(inOneDecree(orders(3))))
-  void consume(catching(({ key }, tx) => (key === 'o/1' ? tx.put('x', 'x'.repeat(2e6)) : add(tx, 'count', 1))))
+  const onError = jest.fn()
+  const handle = catching(({ key }, tx) => (key === 'o/1' ? tx.put('x', 'x'.repeat(2e6)) : add(tx, 'count', 1)))
+  void consume(handle, { onError })
   await comesTo('count', '2')
+  expect(onError.mock.calls.at(-1)[0].message).toMatch(/"o\/1".*"x"/)
 })
 
 test('a read that fails in an outage is repeated, although the handler wraps its error', async () => {
@@ -355,7 +358,7 @@ describe('a change that the handler throws at', () => {
     expect(onError.mock.calls).toMatchObject([[{ cause: malformed }]])
     const { message } = onError.mock.calls[0][0]
     expect(message).toContain(`"o/${at}" in decree ${(await soon(bob.get(`o/${at}`))).version}`)
-    const [, was = '', to = ''] = /parliament decree cas --if (\S+) -- c (\S+)$/.exec(message) ?? []
+    const [, was = '', to = ''] = /parliament decree cas --if (\S+) c (\S+)$/.exec(message) ?? []
     expect(await soon(bob.cas('c', { if: was, to }))).toMatchObject({ ok: true })
     void consume(failsAt(`o/${at}`))
     await comesTo('count', `${length - 1}`)
@@ -502,4 +505,45 @@ test('a handler that goes on after the signal is told why its writes do not coun
   stop.abort()
   await soon(consuming)
   expect([caught.mock.calls, await read('done')]).toMatchObject([[[{ cause: { code: 'ABORTED' } }]], null])
+})
+
+test('each late attempt at one change is reported', async () => {
+  const { bob, soon, consume, storeCursor, pause } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const onError = jest.fn()
+  await expect(soon(consume(() => pause(300), { deadlineMs: 200, onError }))).rejects.toThrow(/of consume.*deadlineMs/)
+  expect(onError.mock.calls).toMatchObject(Array(3).fill([{ message: expect.stringContaining('"o/1"') }]))
+})
+
+test('the errors of its transaction name consume, and the limit that a handler has', async () => {
+  const { bob, soon, consume, storeCursor } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const handle = jest.fn((_, tx: Tx) => orders(126).map(([key]) => tx.put(`done/${key}`, '')))
+  await expect(soon(consume(handle, { onError() {} }))).rejects.toThrow(/consume.*125/)
+  expect(() => handle.mock.calls[0]?.[1].put('late', '')).toThrow(/of consume.*await/)
+})
+
+test('the changes that a deleted cursor skips are reported', async () => {
+  const { island, bob, soon, consume, storeCursor, comesTo } = await setUp()
+  await storeCursor()
+  const onError = jest.fn()
+  void consume(count, { onError })
+  await island.pass(100)
+  await soon(bob.delete('c').then(() => bob.put('o/1', '')))
+  await island.pass(1_000)
+  await soon(bob.put('o/2', ''))
+  await comesTo('count', '1')
+  expect(onError.mock.calls.at(-1)).toMatchObject([{ code: 'STATE_GONE' }])
+})
+
+test('a name that this citizen uses for other keys is refused until that call is ended', async () => {
+  const { ada, soon, consume } = await setUp()
+  const stop = new AbortController()
+  void consume(count, { signal: stop.signal })
+  const refunds = async () => await ada.consume('c', { prefix: 'refunds/' }, count).ready
+  await expect(soon(ada.consume('c', { prefix: 'refunds/' }, count))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  stop.abort()
+  await expect(soon(refunds())).resolves.toBeUndefined()
 })
