@@ -71,7 +71,7 @@ const printFromPriest = (values: Values<typeof historySettings>, key: string, pr
     const { from, to, since } = await changes.reach()
     if (from > 1 && values.after === null)
       printNote(
-        `for a value that was written before decree ${from} and replaced since, run "parliament export ${withoutControls(shellWord(key))} --before DECREE" with the decree that has replaced it`,
+        `for a value that was written before decree ${from} and replaced since, run "parliament export ${withoutControls(shellWord(key))} --before DECREE" with the decree that has replaced it${values.prefix ? '' : '; that also prints longer keys which begin like this one'}`,
       )
     if (from > to) return `the history begins after decree ${from - 1}`
     return `the history has decrees ${from} to ${to}${since === null ? '' : `, since ${since}`}`
@@ -167,16 +167,23 @@ export const exportKeys = command({
   run: async ({ values, origins, all }) => {
     const [first = '', second = ''] = all
     const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
-    const isSure = all.length === 0 || hasAddress
+    const isSure = all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
     // A word that is nothing on this machine may be a misspelt backup, which must not pass for an empty export.
-    const asksPriest = !namesSource(all) && (isSure || first.endsWith('/') || values.before !== null)
+    const asksPriest = !namesSource(all) && (isSure || hasAddress || first.endsWith('/') || values.before !== null)
     const prefix = utf8Argument('the prefix', asksPriest ? first : second, 'leave its last character out')
-    await (asksPriest ? exportFromPriest(values, prefix, isSure) : exportFromSource(values, first, prefix))
+    if (asksPriest) await exportFromPriest(values, prefix, isSure)
+    else await exportFromSource(values, first, prefix).catch(namesSource(all) ? undefined : mayBePrefix)
     return EXIT.DONE
   },
 })
 
 type ExportValues = Values<typeof exportSettings>
+
+function mayBePrefix(error: unknown): never {
+  if (!(error instanceof ParliamentError)) throw error
+  const advice = 'If you mean a prefix of keys, end it with /, or give --before, --charter or --url as a flag'
+  throw new ParliamentError(error.code, `${error.message}. ${advice}`)
+}
 
 const isFolderOfPriest = (path: string): boolean => existsSync(`${path}/ledger`) && existsSync(`${path}/lock`)
 

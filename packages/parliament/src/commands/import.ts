@@ -79,6 +79,7 @@ export const importKeys = command({
       )
     checkSync(values, prefix, separator)
     const entries = await readEntries(file, { format, prefix, separator, document, onNote: printNote })
+    noteDoubledPrefix(prefix, entries)
     if (values.sync) {
       if (entries.size === 0)
         throw new ParliamentError(
@@ -132,8 +133,18 @@ function checkSync(values: Values<typeof settings>, prefix: string, separator: s
   if (prefix === '') throw refusal('--sync needs a --prefix such as app/, since it deletes all other keys under it')
   if (!isFolder(prefix, separator))
     throw refusal(
-      `--sync would also delete the keys under ${quoted(`${prefix}2/`)}: end the --prefix with / or with the --separator`,
+      `--sync would also delete any keys in a folder with a longer name, like ${quoted(`${prefix}2/`)}: end the --prefix with / or with the --separator`,
     )
+}
+
+/** What `export` and `list` print has whole keys. */
+function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>): void {
+  const [first] = entries.keys()
+  if (prefix === '' || first === undefined) return
+  for (const key of entries.keys()) if (!key.startsWith(prefix, prefix.length)) return
+  printNote(
+    `warning: all keys of the input have the prefix already, so they get it twice, as in ${quoted(first)}. To go back to an earlier state, use "parliament undo"`,
+  )
 }
 
 /** `--prefix config` is mostly meant as `config/`. */

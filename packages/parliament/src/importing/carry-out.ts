@@ -49,7 +49,7 @@ export async function printPlan({ plan, call: { json } }: Job): Promise<number> 
 interface Judging {
   /** Is called after the last write, and gives a key that is not as planned, or null. */
   readonly findConflict?: () => Promise<string | null>
-  /** The plan leaves out all that was asked for, so that it is no success. */
+  /** The plan leaves out what was asked for, so that it is no success. */
   readonly isRefused?: boolean
 }
 
@@ -118,7 +118,9 @@ function noteLeftOut({ leftOut, changes }: Plan): void {
   if (leftOut.length > LEFT_OUT_NAMED_MAX)
     printNote(`${leftOut.length} keys in all are left as they are: --json names all of them`)
   if (changes.length > 0 && leftOut.some(({ why }) => why === 'changedLater'))
-    printNote('so old and new values are mixed: check keys that belong together, such as the items of a list')
+    printNote(
+      'so old and new values are mixed: check keys that belong together, or widen --decrees to the later changes',
+    )
 }
 
 /** It repeats the flags that name the parliament, but not `--url`, which has the secret. */

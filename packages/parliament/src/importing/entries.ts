@@ -30,6 +30,10 @@ export class ImportEntries {
   constructor(text: string, prefix: string) {
     this.text = text
     this.prefix = prefix
+    // The markers are valid lines of a properties file, in which the second side would win.
+    const conflict = text.search(/^<{7} /m)
+    if (conflict >= 0 && /^>{7} /m.test(text.slice(conflict)))
+      throw this.fault(conflict, 'has a merge conflict', 'resolve it, and remove its markers')
   }
 
   add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse'): void {

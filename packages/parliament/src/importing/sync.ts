@@ -34,7 +34,13 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
   // No transaction can check that a prefix has no further keys.
   const findConflict = async () => firstDiffering(job.plan, await makePlan(), entries)
-  return await carryOut(citizen, job, signal, { findConflict })
+  const lacking = job.plan.leftOut.find(({ key }) => entries.has(key))
+  const exit = await carryOut(citizen, job, signal, { findConflict, isRefused: lacking !== undefined })
+  if (lacking !== undefined)
+    printNote(
+      `the prefix does not equal the input, since ${quoted(lacking.key)} will expire: delete such keys, and run the command again`,
+    )
+  return exit
 }
 
 /** A key of the input that has got a lease or a TTL since the first plan is a conflict too. */

@@ -288,6 +288,7 @@ export const decreeOrCursor =
   (placeIn: (text: string) => object | null) =>
   (text: string): number | string => {
     if (placeIn(text) !== null) return text
+    if (text === '') throw new RangeError('give a decree or a cursor, and see whether its key or variable exists')
     try {
       return wholeNumber(0, Number.MAX_SAFE_INTEGER)(text)
     } catch (error) {

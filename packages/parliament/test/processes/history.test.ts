@@ -186,7 +186,7 @@ test('export gives the same from a priest as from its folder, and takes no missp
   expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('TTL or lease of 1 key')
   for (const words of ['paxon.backup', 'island/alpah/', 'paxon.backup --before 2'])
     expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup|alpah/))
-  expect(await run('export nothing --dir island')).toMatchObject({ code: 0, stdout: '' })
+  expect(await run('export nothing/ --dir island')).toMatchObject({ code: 0, stdout: '' })
   expect(await run('export config/ --before 99')).toMatchObject({
     stdout: '',
     stderr: expect.stringContaining('at most'),

@@ -78,6 +78,39 @@ test('--sync is hard to misuse', async () => {
   expect(await deploy('safe.', 'a: {b: 1}', '--separator', '.')).toMatchObject({ code: 0 })
 })
 
+test('a deploy is no success while a key of its file is going to expire', async () => {
+  await citizen.put('brief/log', 'debug', { ttlMs: 600_000 })
+  for (const code of [3, 1])
+    expect(await deploy('brief/', '{log: info, port: 1}')).toMatchObject({
+      code,
+      stderr: expect.stringContaining('"brief/log"'),
+    })
+  await citizen.delete('brief/log')
+  expect(await deploy('brief/', '{log: info, port: 1}')).toMatchObject({ code: 0 })
+})
+
+test.each(['properties', 'env', 'yaml', 'json'])('a merge conflict in a .%s file is named', async (extension) => {
+  writeFileSync(terminal.path(`app.${extension}`), '\r\n<<<<<<< HEAD\r\na=1\r\n=======\r\na=2\r\n>>>>>>> other\r\n')
+  expect(await terminal.run(['import', `app.${extension}`])).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/merge conflict in line 2/),
+  })
+})
+
+test('a prefix that the keys of the input have already is pointed out', async () => {
+  expect((await deploy('twice/', 'twice/a: 1', '--dry-run')).stderr).toContain('"twice/twice/a"')
+  expect((await deploy('twice/', '{twice/a: 1, b: 2}', '--dry-run')).stderr).not.toContain('twice/twice')
+})
+
+test('a misspelt backup does not pass for an empty export, with or without an address', async () => {
+  expect(await terminal.run(['export', 'lost.backup', '--at', url])).toMatchObject({ code: 2 })
+  expect(await terminal.run(['export', 'lost.backup'])).toMatchObject({
+    code: 2,
+    stderr: expect.stringMatching(/prefix/),
+  })
+  expect(await terminal.run(['export', 'lost/', '--at', url])).toMatchObject({ code: 0 })
+})
+
 test('a plain import deletes nothing, and tells of other keys and of a prefix that is no folder', async () => {
   await deploy('plain/', '{a: 1, b: 2}')
   writeFileSync(terminal.path('app.yaml'), 'a: 3')

@@ -40,7 +40,9 @@ export function holdTexts(all: readonly Sighting[]): string[] {
   )
   return [
     ...(late.length > 0
-      ? [`feature level has risen to ${level} and never falls, so --hold-level comes too late at ${namesOf(late)}`]
+      ? [
+          `feature level has risen to ${level} and never falls, so --hold-level comes too late at ${namesOf(late)}; releases that know level ${level} can still run`,
+        ]
       : []),
     ...(holding.length > 0 ? [`feature level stays ${level} while --hold-level is given at ${namesOf(holding)}`] : []),
   ]
