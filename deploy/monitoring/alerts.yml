@@ -1,4 +1,4 @@
-# Alert rules for Prometheus. docs/operations/MONITORING.md says what each alert means, and `runbook` where its steps
+# Alert rules for Prometheus. docs/reference/METRICS.md says what each alert means, and `runbook` where its steps
 # are.
 # A parliament is all priests with the same `job` and `namespace`. The name of the job has `paxon` in it.
 groups:

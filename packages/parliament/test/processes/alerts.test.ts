@@ -267,7 +267,7 @@ test('each alert has a cause here and its steps in the runbook, and a disk is ne
   const namesIn = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name))
   const alerts = namesIn(rules, /- alert: (\w+)/g)
   expect(new Set(CAUSES.flatMap(({ fires }) => fires))).toEqual(alerts)
-  const page = readFileSync(join(MONITORING, '../../docs/operations/MONITORING.md'), 'utf8')
+  const page = readFileSync(join(MONITORING, '../../docs/reference/METRICS.md'), 'utf8')
   expect(namesIn(page, /^\| `(Paxon\w+)`/gm)).toEqual(alerts)
   const linksIn = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name, link]) => [name, link])
   const links = linksIn(rules, /- alert: (\w+).*?runbook: docs\/operations\/(\S+)/gs)
