@@ -25,6 +25,7 @@ const BOUNDS = {
   },
   'disk-slow=500': { demand: `puts must come to take less than ${SLOW_MS} ms`, holds: ({ putMs }) => putMs < SLOW_MS },
   'disk-hangs-one-slow=400': pausesAtMost(6),
+  'marked-hub': pausesAtMost(10),
   'no-dial-out': {
     demand: 'a priest that is ready must take puts',
     holds: ({ probe }) => probe.writes || !probe.isReady,

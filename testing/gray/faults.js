@@ -20,6 +20,7 @@ import { cut, delaySyncs, drop, mendLinks, narrow, PEER_PORT } from './hosts.js'
  * @property {(scene: Scene) => unknown} [prepare] runs before the measurement
  * @property {(scene: Scene) => unknown} strike begins the measurement, which does not end before this has
  * @property {true} [isOfDisks]
+ * @property {true} [marksLast] `last` has `--last-resort`, which etcd lacks
  * @property {true} [isOutage] no lock can be expected to outlast it
  * @property {true} [usesPresident] etcd's client stays at the leader, where Paxon's is too
  * @property {true} [probesFollower] the result says whether `follower` claims to be ready, and whether it is of use
@@ -102,6 +103,12 @@ export const FAULTS = {
   hub: {
     title: 'of five priests, only one follower reaches a majority',
     priests: 5,
+    strike: ({ all }) => drop(all.slice(0, -1), all.slice(0, -1)),
+  },
+  'marked-hub': {
+    title: 'of five priests, only a follower with --last-resort reaches a majority',
+    priests: 5,
+    marksLast: true,
     strike: ({ all }) => drop(all.slice(0, -1), all.slice(0, -1)),
   },
   chain: {

@@ -20,13 +20,17 @@ async function runTrial({ fault: name, etcd, clone, limit, folder }) {
   execFileSync('mount', ['-t', 'tmpfs', 'gray', folder])
   const { hosts, clients } = await createHosts(fault.priests, folder)
   if (fault.isOfDisks) await prepareDisks(hosts, folder)
+  const marked = fault.marksLast && !etcd ? hosts[0] : undefined
+  marked?.runner.push('env', 'PARLIAMENT_LAST_RESORT=true')
   const system = etcd ? startEtcd(hosts, folder, etcd) : await startPaxon(hosts, folder, clone)
   await retry('The servers did not get ready', () => Promise.all(hosts.map(system.ready)))
   await system.put('first', '')
   const writer = new Writer(system)
   await sleep(1_000)
 
-  const president = await retry('Nobody presides', system.president)
+  const president = await retry('Nobody presides', () =>
+    system.president().then((host) => (host === marked ? undefined : host)),
+  )
   const all = [president, ...hosts.filter((host) => host !== president).reverse()]
   const scene = { all, president, follower: all[1], last: all.at(-1), clients, writer, n: fault.n }
   system.route?.(president, president)
