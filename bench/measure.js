@@ -1,39 +1,85 @@
+// @ts-check
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
-import { IN_FLIGHT, median, whole } from './report.js'
+import { eventually } from '../testing/eventually.js'
+import { quantile } from '../testing/figures.js'
+import { ownEnvironment } from '../testing/processes/process.js'
+import { THIS_BUILD } from '../testing/processes/releases.js'
 import { VALUE } from './values.js'
 
+/** @import { Cluster, CitizenOptions } from '../testing/processes/cluster.js' */
 /**
- * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[] }} Measured `perSecond`: operations a second;
- *   `decrees`: operations in all; `latenciesMs`: filled only with one in flight
- *
+ * @typedef {object} CommonCalls what Paxon and etcd do in different ways
+ * @property {(prefix: string) => Promise<number>} copy reads the first copy of a mirror, and gives its size
+ * @property {(name: string) => Promise<{ release(): unknown }>} queueFor waits for a lock
+ * @property {() => Promise<number>} position gives the number of the last write
+ * @property {(prefix: string, onPut: (key: string) => void, after: number) => Promise<() => unknown>} watchPuts gives
+ *   the function that ends the watch
+ */
+/**
+ * @typedef {import('paxon/client').Citizen & CommonCalls} Client that of a peer has only the calls that its cases need
+ * @typedef {(client: Client, worker: number) => (n: number) => Promise<unknown>} OperationOf what one worker repeats
+ * @typedef {{ perSecond: number, decrees: number, latenciesMs: number[], eventsMs?: number[] }} Measured `decrees`:
+ *   operations in all; `latenciesMs`: filled only with one in flight
+ * @typedef {<T extends { stop(): unknown }>(starting: T | Promise<T>) => Promise<T>} Started has it stopped at the end
+ */
+/**
  * @typedef {object} Side a running system that is measured
  * @property {number[]} pids of its servers
- * @property {() => Promise<void>} stop
- * @property {(options?: { at?: string, learn?: boolean, inFlight?: number }) => Promise<object>} [connect] gives a new
- *   client, with the calls of a `Citizen` that its loads need
- * @property {(inFlight: number, seconds: number, value?: string) => Promise<Measured>} [load] instead of `connect`
- * @property {() => Promise<void> | void} [tidy] removes what a measurement has left behind
+ * @property {() => Promise<unknown>} stop
+ * @property {(options?: CitizenOptions & { inFlight?: number, isBare?: boolean }) => Promise<Client>} connect
+ * @property {(inFlight: number, seconds: number, value?: string) => Promise<Measured>} [load] the baseline has this
+ *   instead of clients
+ * @property {string[] | Map<string, string>} [urls] of its servers
+ * @property {() => Promise<string>} [leader] gives one of `urls`
+ * @property {Cluster} [cluster] of Paxon
+ * @property {{ at: string[], ca: string }} [secure] the ports of etcd that have TLS
+ * @property {() => number} [bookBytes] the size of its messagebooks
+ * @property {() => unknown} [tidy] removes what a load has left behind
  * @property {string} [about] its programs and their versions
  */
 
-/** The key of the n-th write: one of a thousand, in turn. @param {number} n */
-export const keyOf = (n) => `key-${n % 1000}`
-
-const putsOf = (client) => (n) => client.put(keyOf(n), VALUE)
+/**
+ * Runs a benchmark and ends the process. However it ends, `over` is aborted, its servers are stopped and its folder is
+ * removed.
+ *
+ * @param {(folder: string, started: Started, over: AbortSignal) => Promise<void>} benchmark
+ */
+export async function runBenchmark(benchmark) {
+  // The folder is on the disk of the clone. The system's temporary folder may be in memory, where a sync costs nothing.
+  const folder = mkdtempSync(join(THIS_BUILD, '.bench-'))
+  process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+  /** @type {Promise<{ stop(): unknown } | null>[]} */
+  const running = []
+  /** @type {Started} */
+  const started = async (starting) => {
+    running.push(Promise.resolve(starting).catch(() => null))
+    return await starting
+  }
+  const over = new AbortController()
+  process.exitCode = await new Promise((end) => {
+    process.on('SIGINT', () => end(130)).on('SIGTERM', () => end(130))
+    const fail = (/** @type {Error} */ failure) => {
+      if (!over.signal.aborted) console.error(failure.message)
+      end(1)
+    }
+    // A client of a peer may fail in the background.
+    process.on('uncaughtException', fail)
+    benchmark(folder, started, over.signal).then(() => end(process.exitCode ?? 0), fail)
+  })
+  over.abort()
+  while (running.length > 0) await (await running.pop())?.stop()
+  // Clients may have left open handles, which would keep this process alive.
+  process.exit()
+}
 
 /**
- * Keeps a fixed number of operations in flight for some time.
- *
- * @param {readonly object[]} clients
- * @param {number} inFlight of each client
- * @param {number} seconds
- * @param {(client: object, worker: number) => (n: number) => Promise<unknown>} operationOf gives the operation that one
- *   worker repeats; a put by default
+ * Keeps a fixed number of operations in flight at each client, which are puts by default.
+ * @param {Client[]} clients @param {number} inFlight @param {number} seconds @param {OperationOf} operationOf
  * @returns {Promise<Measured>}
  */
-export async function load(clients, inFlight, seconds, operationOf = putsOf) {
+export async function load(clients, inFlight, seconds, operationOf = (client) => (n) => client.put(keyOf(n), VALUE)) {
+  /** @type {number[]} */
   const latenciesMs = []
   const begin = performance.now()
   let sent = 0
@@ -43,7 +89,7 @@ export async function load(clients, inFlight, seconds, operationOf = putsOf) {
   }, seconds * 1000)
   const isTimed = inFlight === 1
   let workers = 0
-  const repeat = async (client) => {
+  const repeat = async (/** @type {Client} */ client) => {
     const operation = operationOf(client, workers++)
     while (!isOver) {
       sent += 1
@@ -52,111 +98,86 @@ export async function load(clients, inFlight, seconds, operationOf = putsOf) {
       if (isTimed) latenciesMs.push(performance.now() - sentAt)
     }
   }
-  const all = clients.flatMap((client) => Array.from({ length: inFlight }, () => repeat(client)))
-  await Promise.all(all)
+  await Promise.all(clients.flatMap((client) => times(inFlight, () => repeat(client))))
   return { perSecond: (sent / (performance.now() - begin)) * 1000, decrees: sent, latenciesMs }
 }
 
-/**
- * Loads two parliaments in turn, and prints what the second reaches of the first.
- * @param {{ citizen: object, pids: number[] }[]} sides
- */
-export async function compareTwo(sides, { rounds, seconds }) {
-  for (const inFlight of IN_FLIGHT) {
-    const all = Array.from({ length: rounds }, () => [])
-    // Each goes first as often as the other, so a machine that gets slower or faster favours neither.
-    for (const [round, turns] of all.entries())
-      for (const side of round % 2 === 0 ? [0, 1] : [1, 0]) {
-        const cpuUs = startCpuClock(sides[side].pids)
-        const { perSecond, decrees } = await load([sides[side].citizen], inFlight, seconds)
-        turns[side] = { perSecond, cpuUs: (cpuUs() ?? Number.NaN) / decrees }
-      }
-    const perSecond = (side) => whole(median(all.map((turns) => turns[side].perSecond)))
-    const ratio = (figure) => median(all.map(([first, second]) => second[figure] / first[figure]))
-    console.log(
-      `${String(inFlight).padStart(5)} in flight: ${perSecond(1)} against ${perSecond(0)} writes a second, ` +
-        `ratio ${ratio('perSecond').toFixed(2)}; ` +
-        `CPU time a write ${ratio('cpuUs').toFixed(2)}`,
-    )
+/** Acts `count` times. @param {number} count @param {number} atOnce @param {(n: number) => Promise<unknown>} act */
+export async function inParallel(count, atOnce, act) {
+  let next = 0
+  const work = async () => {
+    while (next < count) await act(next++)
   }
+  await Promise.all(times(atOnce, work))
+}
+
+/** @param {() => unknown} work @returns how long it took, in ms */
+export async function timed(work) {
+  const begin = performance.now()
+  await work()
+  return performance.now() - begin
 }
 
 /** The unit in which /proc counts CPU time; 10 ms on every Linux. */
 const TICK_US = 10_000
 
-/**
- * Measures the CPU time of some processes and of this one, which is the client. Other load on the machine makes decrees
- * slower, but hardly changes their CPU time. So CPU time can be compared where decrees a second cannot.
- *
- * @param {number[]} pids
- * @returns {() => number | null} gives the CPU time since the start in µs, or null if there is no /proc
- */
-export function startCpuClock(pids) {
-  const own = process.cpuUsage()
-  const others = cpuTimeOf(pids)
-  return () => {
-    const now = cpuTimeOf(pids)
-    if (others === null || now === null) return null
-    const { user, system } = process.cpuUsage(own)
-    return now - others + user + system
-  }
-}
+/** Without Linux it is empty, so the figures from it are NaN. @param {string} path */
+export const procFile = (path) => (existsSync(`/proc/${path}`) ? readFileSync(`/proc/${path}`, 'latin1') : '')
 
-/**
- * @param {number[]} pids
- * @returns {number | null} user and system time since these processes started, in µs; null if there is no /proc
- */
+/** @param {number[]} pids @returns user and system time since these processes started, in µs */
 export function cpuTimeOf(pids) {
-  try {
-    let ticks = 0
-    for (const pid of pids) {
-      const stat = readFileSync(`/proc/${pid}/stat`, 'latin1')
-      // The second field is the program's name in parentheses and may contain spaces. `utime` and `stime` are the 12th
-      // and 13th field behind it.
-      const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-      ticks += Number(fields[11]) + Number(fields[12])
-    }
-    return ticks * TICK_US
-  } catch {
-    return null
-  }
+  // The program's name in parentheses may contain spaces. `utime` and `stime` are the 12th and 13th field behind it.
+  const stats = pids.map((pid) =>
+    procFile(`${pid}/stat`)
+      .replace(/^.*\) /, '')
+      .split(' '),
+  )
+  return TICK_US * sum(stats.map((fields) => Number(fields[11]) + Number(fields[12])))
 }
 
-/** The most memory that a process has had since its start, in MiB; NaN if there is no /proc. */
-export function peakMiBOf(pid) {
-  const path = `/proc/${pid}/status`
-  return existsSync(path) ? Number(/^VmHWM:\s+(\d+)/m.exec(readFileSync(path, 'latin1'))?.[1]) / 1024 : Number.NaN
-}
+/** The most memory that a process has had since its start. @param {number} pid */
+export const peakMiBOf = (pid) => Number(/^VmHWM:\s+(\d+)/m.exec(procFile(`${pid}/status`))?.[1]) / 1024
 
 /**
- * Runs a benchmark and ends the process. However it ends, its servers are stopped and its folder is removed. A
- * benchmark that sees a wrong result sets `process.exitCode`.
- *
- * @param {(folder: string, started: (side: Promise<Side>) => Promise<Side>) => Promise<void>} benchmark passes each
- *   side that it starts through `started`
+ * Reads the memory of priests that were started with `spawn`, after they have collected their garbage. That takes two
+ * collections, since buffers are freed only after the one that finds them unused.
+ * @param {string} folder
  */
-export async function runBenchmark(benchmark) {
-  // The folder is on the disk of the clone. The system's temporary folder may be in memory, where a sync costs nothing.
-  const folder = mkdtempSync(join(fileURLToPath(new URL('..', import.meta.url)), '.bench-'))
-  const sides = []
-  const started = (side) => {
-    sides.push(side.catch(() => null))
-    return side
+export function memoryProbe(folder, nodeOptions = '') {
+  const file = join(folder, 'memory.json')
+  const report = `import { writeFileSync } from 'node:fs'
+    process.on('SIGURG', () => { gc(); gc(); writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.memoryUsage())) })`
+  const NODE_OPTIONS = `${nodeOptions} --expose-gc --import=data:text/javascript,${encodeURIComponent(report)}`
+  return {
+    spawn: { env: { ...ownEnvironment(), NODE_OPTIONS } },
+    /** @param {Side} side with one priest @returns {Promise<NodeJS.MemoryUsage>} */
+    async read({ pids }) {
+      rmSync(file, { force: true })
+      for (const pid of pids) process.kill(pid, 'SIGURG')
+      return JSON.parse(
+        await eventually("the priest's memory", () => (existsSync(file) && readFileSync(file, 'utf8')) || null),
+      )
+    },
   }
-  let isOver = false
-  process.exitCode = await new Promise((end) => {
-    process.on('SIGINT', () => end(130)).on('SIGTERM', () => end(130))
-    const fail = (failure) => {
-      if (!isOver) console.error(failure.message)
-      end(1)
-    }
-    // A client of a peer may fail in the background.
-    process.on('uncaughtException', fail)
-    benchmark(folder, started).then(() => end(process.exitCode ?? 0), fail)
-  })
-  isOver = true
-  while (sides.length > 0) await (await sides.pop())?.stop()
-  rmSync(folder, { recursive: true, force: true })
-  // Clients may have left open handles, which would keep this process alive.
-  process.exit()
+}
+
+export const MIB = 2 ** 20
+
+/** The key of the n-th write: one of a thousand, in turn. @param {number} n */
+export const keyOf = (n) => `key-${n % 1000}`
+
+/** @template T @param {number} count @param {(n: number) => T} make */
+export const times = (count, make) => Array.from({ length: count }, (_, n) => make(n))
+
+/** @param {number[]} values */
+export const sum = (values) => values.reduce((all, each) => all + each, 0)
+
+/** Of an even number of values it is the mean of the middle two, and of none NaN. @param {number[]} values */
+export const median = (values) => (Number(quantile(values, 0.5)) + Number(quantile(values, 0.5 - 1e-9))) / 2
+
+/** @template T @param {Record<string, T>} entries @param {string} name */
+export function entryOf(entries, name) {
+  const entry = Object.hasOwn(entries, name) ? entries[name] : undefined
+  if (entry === undefined) throw new Error(`"${name}" is not one of ${Object.keys(entries).join(', ')}.`)
+  return entry
 }

@@ -1,154 +1,193 @@
-import { existsSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+// @ts-check
+// The runner behind `npm run bench`. docs/internals/BENCHMARKS.md explains the scenarios.
+import { existsSync, readdirSync } from 'node:fs'
+import { availableParallelism, cpus } from 'node:os'
+import { basename, join, resolve } from 'node:path'
+import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { startBaseline } from './baseline/baseline.js'
-import { LOADS, PUTS } from './loads.js'
+import { Process } from '../testing/processes/process.js'
 import { runBenchmark } from './measure.js'
-import { startEtcd } from './peers/etcd.js'
-import { startRedlock } from './peers/redlock.js'
 import { isInstalled } from './peers/servers.js'
-import { buildCommit, commitOf, isBuilt, startProduct, startServed } from './product.js'
-import { IN_FLIGHT, lowestRatio, machine, whole } from './report.js'
-import { compareSideBySide } from './side-by-side.js'
-import { buildsTable, costsTable, memoryTable, ratiosTable } from './tables.js'
-import { canRun, measureInTurns } from './turns.js'
+import { buildCommit, commitOf, isBuilt } from './product.js'
+import { SIDES } from './sides.js'
+import { figuresTable } from './tables.js'
+import { Run } from './turns.js'
 
-/** The benchmark: `npm run bench`. docs/reference/PERFORMANCE.md has its results. */
-const USAGE = `npm run bench -- [--loads NAME,...] [--only SIDE,...] [--rounds 5] [--seconds 0.7] [--warm-up 20]
-             [--at-least 0.4] [--etcd PROGRAM] [--messagebook [--keep-books]] [--against DIR|COMMIT] [--serve]
+/** @import { Plan, Scenario } from './turns.js' */
 
-Measures three priests in turn with etcd, with Redlock, and with three processes that only send and sync the same bytes
-(bench/baseline). A peer is left out unless its server (etcd, redis-server) is on the PATH and its client is installed
-(npm ci --prefix bench/peers). Values are JSON documents of 200 bytes, 4 kB (medium) and 100 kB (large).
+const SCENARIOS = readdirSync(new URL('scenarios', import.meta.url)).map((file) => basename(file, '.js'))
 
---loads        which loads; all by default or with --only, and else the puts with any of the flags from --at-least on:
-               ${Object.keys(LOADS).join(', ')}
---only         which sides: product (parliament up), and with TLS serve (parliament serve), against (the build of
-               --against under serve), etcd, redlock; baseline, which has TLS if serve is measured
---rounds       how many rounds
---seconds      how long each measurement takes
---warm-up      how many seconds each side is warmed up with its loads; 0 measures it directly after its start
---at-least     fails if the product stays below this part of the baseline in every round, with 64 or with 256 in flight
---etcd         compares puts with this program alone, through a bare gRPC client that needs no installation
---messagebook  compares three parliaments: without, with whole and with short messagebooks
---keep-books   does not empty the messagebooks after each measurement
---against      compares this build with that of another clone, or with a commit, which it builds first;
-               with --messagebook each also with messagebooks
---serve        with --against or --messagebook: the priests run under serve instead of up
---asked        has no effect`
+const USAGE = `npm run bench -- [SCENARIO... | all] [FLAGS]
 
+--tiny                runs the smallest sizes, which only show that a scenario works
+--against DIR|COMMIT  also measures another built clone, or a commit, which it builds first
+--only SIDE,...       chooses among ${Object.keys(SIDES).join(', ')}
+--cases CASE,...      chooses the cases of one scenario; --loads is the same
+--rounds N            how often each side is measured in each case
+--seconds N           how long one measurement takes
+--warm-up N           for how many seconds a side warms up or settles first
+--size N              how large the scenario is
+--etcd PROGRAM        the server of etcd; by default the one on the PATH
+--parallel N          gray: how many trials run at the same time; round-trips: above 1, all sides do
+--keep DIR            gray: copies the servers' logs to this folder
+--messagebook         loads: compares puts with and without messagebooks
+--keep-books          loads: does not empty the messagebooks after each measurement
+--at-least PART       loads: fails if 64 or 256 puts in flight stay below this part of the baseline in every round
+--asked               has no effect
+
+Without a scenario it runs loads, also under "up" (the side "product"). Then --against, --etcd (with a bare gRPC
+client), --messagebook and --at-least compare only puts, under "up" and without TLS unless you add --serve or --only.
+
+The scenarios, with their defaults:`
+
+const [TEXT, SWITCH] = /** @type {const} */ ([{ type: 'string' }, { type: 'boolean' }])
 const FLAGS = {
-  loads: { type: 'string' },
-  only: { type: 'string' },
-  rounds: { type: 'string', default: '5' },
-  seconds: { type: 'string', default: '0.7' },
-  'warm-up': { type: 'string', default: '20' },
-  asked: { type: 'boolean', default: false },
-  'at-least': { type: 'string', default: '0' },
-  etcd: { type: 'string' },
-  messagebook: { type: 'boolean', default: false },
-  'keep-books': { type: 'boolean', default: false },
-  against: { type: 'string' },
-  serve: { type: 'boolean', default: false },
+  ...{ against: TEXT, only: TEXT, cases: TEXT, loads: TEXT, etcd: TEXT, keep: TEXT },
+  ...{ rounds: TEXT, seconds: TEXT, 'warm-up': TEXT, size: TEXT, parallel: TEXT, 'at-least': TEXT },
+  ...{ tiny: SWITCH, messagebook: SWITCH, 'keep-books': SWITCH, serve: SWITCH, asked: SWITCH, help: SWITCH },
 }
 
-const STARTERS = {
-  product: (folder) => startProduct(folder),
-  serve: (folder) => startServed(folder),
-  against: (folder, { against }) => startServed(folder, [], against),
-  baseline: (folder, { sides }) => startBaseline(folder, sides.includes('serve')),
-  etcd: (folder, { etcd }) => (etcd === undefined ? startEtcd('etcd', folder, 'etcd3', true) : startEtcd(etcd, folder)),
-  redlock: (folder) => startRedlock(folder),
-}
-
-async function compareWithPeers(options, folder, started) {
-  const sides = {}
-  for (const name of options.sides) sides[name] = await started(STARTERS[name](join(folder, name), options))
-  for (const { about } of Object.values(sides)) if (about !== undefined) console.log(about)
-  if (sides.product !== undefined) console.log(`\`parliament up\` was ready after ${whole(sides.product.readyMs)} ms`)
-  const results = await measureInTurns(sides, options)
-  const tables = [ratiosTable(results), buildsTable(results), costsTable(results), memoryTable(sides)]
-  for (const table of tables) if (table !== null) console.log(`\n${table}`)
-  if (options.atLeast > 0) checkBounds(results, options)
-}
-
-function checkBounds(results, { atLeast }) {
-  const turnsOf = (side) =>
-    results['put-1'][side].map((_, round) => ({
-      perSecond: IN_FLIGHT.map((inFlight) => results[`put-${inFlight}`][side][round].perSecond),
-    }))
-  const turns = { baseline: turnsOf('baseline'), product: turnsOf('product') }
-  if (lowestRatio(turns) < atLeast)
-    throw new Error(
-      `The product reaches ${lowestRatio(turns).toFixed(2)} of the baseline; --at-least requires ${atLeast}.`,
-    )
-}
-
-/** @param {string[]} args @throws if they are wrong */
-function parseOptions(args) {
-  const { values } = parseArgs({ args, options: FLAGS })
-  const number = (flag, what, isRight) => {
-    if (!isRight(Number(values[flag]))) throw new Error(`--${flag} must be ${what}, not ${values[flag]}.`)
-    return Number(values[flag])
+const { values: flags, positionals } = await orUsage(() => parseArgs({ options: FLAGS, allowPositionals: true }))
+if (flags.help) {
+  console.log(USAGE)
+  for (const name of SCENARIOS) {
+    const { about, cases, full } = await scenarioOf(name)
+    console.log(`\n${name} ${flagsOf(full).join(' ')}\n  ${about}\n  Cases: ${cases.join(', ')}`)
   }
-  const names = (flag, known) => {
-    const given = values[flag]?.split(',')
-    const unknown = given?.find((name) => !Object.hasOwn(known, name))
-    if (unknown !== undefined) throw new Error(`--${flag} takes ${Object.keys(known).join(', ')}, not ${unknown}.`)
-    return given && [...new Set(given)]
+  process.exit()
+}
+const names = positionals.flatMap((name) => (name === 'all' ? SCENARIOS : name))
+const plans = await orUsage(() => Promise.all((names.length === 0 ? ['loads'] : names).map(planOf)))
+const commit = await orUsage(commitToBuild)
+
+await runBenchmark(async (folder, started, over) => {
+  const against = commit ? buildCommit(commit, join(folder, 'clone')) : flags.against && resolve(flags.against)
+  for (const plan of plans) {
+    if (over.aborted) return
+    if (plans.length === 1) return await runScenario({ ...plan, against }, folder, started, over)
+    // Each scenario gets a process of its own, so that neither its failure nor its garbage affects the next one.
+    const words = [fileURLToPath(import.meta.url), plan.name, ...flagsOf({ ...flags, against })]
+    const child = await started(new Process([process.execPath, ...words], { stdio: 'inherit' }))
+    if ((await child.ended).code !== 0) process.exitCode = 1
   }
-  const rounds = number('rounds', 'a whole number of at least 1', (n) => Number.isInteger(n) && n >= 1)
-  const seconds = number('seconds', 'a number above 0', (n) => n > 0)
-  const warmUp = number('warm-up', 'a number of at least 0', (n) => n >= 0)
-  const atLeast = number('at-least', 'a number of at least 0', (n) => n >= 0)
-  const only = names('only', STARTERS)
-  const chosen = names('loads', LOADS)
-  const { etcd, against, serve, messagebook, 'keep-books': keepBooks } = values
-  const isSideBySide = messagebook || (against !== undefined && !only)
-  const hasBounds = atLeast > 0
-  if (hasBounds && (only || chosen || isSideBySide || etcd !== undefined))
-    throw new Error('--at-least cannot go with --only, --loads, --etcd, --messagebook or --against.')
-  if (etcd !== undefined && (only || isSideBySide))
-    throw new Error('--etcd cannot go with --only, --messagebook or --against.')
-  if (etcd !== undefined && chosen?.some((load) => !PUTS.includes(load)))
-    throw new Error(`--etcd measures only these loads: ${PUTS.join(', ')}.`)
-  if (etcd !== undefined && !existsSync(etcd)) throw new Error(`--etcd: the file ${etcd} does not exist.`)
-  if (messagebook && only) throw new Error('--only cannot go with --messagebook.')
-  if (only && only.includes('against') !== (against !== undefined))
-    throw new Error('--against and the side "against" of --only need each other.')
-  if (keepBooks && !messagebook) throw new Error('--keep-books needs --messagebook.')
-  if (serve && !messagebook && against === undefined) throw new Error('--serve needs --against or --messagebook.')
-  const commit = against === undefined || isBuilt(resolve(against)) ? undefined : commitOf(against)
-  if (commit === null)
-    throw new Error(`--against: ${against} is neither a commit nor a built clone of this repository (npm run build).`)
-
-  const loads = chosen ?? (hasBounds || isSideBySide || etcd !== undefined ? PUTS : Object.keys(LOADS))
-  const canBeMeasured = (side) =>
-    loads.some((load) => canRun(side, load)) && (!['etcd', 'redlock'].includes(side) || isInstalled(side))
-  let sides = ['product']
-  if (etcd !== undefined) sides.push('etcd')
-  else if (hasBounds) sides.push('baseline')
-  else if (!isSideBySide)
-    sides = (only ?? Object.keys(STARTERS).filter((side) => side !== 'against')).filter(canBeMeasured)
-  if (sides.length === 0) throw new Error('None of these sides can run any of these loads.')
-  if ((sides.includes('product') || sides.includes('serve')) && !isBuilt())
-    throw new Error('The packages are not built. Run `npm run build` first.')
-  const plan = { loads, rounds, seconds, warmUp }
-  const variants = { isSideBySide, messagebook, keepBooks, serve, commit, against: against && resolve(against) }
-  return { ...plan, ...variants, sides, etcd, atLeast }
-}
-
-let options
-try {
-  options = parseOptions(process.argv.slice(2))
-} catch (wrong) {
-  console.error(`${wrong.message}\n\n${USAGE}`)
-  process.exit(2)
-}
-await runBenchmark(async (folder, started) => {
-  const { rounds, seconds, warmUp } = options
-  console.log(`Medians of ${rounds} rounds of ${seconds} s, after ${warmUp} s of warming up; ${machine()}`)
-  if (options.commit !== undefined) options.against = buildCommit(options.commit, join(folder, 'clone'))
-  if (options.isSideBySide) console.log(await compareSideBySide(options, folder, started))
-  else await compareWithPeers(options, folder, started)
 })
+
+/** @param {Plan} plan @param {string} folder @param {import('./measure.js').Started} started @param {AbortSignal} over */
+async function runScenario(plan, folder, started, over) {
+  const scenario = await scenarioOf(plan.name)
+  const lacking = scenario.lacks?.()
+  if (lacking && plan.isTiny) return console.log(`${plan.name} is skipped, because it needs ${lacking}.\n`)
+  if (lacking) throw new Error(`${plan.name} needs ${lacking}.`)
+  const sides = plan.sides.filter((side) => isInstalled(side, plan.etcd, plan.isBare))
+  const run = new Run(scenario, { ...plan, sides }, folder, started, over)
+  const sizes = flagsOf(Object.fromEntries(Object.entries(plan).filter(([flag]) => flag in scenario.full)))
+  const machine = `${availableParallelism()} cores (${cpus()[0]?.model}), Node ${process.versions.node}`
+  console.log(`## ${plan.name}\n\n${sizes.join(' ')}${plan.isPlain ? ', under `up` without TLS' : ''}; ${machine}`)
+  // What has been measured is printed also after a failure or Ctrl-C.
+  over.addEventListener('abort', () => {
+    for (const table of scenario.tables?.(run) ?? [figuresTable(run)]) if (table) console.log(`\n${table}`)
+    console.log(`\n${plan.name} ${process.exitCode ? 'FAILED after' : 'took'} ${process.uptime().toFixed(0)} s.\n`)
+  })
+  await scenario.measure(run)
+  run.checkFigures()
+}
+
+/** @param {string} name @returns {Promise<Scenario>} */
+async function scenarioOf(name) {
+  if (!SCENARIOS.includes(name)) throw new Error(`"${name}" is not one of ${SCENARIOS.join(', ')}.`)
+  return (await import(`./scenarios/${name}.js`)).scenario
+}
+
+/** @param {string} name of a scenario @returns {Promise<Plan>} @throws if the flags are wrong */
+async function planOf(name) {
+  const scenario = await scenarioOf(name)
+  const defaults = { rounds: 1, seconds: 1, 'warm-up': 0, size: 1, parallel: 1, 'at-least': 0 }
+  const given = {
+    ...defaults,
+    ...scenario.full,
+    ...(flags.tiny && { rounds: 1, 'warm-up': 0, ...scenario.tiny }),
+    ...flags,
+  }
+  /** @param {keyof typeof defaults} flag @param {number} least */
+  const number = (flag, least, isWhole = false) => {
+    const value = Number(given[flag])
+    if (value >= least && (isWhole ? Number.isInteger(value) : Number.isFinite(value))) return value
+    throw new Error(`--${flag} must be a ${isWhole ? 'whole ' : ''}number of at least ${least}, not ${given[flag]}.`)
+  }
+  const { against, etcd, messagebook } = flags
+  const atLeast = number('at-least', 0)
+  const only = listOf(flags.only, Object.keys(SIDES))
+  const chosen = flags.loads ?? flags.cases
+  const isBare = names.length === 0 && etcd !== undefined
+  if (chosen && names.length > 1) throw new Error('--cases needs a single scenario.')
+  if ((messagebook || atLeast > 0) && (only || name !== 'loads'))
+    throw new Error('--messagebook and --at-least go only with loads, and not with --only.')
+  if (atLeast > 0 && chosen) throw new Error('--at-least cannot go with --cases.')
+  if (flags['keep-books'] && !messagebook) throw new Error('--keep-books needs --messagebook.')
+  if (only && only.some((side) => side.startsWith('against')) !== (against !== undefined))
+    throw new Error('--against and the side "against" of --only need each other.')
+  if (etcd !== undefined && !existsSync(etcd)) throw new Error(`--etcd: the file ${etcd} does not exist.`)
+
+  // These flags each ask one question, for which the puts and a few sides are enough.
+  const isShort = !only && Boolean(messagebook || atLeast > 0 || isBare || (names.length === 0 && against))
+  const usual = isShort
+    ? [
+        'serve',
+        'against',
+        messagebook ? ['book', 'digests', 'against-book'] : [],
+        isBare ? 'etcd' : [],
+        atLeast > 0 ? 'baseline' : [],
+      ].flat()
+    : [...scenario.sides, ...(names.length === 0 ? ['product'] : [])]
+  const puts = scenario.cases.filter((each) => each.startsWith('put-'))
+  const cases =
+    listOf(chosen, isBare ? puts : scenario.cases) ??
+    (isShort || isBare ? puts : (given.cases?.split(',') ?? scenario.cases))
+  const sides = (only?.filter((side) => name === 'loads' || usual.includes(side)) ?? usual)
+    .filter((side) => against !== undefined || !side.startsWith('against'))
+    .filter((side) => cases.some((each) => scenario.canRun?.(side, each) ?? true))
+  if (sides.length === 0) throw new Error(`None of these sides can run any of these cases of ${name}.`)
+  return {
+    ...{ name, sides, cases, atLeast, against, keep: flags.keep, etcd: etcd ? resolve(etcd) : 'etcd' },
+    rounds: number('rounds', 1, true),
+    seconds: number('seconds', 0.001),
+    'warm-up': number('warm-up', 0),
+    size: number('size', 1, true),
+    parallel: number('parallel', 1, true),
+    isTiny: flags.tiny === true,
+    isPlain: isShort && names.length === 0 && !flags.serve,
+    isBare: isBare || scenario.isBare === true,
+    keepsBooks: flags['keep-books'] === true,
+  }
+}
+
+/** @param {string | undefined} text names with commas; a fault of gray may end in `=N` @param {string[]} known */
+function listOf(text, known) {
+  const unknown = text?.split(',').find((name) => !known.includes(name.replace(/=.*/, '')))
+  if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${known.join(', ')}.`)
+  return text === undefined ? undefined : [...new Set(text.split(','))]
+}
+
+function commitToBuild() {
+  if (flags.against === undefined || isBuilt(resolve(flags.against))) return null
+  const hash = commitOf(flags.against)
+  if (hash === null)
+    throw new Error(`--against: ${flags.against} is neither a commit nor a built clone (npm run build).`)
+  return hash
+}
+
+/** @param {object} values by the names of flags */
+function flagsOf(values) {
+  const given = Object.entries(values).filter(([, value]) => value !== undefined)
+  return given.flatMap(([flag, value]) => (value === true ? [`--${flag}`] : [`--${flag}`, `${value}`]))
+}
+
+/** @template T @param {() => T} read */
+async function orUsage(read) {
+  try {
+    return await read()
+  } catch (wrong) {
+    console.error(`${wrong instanceof Error ? wrong.message : wrong}\nSee npm run bench -- --help.`)
+    return process.exit(2)
+  }
+}

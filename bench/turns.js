@@ -1,93 +1,146 @@
-import { LOADS } from './loads.js'
-import { cpuTimeOf, load } from './measure.js'
-import { median } from './report.js'
+// @ts-check
+import { join } from 'node:path'
+import { soon } from '../testing/eventually.js'
+import { entryOf } from './measure.js'
+import { SIDES } from './sides.js'
 
+/** @import { Client, Side, Started } from './measure.js' */
 /**
- * @typedef {{ loads: string[], rounds: number, seconds: number, warmUp: number }} Plan `seconds`: of each measurement;
- *   `warmUp`: seconds for each side
- * @typedef {{ perSecond: number, p50Ms?: number, eventMs?: number, clientUs: number, serversUs: number, bytes?: number
- *   }} Figures of one measurement. CPU time and bytes are those of one operation; `serversUs` is NaN without /proc.
- * @typedef {Record<string, Record<string, Figures[]>>} Results by load, side and round
+ * @typedef {{ rounds: number, seconds: number, 'warm-up': number, size: number, parallel: number }} Sizes
+ * @typedef {Record<string, [value: number, unit: import('./tables.js').Unit]>} Figures of one turn, by their titles
+ */
+/**
+ * @typedef {object} Scenario
+ * @property {string} about for `--help`
+ * @property {string[]} sides names from sides.js
+ * @property {string[]} cases
+ * @property {Partial<Sizes>} full the flags that it reads, with their defaults
+ * @property {Partial<Sizes> & { cases?: string }} tiny the defaults of `--tiny`, beside one round without warming up
+ * @property {(run: Run) => Promise<void>} measure
+ * @property {(side: string, name: string) => boolean} [canRun] by default each side runs each case
+ * @property {(run: Run) => string[]} [tables] by default a row for each figure, and a column for each side
+ * @property {() => string | null} [lacks] what it needs, if this machine does not have that
+ * @property {true} [isBare] whether it needs no client library for etcd
+ */
+/**
+ * What the flags ask of one scenario. With `isPlain`, no side has TLS and the priests run under `up`.
+ * @typedef {Sizes & { name: string, sides: string[], cases: string[], etcd: string, atLeast: number }
+ *   & Record<'against' | 'keep', string | undefined>
+ *   & Record<'isTiny' | 'isPlain' | 'isBare' | 'keepsBooks', boolean>} Plan
  */
 
-/** Warming up alternates too: of equal parliaments the one that was warmed up last is faster for minutes. */
-const WARM_UP_TURNS = 2
-/**
- * Each load runs for this part of a measurement before it is measured. Its clients are new, and with another load the
- * batches have other shapes, so V8 optimizes the code again.
- */
-const SETTLE_PART = 0.4
-/** A measurement that takes so much longer than it should will never end. */
-const STUCK_MS = 60_000
+/** A turn that takes so much longer than it should will never end. */
+const STUCK_MS = 120_000
 
-const PEERS = new Set(Object.values(LOADS).flatMap(({ peers }) => peers))
+/** One run of a scenario. It starts the sides, lets them take turns, and keeps their figures. */
+export class Run {
+  /** @type {{ side: string, name: string, figures: Figures }[]} */
+  turns = []
+  #folders = 0
 
-/** Every side that is no peer is a parliament, and runs all loads. */
-export const canRun = (side, load) => !PEERS.has(side) || LOADS[load].peers.includes(side)
+  /** @param {Scenario} scenario @param {Plan} plan @param {string} folder @param {Started} started @param {AbortSignal} over */
+  constructor(scenario, plan, folder, started, over) {
+    this.scenario = scenario
+    this.plan = plan
+    this.folder = folder
+    this.started = started
+    this.over = over
+  }
 
-/**
- * Measures sides that all stay started, in short turns. So all are warm, and other load on the machine affects all
- * alike.
- *
- * @param {Record<string, import('./measure.js').Side & { bytes?: () => number }>} sides
- * @param {Plan} plan
- * @returns {Promise<Results>}
- */
-export async function measureInTurns(sides, { loads, rounds, seconds, warmUp }) {
-  const turns = loads.flatMap((load) =>
-    Object.keys(sides).flatMap((side) => (canRun(side, load) ? { load, side } : [])),
-  )
-  const turnsOf = (name) => turns.filter(({ side }) => side === name)
-  for (const [name, side] of Object.entries(sides))
-    for (const keys of new Set(turnsOf(name).flatMap(({ load }) => LOADS[load].needs ?? []))) await write(side, keys)
-  for (let i = 0; warmUp > 0 && i < WARM_UP_TURNS; i++)
-    for (const { load, side } of turns)
-      await takeTurn(sides[side], LOADS[load], 0, warmUp / WARM_UP_TURNS / turnsOf(side).length)
-  const results = Object.fromEntries(loads.map((load) => [load, {}]))
-  for (let round = 1; round <= rounds; round++) {
-    process.stderr.write(`round ${round} of ${rounds}\n`)
-    for (const { load, side } of round % 2 === 1 ? turns : turns.toReversed()) {
-      results[load][side] ??= []
-      results[load][side].push(
-        await takeTurn(sides[side], LOADS[load], warmUp > 0 ? seconds * SETTLE_PART : 0, seconds),
-      )
+  /** Starts one side, which is stopped with the run. @param {string} name @param {import('./sides.js').Setup} setup */
+  async start(name, setup = {}) {
+    this.over.throwIfAborted()
+    const folder = join(this.folder, `${this.#folders++}-${name}`)
+    const side = await this.started(entryOf(SIDES, name).start(folder, this.plan, setup))
+    if (side.about !== undefined) console.log(side.about)
+    return side
+  }
+
+  /** @param {import('./sides.js').Setup} [setup] */
+  async startAll(setup) {
+    /** @type {Record<string, Side>} */
+    const sides = {}
+    for (const name of this.plan.sides) sides[name] = await this.start(name, setup)
+    return sides
+  }
+
+  /** Each of these cases with each side that can run it. */
+  pairs(cases = this.plan.cases) {
+    const all = cases.flatMap((name) => this.plan.sides.map((side) => ({ side, name })))
+    return all.filter(({ side, name }) => this.scenario.canRun?.(side, name) ?? true)
+  }
+
+  /**
+   * Measures in rounds, of which every second runs backwards, so that other load on the machine affects all sides
+   * alike. A turn that fails is reported and not repeated, and the others go on.
+   *
+   * @param {(side: string, name: string) => Promise<Figures>} measure
+   * @param {{ cases?: string[], isTogether?: boolean, stuckMs?: number }} options `isTogether`: the turns of a round
+   *   run at the same time, which suits those that mostly wait
+   */
+  async inTurns(measure, { cases = this.plan.cases, isTogether = false, stuckMs = STUCK_MS } = {}) {
+    const { rounds, seconds } = this.plan
+    const pairs = new Set(this.pairs(cases))
+    const take = async (/** @type {{ side: string, name: string }} */ pair) => {
+      try {
+        this.over.throwIfAborted()
+        const figures = await soon('the end of the turn', measure(pair.side, pair.name), stuckMs + 2_000 * seconds)
+        this.turns.push({ ...pair, figures })
+      } catch (failure) {
+        this.over.throwIfAborted()
+        console.error(`${pair.name} has failed for ${pair.side}:`, failure)
+        pairs.delete(pair)
+      }
+    }
+    for (let round = 1; round <= rounds; round++) {
+      if (rounds > 1) console.error(`${cases.length === 1 ? cases : this.plan.name}: round ${round} of ${rounds}`)
+      if (isTogether) await Promise.all([...pairs].map(take))
+      else for (const pair of round % 2 === 1 ? [...pairs] : [...pairs].reverse()) await take(pair)
     }
   }
-  return results
-}
 
-async function write(side, { prefix, count, value }) {
-  const client = await side.connect()
-  await Promise.all(Array.from({ length: count }, (_, n) => client.put(`${prefix}${n}`, value)))
-  await client.close()
-}
-
-/** @returns {Promise<Figures>} */
-async function takeTurn(
-  side,
-  { title, clients: count = 1, inFlight, operationOf, run, value },
-  settleSeconds,
-  seconds,
-) {
-  const giveUp = () => {
-    throw new Error(`This load does not end: ${title}.`)
+  /** One figure of each round. @param {string} side @param {string} name of a case @param {string} title */
+  values(side, name, title) {
+    return this.#turnsOf(side, name).flatMap(({ figures }) => figures[title]?.[0] ?? [])
   }
-  const stuck = setTimeout(giveUp, (settleSeconds + seconds) * 1000 + STUCK_MS)
-  const clients = side.load ? [] : await Promise.all(Array.from({ length: count }, () => side.connect({ inFlight })))
-  const runFor = (time) =>
-    side.load?.(inFlight, time, value) ?? run?.(side, clients, time) ?? load(clients, inFlight, time, operationOf)
-  if (settleSeconds > 0) await runFor(settleSeconds)
-  const before = countsOf(side)
-  const { perSecond, decrees, latenciesMs, eventsMs = [] } = await runFor(seconds)
-  const each = Object.entries(countsOf(side)).map(([name, count]) => [name, (count - before[name]) / decrees])
-  await Promise.all(clients.map((client) => client.close()))
-  await side.tidy?.()
-  clearTimeout(stuck)
-  const p50Ms = inFlight === 1 ? median(latenciesMs) : undefined
-  return { perSecond, p50Ms, eventMs: median(eventsMs), ...Object.fromEntries(each) }
+
+  /** Fails unless each turn has given its figures. At a tiny size, nothing may have run out of time either. */
+  checkFigures() {
+    const { rounds, isTiny } = this.plan
+    // CPU time and memory are known only on Linux.
+    const isWrong = (/** @type {number} */ value) =>
+      Number.isNaN(value) ? process.platform === 'linux' : isTiny && !Number.isFinite(value)
+    const lacking = this.pairs().filter(({ side, name }) => {
+      const turns = this.#turnsOf(side, name).map(({ figures }) => Object.values(figures))
+      return turns.length < rounds || turns.some((all) => all.length === 0 || all.some(([value]) => isWrong(value)))
+    })
+    if (lacking.length > 0)
+      throw new Error(`Figures are missing: ${lacking.map(({ side, name }) => `${name} for ${side}`).join(', ')}.`)
+    if (this.turns.length === 0) throw new Error('None of these sides is installed.')
+  }
+
+  /** @param {string} side @param {string} name */
+  #turnsOf(side, name) {
+    return this.turns.filter((turn) => turn.side === side && turn.name === name)
+  }
 }
 
-function countsOf(side) {
-  const { user, system } = process.cpuUsage()
-  return { clientUs: user + system, serversUs: cpuTimeOf(side.pids) ?? Number.NaN, bytes: side.bytes?.() }
+/**
+ * Closes all clients that `work` has connected, so that they do not disturb the next turn.
+ * @template T @param {Side} side @param {(side: Side) => Promise<T>} work
+ */
+export async function withClients(side, work) {
+  /** @type {Promise<Client>[]} */
+  const clients = []
+  /** @type {Side['connect']} */
+  const connect = (options) => {
+    const client = side.connect(options)
+    clients.push(client)
+    return client
+  }
+  try {
+    return await work({ ...side, connect })
+  } finally {
+    await Promise.allSettled(clients.map(async (client) => (await client).close()))
+  }
 }

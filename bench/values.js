@@ -17,6 +17,3 @@ function documentOf(bytes) {
 export const VALUE = documentOf(200)
 export const MEDIUM_VALUE = documentOf(4_000)
 export const LARGE_VALUE = documentOf(100_000)
-
-/** For the special runs that fill a store or a ledger. Their counts and limits are chosen for this size. */
-export const FILLER = 'v'.repeat(100)

@@ -7,7 +7,7 @@ import { table } from '../testing/gray/table.js'
 import { SLOW_MS } from '../testing/gray/writer.js'
 
 /**
- * Runs some faults of bench/gray.js, two at a time, and checks that writes go on and that none is lost. The bounds are
+ * Runs some faults of testing/gray, two at a time, and checks that writes go on and that none is lost. The bounds are
  * at least twice the times that Paxon aims at, so that only a stall fails. `--clone DIR` tests another built clone.
  */
 const pausesAtMost = (seconds) => ({

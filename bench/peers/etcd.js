@@ -1,3 +1,4 @@
+import { once } from 'node:events'
 import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -19,7 +20,7 @@ const QUOTA_BYTES = 8 * 2 ** 30
  * @param {string} folder for the three data folders, which must not exist yet
  * @param {'etcd3' | 'bare'} library that of the clients; the bare one can only put
  * @param {boolean} withTls between the members, and at a second port of each, which `secure` names and `connect` uses
- * @param {(url: string) => Promise<string>} via gives the address at which the other members reach one
+ * @param {(url: string) => Promise<string>} via gives the address at which the other members and `connect` reach one
  * @returns {Promise<import('../measure.js').Side & { url: string, urls: string[], leader: () => Promise<string> }>}
  *   `url`: that of the first leader; `urls`: in the order of `pids`
  */
@@ -31,6 +32,7 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
   const { cert, key, ca } = withTls ? makeCertificate(folder) : {}
   const tlsFlags = ['--peer-auto-tls', `--cert-file=${cert}`, `--key-file=${key}`]
   const advertised = await Promise.all(urls.map(via))
+  const doors = await Promise.all((withTls ? secureUrls : clientUrls).map(via))
   const cluster = MEMBERS.map((name, i) => `${name}=${advertised[i]}`).join()
   const argsOf = (name, i) =>
     [
@@ -57,9 +59,9 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
     leader,
     pids,
     stop,
-    async connect({ at = url } = {}) {
-      const to = withTls ? secureUrls[clientUrls.indexOf(at)] : at
-      return library === 'bare' ? new BareEtcdClient(to, { ca, servername: 'localhost' }) : await connectEtcd3(to, ca)
+    async connect({ at = url, isBare = library === 'bare' } = {}) {
+      const to = doors[clientUrls.indexOf(at)]
+      return isBare ? new BareEtcdClient(to, { ca, servername: 'localhost' }) : await connectEtcd3(to, ca)
     },
     tidy: () => compact(url),
   }
@@ -83,11 +85,17 @@ async function connectEtcd3(hosts, ca) {
     get: (key) => etcd.get(key).string(),
     /** The library has no mirror. Its first copy would be this read of a range. */
     copy: async (prefix) => Object.keys(await etcd.getAll().prefix(prefix).strings()).length,
-    async watchPuts(prefix, onPut) {
-      const watcher = await etcd.watch().prefix(prefix).create()
+    update: (key, change) =>
+      etcd.stm({ retries: 1_000 }).transact(async (tx) => tx.put(key).value(change(await tx.get(key).string()))),
+    position: async () => Number((await etcd.get('-').exec()).header.revision),
+    async watchPuts(prefix, onPut, after) {
+      const watch = etcd.watch().prefix(prefix)
+      const watcher = (after === undefined ? watch : watch.startRevision(`${after + 1}`)).watcher()
       watcher.on('put', ({ key, value }) => onPut(key.toString(), value.toString()))
+      await once(watcher, 'connected')
       return () => watcher.cancel()
     },
+    lock: (name, work) => etcd.lock(name).do(work),
     acquire: (name) => etcd.lock(name).acquire(),
     /** The library's locks fail if they are held. Only its elections have a queue. */
     async queueFor(name) {

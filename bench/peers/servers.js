@@ -11,15 +11,18 @@ const NEEDS = {
 const manifestOf = (library) => new URL(`node_modules/${library}/package.json`, import.meta.url)
 
 /**
- * Whether the server of a peer is on the PATH and its clients are installed. If not, it prints what is missing.
+ * Whether the server of a side and its clients are installed. If not, it prints what is missing.
  *
- * @param {keyof NEEDS} peer
+ * @param {string} peer the name of any side
+ * @param {string} etcd its server: `etcd`, or the path of a file that exists
+ * @param {boolean} isBare whether etcd needs no library
  */
-export function isInstalled(peer) {
+export function isInstalled(peer, etcd = 'etcd', isBare = false) {
+  if (!Object.hasOwn(NEEDS, peer)) return true
   const { program, libraries } = NEEDS[peer]
   const missing = []
-  if (!isOnPath(program)) missing.push(`${program} on the PATH`)
-  if (!libraries.every((library) => existsSync(manifestOf(library)))) missing.push('`npm ci --prefix bench/peers`')
+  if (!isOnPath(program) && (peer !== 'etcd' || etcd === program)) missing.push(`${program} on the PATH`)
+  if (!isBare && !libraries.every((name) => existsSync(manifestOf(name)))) missing.push('`npm ci --prefix bench/peers`')
   if (missing.length > 0) console.error(`The peer ${peer} is left out. It needs ${missing.join(' and ')}.`)
   return missing.length === 0
 }

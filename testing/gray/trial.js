@@ -80,7 +80,7 @@ async function retry(failure, attempt) {
 }
 
 if (process.pid !== 1 || Object.keys(networkInterfaces()).length > 0)
-  throw new Error('A trial changes the network, so it needs namespaces of its own. Run node bench/gray.js.')
+  throw new Error('A trial changes the network, so it needs namespaces of its own. Run npm run bench -- gray.')
 process.on('disconnect', () => process.exit())
 const trial = JSON.parse(process.argv[2])
 const result = await runTrial(trial).catch(({ message }) => ({ error: message }))

@@ -3,7 +3,7 @@ import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 
-/** Many clients with mirrors and leases, at real priests in memory. bench/fleet.js measures thousands. */
+/** Many clients with mirrors and leases, at real priests in memory. The benchmark `fleet` has thousands. */
 
 jest.setTimeout(60_000)
 

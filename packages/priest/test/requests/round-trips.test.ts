@@ -10,7 +10,7 @@ type Place = 'president' | 'follower'
 /** The call that is counted. If it returns a number, that is the time at which it counts as done. */
 type Call = () => Promise<unknown>
 
-/** Each row prepares a call. `bench/round-trips.js` counts the same with real processes. */
+/** Each row prepares a call. The benchmark `round-trips` counts the same with real processes. */
 const ROWS: readonly [what: string, roundTrips: number, prepare: () => Promise<Call>][] = [
   ['put at the president', 2, at('president', put)],
   ['put at a follower', 3, at('follower', put)],

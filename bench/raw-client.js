@@ -8,7 +8,7 @@ const FRAME_REQUESTS = 256
 const PASSING = ['BEHIND', 'OVERLOADED', 'OUTCOME_UNKNOWN', 'NO_PRESIDENT', 'NO_MAJORITY']
 
 /** Speaks to a priest without the library, which would acknowledge answers, read replies and keep to its own limits. */
-export class Client {
+export class RawClient {
   #socket
   #waiting = new Map()
   #lastId = 0
@@ -16,7 +16,7 @@ export class Client {
   #seq = 0
 
   static async connect(url) {
-    const client = new Client(new WebSocket(`${url}/citizen`, SUBPROTOCOL))
+    const client = new RawClient(new WebSocket(`${url}/citizen`, SUBPROTOCOL))
     await once(client.#socket, 'open')
     client.#send([{ type: 'hello', versions: [1, 2], parliament: null, seen: 0 }])
     return client

@@ -1,0 +1,144 @@
+// @ts-check
+// packages/priest/test/requests/round-trips.test.ts pins these counts.
+import { EventEmitter, once } from 'node:events'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { entryOf, inParallel, median, times } from '../measure.js'
+import { urlOf } from '../sides.js'
+import { figuresTable } from '../tables.js'
+import { withClients } from '../turns.js'
+
+/**
+ * @typedef {(client: import('../measure.js').Client) => Promise<unknown>} Call
+ * @typedef {object} Tools
+ * @property {(role: 'president' | 'follower') => Promise<import('../measure.js').Client>} open connects a client
+ * @property {(call: () => Promise<unknown>, calls?: number) => Promise<number>} count gives the median round trips of
+ *   calls that are made one by one. If a call gives a number, that is the time up to which it counts.
+ * @property {number} roundTripMs
+ * @typedef {(tools: Tools) => Promise<number>} Row
+ */
+
+/** @type {Call} */
+const put = (client) => client.put('key', '0')
+/** @type {Call} */
+const get = (client) => client.get('key')
+/** @type {Call} */
+const update = (client) => client.update('key', (value) => `${Number(value ?? 0) + 1}`)
+/** @type {Call} */
+const lock = (client) => client.lock('free', () => performance.now())
+/** @type {Call} */
+const lockFive = (client) => client.lock(['a', 'b', 'c', 'd', 'e'], () => {})
+
+/** @type {Record<string, [title: string, Row]>} */
+const ROWS = {
+  put: ['`put` at the president', at('president', put)],
+  'put-follower': ['`put` at a follower', at('follower', put)],
+  get: ['`get` at the president', at('president', get)],
+  'get-follower': ['`get` at a follower', at('follower', get)],
+  'get-busy': ['`get` at the president, while others read', getBesideOthers],
+  update: ['`update` at the president', at('president', update)],
+  'update-follower': ['`update` at a follower', at('follower', update)],
+  lock: ['a free lock at the president, until its work begins', at('president', lock)],
+  'lock-follower': ['a free lock at a follower, until its work begins', at('follower', lock)],
+  locks: ['a list of 5 free locks at the president, taken and released', at('president', lockFive, 3)],
+  'connect-get': [
+    'connecting to a follower, and a `get`',
+    ({ open, count }) => count(() => open('follower').then(get), 3),
+  ],
+  'connect-put': [
+    'connecting to a follower, and a `put`',
+    ({ open, count }) => count(() => open('follower').then(put), 3),
+  ],
+  event: ['from a `put` to its event at a follower', putAndEvent],
+  updates: ['32 updates of one key by one client, in all', manyUpdates],
+  'lock-wanted': ['a lock that 8 clients want, for each grant', wantedLock],
+}
+
+/** @type {import('../turns.js').Scenario} */
+export const scenario = {
+  about: 'The round trips of each call, behind proxies that delay every link. The size is a round trip in ms.',
+  sides: ['serve', 'against', 'etcd'],
+  cases: Object.keys(ROWS),
+  full: { rounds: 1, size: 60, parallel: 1 },
+  tiny: { size: 2 },
+  canRun: (side, name) => side !== 'etcd' || name !== 'locks',
+  async measure(run) {
+    const roundTripMs = run.plan.size
+    /** @type {Tools['count']} */
+    async function count(call, calls = 7) {
+      const took = []
+      for (let i = 0; i < (run.plan.isTiny ? 1 : calls); i++) {
+        // The pauses differ, so that the calls meet all phases of the heartbeats.
+        await sleep(roundTripMs * (3 + i / calls))
+        const begin = performance.now()
+        const end = await call()
+        took.push((typeof end === 'number' ? end : performance.now()) - begin)
+      }
+      return median(took) / roundTripMs
+    }
+    const sides = await run.startAll({ roundTripMs })
+    for (const name of run.plan.cases) {
+      const [title, row] = entryOf(ROWS, name)
+      const tripsAt = async (/** @type {import('../measure.js').Side} */ side) => {
+        const urls = { president: await urlOf(side, 'president'), follower: await urlOf(side, 'follower') }
+        return await row({ open: (role) => side.connect({ at: urls[role], learn: false }), count, roundTripMs })
+      }
+      const options = { cases: [name], isTogether: run.plan.parallel > 1, stuckMs: 60_000 + 1_000 * roundTripMs }
+      await run.inTurns(
+        async (side) => ({ [title]: [await withClients(entryOf(sides, side), tripsAt), 'trips'] }),
+        options,
+      )
+    }
+  },
+  tables: (run) => [figuresTable(run, 'round trips of')],
+}
+
+/**
+ * The call is made once before, so that the client has its connection, its session and its lease.
+ * @param {'president' | 'follower'} role @param {Call} call @param {number} [calls] @returns {Row}
+ */
+function at(role, call, calls) {
+  return async ({ open, count }) => {
+    const client = await open(role)
+    await call(client)
+    return await count(() => call(client), calls)
+  }
+}
+
+/** @param {Tools} tools */
+async function getBesideOthers({ open, count, roundTripMs }) {
+  const [client, other] = await Promise.all([open('president'), open('president')])
+  const reads = [get(client), get(other)]
+  await Promise.all(reads)
+  const timer = setInterval(() => reads.push(get(other)), Math.max(5, roundTripMs / 4))
+  const trips = await count(() => get(client), 15).finally(() => clearInterval(timer))
+  await Promise.all(reads)
+  return trips
+}
+
+/** @param {Tools} tools */
+async function putAndEvent({ open, count }) {
+  const [writer, watcher] = await Promise.all([open('president'), open('follower')])
+  const events = new EventEmitter()
+  await put(writer)
+  const end = await watcher.watchPuts('key', () => events.emit('put', performance.now()), await watcher.position())
+  return await count(async () => {
+    const [[arrivedAt]] = await Promise.all([once(events, 'put'), put(writer)])
+    return arrivedAt
+  }).finally(end)
+}
+
+/** @param {Tools} tools */
+async function manyUpdates({ open, count }) {
+  const client = await open('president')
+  await put(client)
+  return await count(() => Promise.all(times(32, () => update(client))), 1)
+}
+
+/** @param {Tools} tools */
+async function wantedLock({ open, count }) {
+  const clients = await Promise.all(times(8, (i) => open(i % 3 === 0 ? 'president' : 'follower')))
+  await Promise.all(clients.map((client, i) => client.lock(`own/${i}`, () => {})))
+  /** @type {Call} */
+  const thrice = (client) => inParallel(3, 1, async () => (await client.queueFor('wanted')).release())
+  return (await count(() => Promise.all(clients.map(thrice)), 1)) / (3 * clients.length)
+}
