@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { libraryOf, THIS_BUILD } from '../testing/processes/releases.js'
 import { inParallel } from './measure.js'
-import { joinEtcd } from './peers/etcd.js'
+import { joinEtcd, newEtcd3 } from './peers/etcd.js'
 import { VALUE } from './values.js'
 
 /**
@@ -47,8 +47,11 @@ const members = []
 
 /** @satisfies {Record<string, (argument: number, target: Target) => unknown>} */
 const ORDERS = {
-  /** Only shows that the process has started and has loaded the library. */
-  prepare: async (_, { release }) => void (await libraryOf(release)),
+  /** Loads the library, so that joining does not include that. */
+  async prepare(_, { at, ca, release }) {
+    if (ca) (await newEtcd3(at, ca)).close()
+    else await libraryOf(release)
+  },
   /** Adds clients that each have a leased key and a mirror. */
   async join(count, { at, access, ca, release }) {
     const { Citizen } = await libraryOf(release)

@@ -146,7 +146,8 @@ export const peakMiBOf = (pid) => Number(/^VmHWM:\s+(\d+)/m.exec(procFile(`${pid
 export function memoryProbe(folder, nodeOptions = '') {
   const file = join(folder, 'memory.json')
   const report = `import { writeFileSync } from 'node:fs'
-    process.on('SIGURG', () => { gc(); gc(); writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.memoryUsage())) })`
+    process.on('SIGURG', () => { gc(); gc()
+      writeFileSync(${JSON.stringify(file)}, JSON.stringify(process.memoryUsage())) })`
   const NODE_OPTIONS = `${nodeOptions} --expose-gc --import=data:text/javascript,${encodeURIComponent(report)}`
   return {
     spawn: { env: { ...ownEnvironment(), NODE_OPTIONS } },

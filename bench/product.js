@@ -63,7 +63,10 @@ export const startProduct = (folder, flags = [], clone = THIS_BUILD, secret = un
 export const startServed = (folder, flags = [], clone = THIS_BUILD, options = {}) =>
   sideOf({ dir: folder, release: clone, spawn: { detached: true }, ...options }, (cluster) => cluster.start(...flags))
 
-/** Runs each priest of `serve` behind a proxy that delays its links. @param {string} folder @param {number} roundTripMs */
+/**
+ * Runs each priest of `serve` behind a proxy that delays its links.
+ * @param {string} folder @param {number} roundTripMs
+ */
 export async function startFarAway(folder, roundTripMs, clone = THIS_BUILD) {
   const proxies = await Promise.all((await freePorts(3)).map((port) => farAway(roundTripMs, port)))
   const hosts = proxies.map(({ url }) => ({ address: new URL(url).host }))

@@ -72,7 +72,10 @@ await runBenchmark(async (folder, started, over) => {
   }
 })
 
-/** @param {Plan} plan @param {string} folder @param {import('./measure.js').Started} started @param {AbortSignal} over */
+/**
+ * @param {Plan} plan @param {string} folder @param {import('./measure.js').Started} started
+ * @param {AbortSignal} over
+ */
 async function runScenario(plan, folder, started, over) {
   const scenario = await scenarioOf(plan.name)
   const lacking = scenario.lacks?.()

@@ -17,7 +17,10 @@ export function cell(value, unit) {
 /** @param {string} side */
 export const titleOf = (side) => entryOf(SIDES, side).title
 
-/** Markdown without its empty columns, or nothing if there are no rows. @param {string[]} head @param {string[][]} rows */
+/**
+ * Markdown without its empty columns, or nothing if there are no rows.
+ * @param {string[]} head @param {string[][]} rows
+ */
 export function table(head, rows) {
   const filled = (/** @type {string[]} */ cells) => cells.filter((_, column) => rows.some((row) => row[column]))
   return rows.length === 0 ? '' : markdown(filled(head), rows.map(filled))

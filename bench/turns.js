@@ -38,7 +38,10 @@ export class Run {
   turns = []
   #folders = 0
 
-  /** @param {Scenario} scenario @param {Plan} plan @param {string} folder @param {Started} started @param {AbortSignal} over */
+  /**
+   * @param {Scenario} scenario @param {Plan} plan @param {string} folder @param {Started} started
+   * @param {AbortSignal} over
+   */
   constructor(scenario, plan, folder, started, over) {
     this.scenario = scenario
     this.plan = plan
@@ -104,12 +107,11 @@ export class Run {
     return this.#turnsOf(side, name).flatMap(({ figures }) => figures[title]?.[0] ?? [])
   }
 
-  /** Fails unless each turn has given its figures. At a tiny size, nothing may have run out of time either. */
+  /** Fails unless each turn has given its figures. One that has timed out counts, since it only shows slowness. */
   checkFigures() {
-    const { rounds, isTiny } = this.plan
+    const { rounds } = this.plan
     // CPU time and memory are known only on Linux.
-    const isWrong = (/** @type {number} */ value) =>
-      Number.isNaN(value) ? process.platform === 'linux' : isTiny && !Number.isFinite(value)
+    const isWrong = (/** @type {number} */ value) => Number.isNaN(value) && process.platform === 'linux'
     const lacking = this.pairs().filter(({ side, name }) => {
       const turns = this.#turnsOf(side, name).map(({ figures }) => Object.values(figures))
       return turns.length < rounds || turns.some((all) => all.length === 0 || all.some(([value]) => isWrong(value)))

@@ -99,7 +99,10 @@ async function fill(client, from, to) {
   for (let at = from; at < to; at += 10) await client.pass(times(10, (n) => putBody(`key/${at + n}`, LARGE_VALUE)))
 }
 
-/** Leaves sessions whose answers nobody acknowledges. @param {RawClient[]} clients @param {number} rounds @param {Uint8Array[]} bodies */
+/**
+ * Leaves sessions whose answers nobody acknowledges.
+ * @param {RawClient[]} clients @param {number} rounds @param {Uint8Array[]} bodies
+ */
 async function leaveAnswers(clients, rounds, bodies) {
   await inParallel(rounds, 1, () =>
     Promise.all(clients.map((client) => client.newSession().then(() => client.pass(bodies)))),

@@ -27,7 +27,7 @@ export const scenario = {
   sides: ['serve', 'against'],
   cases: Object.keys(KINDS),
   full: { rounds: 1, seconds: 5, size: 200 },
-  tiny: { seconds: 0.1, size: 2, cases: 'storm,lists-over-HTTP' },
+  tiny: { seconds: 0.1, size: 2, cases: 'storm,lists' },
   async measure(run) {
     const sides = await run.startAll({ restart: true })
     /** @type {Record<string, number>} */

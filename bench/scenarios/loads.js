@@ -68,7 +68,10 @@ export const scenario = {
   ],
 }
 
-/** @param {Side} side @param {string} name @param {number} settle @param {number} seconds @returns {Promise<Figures>} */
+/**
+ * @param {Side} side @param {string} name @param {number} settle @param {number} seconds
+ * @returns {Promise<Figures>}
+ */
 async function takeTurn(side, name, settle, seconds) {
   const { clients: count = 1, inFlight, operationOf, run, value } = entryOf(LOADS, name)
   const clients = side.load ? [] : await Promise.all(times(count, () => side.connect({ inFlight })))
