@@ -272,6 +272,6 @@ test('each alert has a cause here and its steps in the runbook, and a disk is ne
   const linksIn = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(([, name, link]) => [name, link])
   const links = linksIn(rules, /- alert: (\w+).*?runbook: docs\/operations\/(\S+)/gs)
   expect(links).toHaveLength(alerts.size)
-  expect(linksIn(page, /^\| `(Paxon\w+)`.*\((RUNBOOK\.md#[\w-]+)\) \|$/gm)).toEqual(links)
+  expect(linksIn(page, /^\| `(Paxon\w+)`.*\/(RUNBOOK\.md#[\w-]+)\) \|$/gm)).toEqual(links)
   expect(rules).toContain(`paxon_disk_free_bytes < ${DISK_WARN_BYTES} + paxon_snapshot_bytes`)
 })
