@@ -288,3 +288,23 @@ test.each<[string, string, (tx: Tx) => unknown]>([
   await expect(world.until(bad)).rejects.toMatchObject({ code, outcome: 'none', message })
   expect(parliament.executed).toEqual([])
 })
+
+test('a read whose value is taken without await fails the call, also if it has its answer by the end', async () => {
+  const { world, citizen, values } = await setUp()
+  const careless = citizen.atomically(async (tx) => {
+    const { value } = Object(tx.get('ada'))
+    await tx.get('bob')
+    tx.put('ada', String(Number(value ?? 0) + 1))
+  })
+  await expect(world.until(careless)).rejects.toMatchObject({ ...BAD, message: expect.stringMatching(/"ada".*await/) })
+  expect(await values('ada')).toEqual(['1000'])
+})
+
+test('a read for which a slow function has left no time does not blame the priests', async () => {
+  const { world, citizen } = await setUp(50)
+  const slow = async (tx: Tx) => {
+    await new Promise<void>((resolve) => world.after(2_950, resolve))
+    await tx.get('ada')
+  }
+  await expect(world.until(citizen.atomically(slow, { deadlineMs: 3_000 }))).rejects.toThrow(/ 50 ms.*deadlineMs/)
+})

@@ -136,7 +136,7 @@ export function refuseCondition(call: string, name: string, value: unknown): voi
     (typeof value === 'string' && /^[nx]x$/i.test(value))
   if (isCondition)
     throw badRequest(
-      `${call} cannot take ${quoted(name)}, which reads as a condition. Use cas, with "if", "ifVersion" or "ifAbsent" beside "to", or the list "if" of transact.`,
+      `${call} cannot take ${quoted(name)}, which reads as a condition. Use cas, with "if", "ifVersion" or "ifAbsent" beside "to", or the list "if" of transact. To fence a write, give { lock }.`,
     )
 }
 

@@ -235,7 +235,12 @@ export class Call {
     const effect = this.isWrite ? ' Nothing was decreed.' : ''
     // The last error is about opening the session, and its "may still pass" would contradict the outcome `none`.
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
-    return new ParliamentError(code, `${after}${reason}.${effect}${ADVICE[code] ?? ''}`, 'none', options)
+    const ownMs = Math.round(this.deadlineAt - this.startedAt)
+    const advice =
+      ownMs < (this.wholeMs ?? 0) / 10
+        ? ` Your function or earlier steps had left only ${ownMs} ms for the last request: give the call a longer deadlineMs.`
+        : (ADVICE[code] ?? '')
+    return new ParliamentError(code, `${after}${reason}.${effect}${advice}`, 'none', options)
   }
 
   /** The frame for the priest; null for a call that needs none. */

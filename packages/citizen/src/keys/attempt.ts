@@ -117,7 +117,11 @@ export class Attempt implements Tx {
     const got = this.#get(key).then(convert)
     // If nobody awaits it, the call says so, and the program need not end with an unhandled rejection.
     if (!this.#isOver) got.catch(() => {})
-    return got
+    // Without `await`, its `value` would be undefined, and the function would take the key for an absent one.
+    const get = () => {
+      this.#failure ??= { error: badRequest(`The value of ${quoted(key)} is used before it is read: await each get.`) }
+    }
+    return Object.defineProperty(got, 'value', { get, configurable: true })
   }
 
   /** `put` for typed values. */

@@ -15,7 +15,7 @@ import {
 /** A key that the span has changed. */
 interface Touched {
   /** As the span has left it. Null: deleted. */
-  readonly version: number | null
+  readonly value: string | null
   /** Of the last value that is known. */
   length: number
   isChangedLater: boolean
@@ -35,7 +35,7 @@ export async function planUndo(
 ): Promise<Plan> {
   const touched = await touchedBy(citizen, what, span, signal).catch((cause: unknown) => {
     if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
-    const message = `Decree ${span.from} is older than the history, so it cannot be undone: take the keys from a backup.`
+    const message = `Decree ${span.from} is older than the history or the last restore, so it cannot be undone: take the keys from a backup.`
     throw new ParliamentError('STATE_GONE', message, 'none', { cause })
   })
   for await (const entry of citizen.past(what, { before: span.from, signal })) {
@@ -52,14 +52,21 @@ export async function planUndo(
     const { value: before, version } = got
     // A key that is back already counts as unchanged, so that an undo can be repeated after an interruption.
     if (before === after && lifetime === 'permanent' && !isExpiring(got)) unchanged.push({ key, version })
-    else if (own?.isChangedLater || version !== own?.version) leftOut.push({ key, why: 'changedLater' })
+    else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
+    else if (!isAsLeft(own, before)) leftOut.push({ key, why: 'changedLater' })
     else if (lifetime === 'unknown') leftOut.push({ key, why: 'mayHaveBeenExpiring' })
     else if (lifetime !== 'permanent') leftOut.push({ key, why: 'wasExpiring' })
-    else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
     else changes.push({ key, version, before, after })
   }
   return { changes, unchanged, leftOut }
 }
+
+/**
+ * Values are compared, so that decrees can be undone one after another. A key that has come and gone again may be work
+ * that is done, which must not come back.
+ */
+const isAsLeft = (touched: Touched | undefined, value: string | null): boolean =>
+  touched?.value === value && (value !== null || !touched.isChangedLater)
 
 /** It reads on to the present, since no version tells that a deleted key was written and deleted again. */
 async function touchedBy(citizen: Pick<Citizen, 'history'>, what: Watched, { from, to }: Span, signal?: AbortSignal) {
@@ -68,7 +75,7 @@ async function touchedBy(citizen: Pick<Citizen, 'history'>, what: Watched, { fro
   for await (const { decree, key, value } of history) {
     const length = value?.length ?? 0
     const own = touched.get(key)
-    if (decree <= to) touched.set(key, { version: value === null ? null : decree, length, isChangedLater: false })
+    if (decree <= to) touched.set(key, { value, length, isChangedLater: false })
     else if (own !== undefined) Object.assign(own, { length, isChangedLater: true })
   }
   const { to: last } = await history.reach()

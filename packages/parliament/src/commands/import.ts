@@ -143,7 +143,7 @@ function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>)
   if (prefix === '' || first === undefined) return
   for (const key of entries.keys()) if (!key.startsWith(prefix, prefix.length)) return
   printNote(
-    `warning: all keys of the input have the prefix already, so they get it twice, as in ${quoted(first)}. To go back to an earlier state, use "parliament undo"`,
+    `warning: all keys of the input have the prefix already, so they get it twice, as in ${quoted(first)}: if that is not meant, leave out --prefix and --sync`,
   )
 }
 

@@ -42,7 +42,9 @@ export const undo = command({
         )
       const job = { plan, topic, call }
       if (isDryRun) return await printPlan(job)
-      return await carryOut(citizen, job, signal, { isRefused: plan.changes.length + plan.unchanged.length === 0 })
+      const isRefused =
+        plan.changes.length + plan.unchanged.length === 0 || plan.leftOut.some(({ why }) => why === 'changedLater')
+      return await carryOut(citizen, job, signal, { isRefused })
     })
   },
 })

@@ -112,12 +112,12 @@ async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritte
   return exit
 }
 
-function noteLeftOut({ leftOut, changes }: Plan): void {
+function noteLeftOut({ leftOut, changes, unchanged }: Plan): void {
   for (const { key, why } of leftOut.slice(0, LEFT_OUT_NAMED_MAX))
     printNote(`${withoutControls(key)} is left as it is, since it ${LEFT_OUT[why]}`)
   if (leftOut.length > LEFT_OUT_NAMED_MAX)
     printNote(`${leftOut.length} keys in all are left as they are: --json names all of them`)
-  if (changes.length > 0 && leftOut.some(({ why }) => why === 'changedLater'))
+  if (changes.length + unchanged.length > 0 && leftOut.some(({ why }) => why === 'changedLater'))
     printNote(
       'so old and new values are mixed: check keys that belong together, or widen --decrees to the later changes',
     )

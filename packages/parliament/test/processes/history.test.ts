@@ -31,7 +31,7 @@ test('the blocks of the manual print what it shows', async () => {
   for (const [, kind, block = ''] of blocks) {
     await recorded()
     const { code, stdout } = await shell(kind === 'sh' ? block : (block.match(/(?<=^\$ ).*/gm) ?? []).join('\n'))
-    expect({ code, stdout }).toMatchObject({ code: 0 })
+    expect({ code, stdout }).toMatchObject({ code: block.includes('changed later') ? 3 : 0 })
     if (kind === 'console') expect(undated(stdout)).toBe(undated(block.replace(/^\$ .*\n/gm, '')))
   }
   await recorded()

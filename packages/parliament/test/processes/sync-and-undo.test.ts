@@ -150,6 +150,16 @@ test('the line that a sync prints undoes it, and the line that undo prints undoe
   expect([(await runLineIn(undone)).code, await keysUnder(prefix)]).toEqual([0, { a: '5', c: '6' }])
 })
 
+test('deploys are undone one after another, and an undo that leaves a later change is no success', async () => {
+  const decreeOf = async (yaml: string) => `${JSON.parse((await deploy('two/', yaml, '--json')).stdout).decree}`
+  const undo = async (decree: string) => (await terminal.run(['undo', 'two/', '--prefix', '--decrees', decree])).code
+  await decreeOf('{host: good, port: 1}')
+  const [bad, worse] = [await decreeOf('{host: bad, port: 2}'), await decreeOf('{host: worse, port: 2}')]
+  expect([await undo(bad), await undo(bad)]).toEqual([3, 1])
+  expect([await undo(worse), await undo(bad)]).toEqual([0, 0])
+  expect(await keysUnder('two/')).toEqual({ host: 'good', port: '1' })
+})
+
 test('an undo that can do nothing is no success', async () => {
   const { decree } = await citizen.put('once', '1')
   await citizen.put('once', '2')
