@@ -4,7 +4,7 @@ import { type KeyValueLaw, MEMORY_MAX_DEFAULT } from '@paxon/law'
  * How the heap is shared. It is at least twice the memory limit of the store. The store and all that is kept for
  * clients beside it may take 11/8 of that limit together, and the rest is for requests, connections and the garbage
  * collector. Watches are served first, since they cannot be taken back; then the earlier states that snapshots and the
- * pages of lists still need. bench/client-memory measures all of it.
+ * pages of lists still need. bench/scenarios/client-memory.js measures the worst cases.
  */
 
 type Store = Pick<KeyValueLaw, 'use'>

@@ -35,7 +35,7 @@ import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
 import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
 import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
 
-/** What V8 needs for an entry beside the characters of its key and value, measured with bench/state-memory.js. */
+/** What V8 needs for an entry beside the characters of its key and value (bench/scenarios/state-memory.js). */
 export const ENTRY_BYTES = 200
 /** The same for the end of a key that has a time to live. */
 const EXPIRY_BYTES = 70

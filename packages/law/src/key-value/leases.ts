@@ -28,7 +28,7 @@ import {
 import { Tree } from './tree.js'
 import type { Place } from './waiter-index.js'
 
-/** What V8 needs for a lease, measured with bench/state-memory.js. */
+/** What V8 needs for a lease, measured with bench/scenarios/state-memory.js. */
 export const LEASE_BYTES = 100
 
 interface Lease {

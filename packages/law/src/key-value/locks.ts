@@ -8,7 +8,7 @@ import { type Place, WaiterIndex } from './waiter-index.js'
 
 /**
  * What V8 needs for a lock and its holder, beside the characters of the name and the value, measured with
- * bench/state-memory.js. One who waits counts as much, and takes less.
+ * bench/scenarios/state-memory.js. One who waits counts as much, and takes less.
  */
 export const PLACE_BYTES = 650
 /** What a list needs for each item. */
