@@ -79,16 +79,6 @@ const ORDERS = {
   },
   inTouch: () => untilAll(({ mirror }) => mirror?.inTouch === true),
   lostLeases: () => members.filter(({ lease }) => lease?.signal.aborted).length,
-  /** Keeps so many new connections under way at each priest, until the process ends. Each reads one key. */
-  async storm(count, { at: urls, access, release }) {
-    const { Citizen } = await libraryOf(release)
-    for (const at of urls)
-      void inParallel(Number.POSITIVE_INFINITY, count, async () => {
-        const citizen = new Citizen({ at, ...access, learn: false })
-        await citizen.get('plan').catch(() => sleep(100))
-        citizen.close()
-      })
-  },
 }
 
 /** @param {(member: Member) => boolean} holds @returns when it held for all at once, or Infinity if not in time */

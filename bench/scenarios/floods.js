@@ -5,13 +5,12 @@ import { httpToken } from '@paxon/messenger'
 import { soon } from '../../testing/eventually.js'
 import { quantile } from '../../testing/figures.js'
 import { FLOODS, flood, stock } from '../../testing/processes/floods.js'
-import { startCrowd } from '../crowd.js'
 import { entryOf, median, timed, times } from '../measure.js'
 import { clusterOf, urlOf } from '../sides.js'
 import { cell, table, titleOf } from '../tables.js'
 import { withClients } from '../turns.js'
 
-/** @import { Figures, Run, Scenario } from '../turns.js' */
+/** @import { Figures, Scenario } from '../turns.js' */
 
 const KINDS = Object.fromEntries(['nothing', 'storm', ...FLOODS].map((kind) => [kind.replaceAll(' ', '-'), kind]))
 const ROLES = /** @type {const} */ (['president', 'follower'])
@@ -22,12 +21,11 @@ const READ_MS = 10_000
 
 /** @type {Scenario} */
 export const scenario = {
-  about:
-    "A quiet client's get beside each kind of flood. A storm has --size new TLS connections at once at each priest.",
+  about: "A quiet client's get beside each kind of flood. A storm is the flood of connections at all priests.",
   sides: ['serve', 'against'],
   cases: Object.keys(KINDS),
-  full: { rounds: 1, seconds: 5, size: 200 },
-  tiny: { seconds: 0.1, size: 2, cases: 'storm,lists' },
+  full: { rounds: 1, seconds: 5 },
+  tiny: { seconds: 0.1, cases: 'nothing,lists' },
   async measure(run) {
     const sides = await run.startAll({ restart: true })
     /** @type {Record<string, number>} */
@@ -36,17 +34,17 @@ export const scenario = {
     // The order of FLOODS matters, so each has all its rounds before the next one begins.
     for (const [name, kind] of Object.entries(KINDS).filter(([name]) => run.plan.cases.includes(name))) {
       const measure = (/** @type {string} */ side) =>
-        withClients(entryOf(sides, side), (system) => beside(kind, system, entryOf(decrees, side), run))
+        withClients(entryOf(sides, side), (system) => beside(kind, system, entryOf(decrees, side), run.plan.seconds))
       await run.inTurns(measure, { cases: [name] })
     }
   },
   tables(run) {
-    const { cases, sides, size } = run.plan
+    const { cases, sides } = run.plan
     const columns = sides.flatMap((side) => ROLES.map((role) => ({ side, role })))
     const head = columns.map(({ side, role }) => `${titleOf(side)}, at the ${role}`)
     return ['99th percentile', 'median'].map((figure) => {
       const rows = cases.map((name) => [
-        name === 'storm' ? `${size} new TLS connections at once for each priest` : entryOf(KINDS, name),
+        name === 'storm' ? 'connections at all priests' : entryOf(KINDS, name),
         ...columns.map(({ side, role }) => cell(median(run.values(side, name, `${figure} ${role}`)), 'ms')),
       ])
       return table([`${figure} of a \`get\` beside`, ...head], rows)
@@ -56,24 +54,10 @@ export const scenario = {
 
 /**
  * The quiet client shares the priest with the flooder, and beside a flood over HTTP also the door.
- * @param {string} kind @param {import('../measure.js').Side} side @param {number} decree @param {Run} run
+ * @param {string} kind @param {import('../measure.js').Side} side @param {number} decree @param {number} seconds
  */
-async function beside(kind, side, decree, { plan, started }) {
+async function beside(kind, side, decree, seconds) {
   const cluster = clusterOf(side)
-  /** @param {string} url */
-  async function startFlood(url) {
-    if (kind === 'nothing') return null
-    if (kind !== 'storm')
-      return await flood(
-        cluster,
-        kind,
-        cluster.names.filter((name) => cluster.urlOf(name) === url),
-        decree,
-      )
-    const crowd = await started(startCrowd(side))
-    await crowd.ask('storm', plan.size)
-    return crowd
-  }
   /** @type {Figures} */
   const figures = {}
   for (const role of ROLES) {
@@ -82,10 +66,12 @@ async function beside(kind, side, decree, { plan, started }) {
     const read = kind.includes('HTTP') ? readerOverHttp(cluster, at) : () => quiet.get('plan')
     // Over HTTP this opens the connections, a few at a time, since handshakes are another kind of flood.
     for (let open = 8; open <= CONNECTIONS; open += 8) await Promise.all(times(open, read))
-    const flooder = await startFlood(at)
+    const priests = cluster.names.filter((name) => kind === 'storm' || cluster.urlOf(name) === at)
+    const flooder =
+      kind === 'nothing' ? null : await flood(cluster, kind === 'storm' ? 'connections' : kind, priests, decree)
     // It reads every 10 ms, whether or not the read before has ended. Otherwise a long wait would count only once.
     const reads = []
-    for (const end = performance.now() + 1_000 * plan.seconds; performance.now() < end; await sleep(10))
+    for (const end = performance.now() + 1_000 * seconds; performance.now() < end; await sleep(10))
       reads.push(timed(() => soon('a get', read(), READ_MS)).catch(() => Number.POSITIVE_INFINITY))
     const ms = await Promise.all(reads)
     await flooder?.stop()
