@@ -1,5 +1,5 @@
 // @ts-check
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -242,7 +242,10 @@ export class Cluster {
   /** Kills what is still running, and removes the files. */
   async remove() {
     await this.stop('SIGKILL')
-    rmSync(this.#options.dir ?? this.folder, { recursive: true, force: true, maxRetries: 5 })
+    const folder = this.#options.dir ?? this.folder
+    // A test may have run `up` on another island in this folder, such as a restored one. Its priests outlive their god.
+    for (const { pid, dir } of priestsOfIslandsIn(folder)) if (runsWith(pid, dir)) signal(pid, 'SIGKILL')
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
   }
 
   #livingPids() {
@@ -458,6 +461,21 @@ export async function statusOf(citizen) {
     if (error instanceof ParliamentError) return null
     throw error
   }
+}
+
+/** @param {string} folder @returns {{ pid: number, dir: string }[]} what the islands in this folder have recorded */
+function priestsOfIslandsIn(folder) {
+  return (existsSync(folder) ? readdirSync(folder) : []).flatMap((name) => {
+    const dir = join(folder, name)
+    try {
+      /** @type {{ priests: Priest[] }} */
+      const { priests } = JSON.parse(readFileSync(join(dir, 'island.json'), 'utf8'))
+      return priests.filter(({ pid }) => pid > 0).map(({ pid }) => ({ pid, dir }))
+    } catch {
+      // This is no island, or a test has damaged its file.
+      return []
+    }
+  })
 }
 
 /** @template T @param {T | undefined} value @param {string} what @returns {T} */

@@ -41,3 +41,12 @@ test.each(['serve', 'up'] as const)('under %s, not even a frozen priest is left 
   await haveEnded([pid])
   expect(existsSync(cluster.folder)).toBe(false)
 })
+
+test('no priest of another island in its folder is left behind', async () => {
+  cluster = new Cluster({ mode: 'up' })
+  const words = 'up --dir restored --priests 1 --port 0 --json'.split(' ')
+  const up = cluster.launch([process.execPath, programOf(), ...words], { cwd: cluster.folder })
+  const [{ pid }] = JSON.parse(await up.line('ready')).priests
+  await cluster.remove()
+  await haveEnded([pid])
+})
