@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../testing/eventually.js'
 import { freePort } from '../testing/processes/machine.js'
+import { programOf } from '../testing/processes/releases.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
@@ -28,7 +29,9 @@ const shell = (line: string) => sandbox.run(shop, 'bash', '-ec', line)
 let parliament: Parliament
 
 beforeAll(async () => {
-  await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)
+  // npm would build again, which installed.test.ts tests. This call fails if the build is out of date.
+  programOf()
+  await sandbox.run(ROOT, 'npm', 'pack', '--ignore-scripts', '--pack-destination', sandbox.root)
   await sandbox.install(shop, tarball)
   await shell(SERVICE.match(/^npm .*/gm)?.join('\n') ?? 'false')
   sandbox.write(shop, filesOf(SERVICE + read('docs/programs/TESTING.md')))

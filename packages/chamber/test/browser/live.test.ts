@@ -13,7 +13,6 @@ import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { HOSTILE } from '../book.js'
 import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
 
-const ROOT = join(__dirname, '../../../..')
 const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
 
 jest.setTimeout(240_000)
@@ -23,7 +22,6 @@ const island = new Cluster({ mode: 'up' })
 let address: string
 
 beforeAll(async () => {
-  execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')])
   await island.start()
   address = String(island.up.said[0]?.chamber)
 })
