@@ -6,7 +6,10 @@ import { auditSummary } from './bounds.js'
 import { HistoryFile } from './history.js'
 import { audit } from './ledgers.js'
 
-/** @typedef {(parliament: Cluster, file: HistoryFile) => Promise<void>} Run throws if the test fails */
+/**
+ * @typedef {(parliament: Cluster, file: HistoryFile) => Promise<(() => void) | void>} Run throws if the test fails. It
+ *   may return checks that need no running priest, which then run beside the audit.
+ */
 
 /** A snapshot about every second, and as little history as a ledger can have. */
 const CUTTING = ['--snapshot-every', '500', '--history', '0MiB']
@@ -39,20 +42,23 @@ export async function runTest({ test, seed, priests, isCut, mode = 'serve', last
   process.once('SIGINT', abort).once('SIGTERM', abort)
   console.log(`${test}: seed ${seed}`)
   let failure = null
+  let check
   try {
     await parliament.start(...flags)
     const names = lastNames ?? parliament.names
-    await run(parliament, new HistoryFile(path, { test, seed, mode, priests: names }))
+    check = await run(parliament, new HistoryFile(path, { test, seed, mode, priests: names }))
   } catch (error) {
     failure = error
   }
   const killed = await parliament.stop()
-  if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
-  try {
-    if (failure === null) console.log(auditSummary(await audit(parliament)))
-  } catch (error) {
-    failure = error
+  if (failure === null) {
+    const [audited, checked] = await Promise.allSettled([
+      audit(parliament).then((report) => console.log(auditSummary(report))),
+      Promise.resolve().then(check),
+    ])
+    failure = checked.reason ?? audited.reason ?? null
   }
+  if (killed > 0) failure ??= new Error(`${killed} priests did not end when they were told to, and had to be killed.`)
   if (failure === null) rmSync(folder, { recursive: true, force: true })
   else {
     console.error(failure instanceof Error ? failure.message : failure)

@@ -84,7 +84,7 @@ async function run(parliament, file) {
   await load.readStates()
   const ledgers = await ledgersOf(parliament)
   file.close()
-  check(readHistory(file.path), ledgers, settledMs)
+  return () => check(readHistory(file.path), ledgers, settledMs)
 }
 
 /** Prints the figures of the run. @throws if there is an error, or if decrees did not keep passing */

@@ -73,7 +73,7 @@ async function run(parliament, file) {
   await load.readStates(parliament.urls)
   const ledgers = await ledgersOf(parliament)
   file.close()
-  check(readHistory(file.path).calls, ledgers, watch)
+  return () => check(readHistory(file.path).calls, ledgers, watch)
 }
 
 /** Changes the roll as an operator does, and kills a priest meanwhile. @returns the name of that priest */
