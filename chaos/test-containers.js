@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { parseArgs } from 'node:util'
 import { eventually } from '../testing/eventually.js'
 import { missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
@@ -24,6 +25,7 @@ import { Random } from './random.js'
  * page promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a
  * majority is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The
  * other parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts.
+ * Each run first builds the image. The argument `image` does only that, and `--built` takes the image that is there.
  * Set BUILD_NETWORK=host if image builds have no network of their own on this machine.
  */
 const READY_MS_MAX = 15_000
@@ -36,8 +38,9 @@ const SHOWN_ERRORS = 10
 const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
-const PARTS = ['story', 'page', 'compose', 'deploy']
-const parts = process.argv.length > 2 ? process.argv.slice(2) : PARTS
+const PARTS = ['image', 'story', 'page', 'compose', 'deploy']
+const { values, positionals } = parseArgs({ options: { built: { type: 'boolean' } }, allowPositionals: true })
+const parts = positionals.length > 0 ? positionals : PARTS
 if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(', ')}.`)
 
 const ENV = join(ROOT, '.env')
@@ -178,6 +181,9 @@ async function testCompose() {
   await testAudit(await testCutLedgers(parliament, join(folder, 'cut.jsonl'), { seed, secret }))
   await testChamber(secret)
   await testOnePort(connection)
+  // These containers and their health checks would take processor time from the next part.
+  parliament.close()
+  removeAll()
 }
 
 async function testDeploy() {
@@ -201,6 +207,13 @@ longest time without a decree while a majority was up: ${Math.round(longest)} ms
   if (missed.length > 0) throw new Error(missed.join(' '))
 }
 
+async function runPart(name, test) {
+  if (!parts.includes(name)) return
+  const began = performance.now()
+  await test()
+  console.log(`The part ${name} took ${Math.round((performance.now() - began) / 1000)} s`)
+}
+
 function cleanUp() {
   for (const end of endBackground) end()
   shell.end()
@@ -215,11 +228,11 @@ process.once('SIGINT', () => {
   process.exit(130)
 })
 try {
-  await testFirstStart()
-  if (parts.includes('story')) await testStory().then(removeAll)
-  if (parts.includes('page')) await testPage().then(removeAll)
-  if (parts.includes('compose')) await testCompose()
-  if (parts.includes('deploy')) await testDeploy()
+  if (!values.built) await testFirstStart()
+  await runPart('story', () => testStory().then(removeAll))
+  await runPart('page', () => testPage().then(removeAll))
+  await runPart('compose', testCompose)
+  await runPart('deploy', testDeploy)
   cleanUp()
 } catch (failure) {
   console.error(`\nThe last output was:\n${shell.output.slice(-SHOWN_OUTPUT).join('\n')}`)

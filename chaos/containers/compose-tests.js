@@ -114,18 +114,10 @@ export async function testAudit(upTo) {
   const figure = await runService('audit', '--decree', `${upTo}`)
   if (!figure.includes('quorum and [voters]'))
     throw new Error(`\`audit --decree ${upTo}\` did not print the ballots of the decree: ${figure}`)
-  const user = await runService('--entrypoint', 'id', 'audit', '-u')
+  const probe = 'id -u; for path in /volumes/alpha/alpha /app /volumes; do if touch $path/x; then echo $path; fi; done'
+  const [user, ...writable] = (await runService('--entrypoint', 'sh', 'audit', '-c', probe)).split('\n')
   if (user !== NODE_USER) throw new Error(`The audit runs as user ${user}, not as ${NODE_USER}.`)
-  for (const path of ['/volumes/alpha/alpha', '/app', '/volumes']) {
-    const result = await runService(
-      '--entrypoint',
-      'sh',
-      'audit',
-      '-c',
-      `touch ${path}/x 2>/dev/null && echo yes || echo no`,
-    )
-    if (result !== 'no') throw new Error(`The audit can write to ${path}.`)
-  }
+  if (writable.length > 0) throw new Error(`The audit can write to ${writable.join(', ')}.`)
   console.log(
     `  audit: no violation from decree ${report.from} to ${last}; it runs as user ${user} and can write to no ledger`,
   )
