@@ -3,10 +3,12 @@ import { relative } from 'node:path'
 
 /**
  * `node .ci/count.js STATUS FILE` judges one part of `.ci/run` by its exit status and by what it left in the file: the
- * JSON of jest, or else its output. It prints how many tests passed and failed, and then lines that say what failed. A
- * test file that could not be loaded counts as one failed test, and so does any other failure of the part.
+ * JSON of jest, or else its output. It prints how many tests passed and failed, then jest's slowest files, and then
+ * what failed. A test file that could not be loaded counts as one failed test, and so does any other failure of the
+ * part.
  */
 const SHOWN_FAILURES = 8
+const SHOWN_FILES = 5
 const SHOWN_LINES = 6
 const LINE_LENGTH_MAX = 200
 
@@ -26,7 +28,12 @@ function ofJest({ numPassedTests, testResults }) {
     ])
   })
   if (isFailed && failures.length === 0) failures.push(['no test failed, but a check beside them did: see above'])
-  return { passed: numPassedTests, failures }
+  const slowest = testResults
+    .map(({ name, startTime, endTime }) => ({ name, seconds: Math.round((endTime - startTime) / 1000) }))
+    .sort((a, b) => b.seconds - a.seconds)
+    .slice(0, SHOWN_FILES)
+    .map(({ name, seconds }) => `${String(seconds).padStart(12)} s  ${relative('.', name)}`)
+  return { passed: numPassedTests, failures, slowest }
 }
 
 function ofScript() {
@@ -35,6 +42,7 @@ function ofScript() {
   return isFailed ? { passed: 0, failures: [said.slice(-SHOWN_LINES)] } : { passed: 1, failures: [] }
 }
 
-const { passed, failures } = text.startsWith('{"num') ? ofJest(JSON.parse(text)) : ofScript()
+const { passed, failures, slowest = [] } = text.startsWith('{"num') ? ofJest(JSON.parse(text)) : ofScript()
 console.log(passed, failures.length)
-for (const line of failures.slice(0, SHOWN_FAILURES).flat()) console.log(`           ${line.slice(0, LINE_LENGTH_MAX)}`)
+for (const line of [...slowest, ...failures.slice(0, SHOWN_FAILURES).flat()])
+  console.log(`           ${line.slice(0, LINE_LENGTH_MAX)}`)

@@ -65,8 +65,10 @@ test('with names of parts it runs only those, and refuses an unknown name', () =
   expect(commandsOf('load', 'quick')).toEqual(['./scripts/test', './scripts/test-suite load'])
   expect(commandsOf('containers', 'simulate')).toEqual([
     expect.stringContaining('simulate --seed'),
-    './scripts/test-system containers',
+    'result_of_image',
+    './scripts/test-system containers --built',
   ])
+  expect(commandsOf('bench')).toEqual(['./scripts/test-system bench'])
   expect(runCi({ flags: ['quick', 'lod'] })).toMatchObject({ status: 2, stdout: '' })
 })
 
@@ -78,6 +80,12 @@ test('a part that fails makes the run fail, and the later parts still run', () =
 test('seeds that fail beside the suites make the run fail, and say why', () => {
   const { status, stdout } = runCi({ failing: 'simulate' })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/--seeds 300.*\nits reason\n.* 1 failed\n$/s)])
+})
+
+test('an image that cannot be built in the background makes the run fail, and no older one is tested', () => {
+  const { status, stdout } = runCi({ failing: 'test-system containers' })
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/\nits reason\n.* 1 failed\n$/s)])
+  expect(stdout).not.toContain('--built')
 })
 
 test('a script that cannot run here is named as skipped', () => {
