@@ -71,3 +71,13 @@ test('one that is being gathered gets an error when the priest leaves', () => {
   bench.requestTable.end()
   expect([bench.citizen.told, bench.clock.pending]).toEqual([['1 NO_PRESIDENT none'], 0])
 })
+
+test('those of a fleet are gathered twice as long', () => {
+  const { bench, ask, pass } = setUp()
+  bench.watches.watchers = 256
+  ask(1)
+  pass(90)
+  ask(2)
+  pass(10)
+  expect(bench.carried.map(({ requests }) => requests.length)).toEqual([2])
+})
