@@ -15,8 +15,8 @@ export const scenario = {
   full: { rounds: 3, seconds: 30, parallel: 1 },
   tiny: { seconds: 5, cases: 'calm' },
   isBare: true,
-  // etcd syncs without the C library, so slow-sync.c cannot delay it.
-  canRun: (side, fault) => !faultOf(fault).isOfDisks || side !== 'etcd',
+  // etcd syncs without the C library, so slow-sync.c cannot delay it. It has no last resort either.
+  canRun: (side, fault) => side !== 'etcd' || !(faultOf(fault).isOfDisks || faultOf(fault).marksLast),
   lacks() {
     const asRoot = process.getuid?.() === 0 ? [] : ['--map-root-user']
     if (spawnSync('unshare', [...asRoot, '--net', '--pid', '--fork', '--mount-proc', 'true']).status !== 0)

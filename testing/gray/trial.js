@@ -20,7 +20,7 @@ async function runTrial({ fault: name, etcd, clone, limit, folder }) {
   execFileSync('mount', ['-t', 'tmpfs', 'gray', folder])
   const { hosts, clients } = await createHosts(fault.priests, folder)
   if (fault.isOfDisks) await prepareDisks(hosts, folder)
-  const marked = fault.marksLast && !etcd ? hosts[0] : undefined
+  const marked = fault.marksLast ? hosts[0] : undefined
   marked?.runner.push('env', 'PARLIAMENT_LAST_RESORT=true')
   const system = etcd ? startEtcd(hosts, folder, etcd) : await startPaxon(hosts, folder, clone)
   await retry('The servers did not get ready', () => Promise.all(hosts.map(system.ready)))
