@@ -60,6 +60,8 @@ test.each([
   ['0.6.0-data', 'served'],
   ['0.7.0-data', 'level-8'],
   ['0.7.0-data', 'level-8.backup'],
+  ['0.8.0-data', 'level-8'],
+  ['0.8.0-data', 'level-8.backup'],
 ])('%s: %s is read', async (archive, name) => {
   unpack(`${archive}.tar.gz`, terminal.folder)
   const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))

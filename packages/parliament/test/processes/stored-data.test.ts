@@ -58,6 +58,7 @@ test.each([
   [6, '0.5.0'],
   [7, '0.6.0'],
   [8, '0.7.0'],
+  [8, '0.8.0'],
 ])('an island of level %d that %s has stored is audited, and goes on', async (level, release) => {
   unpack(`${release}-data.tar.gz`, folder)
   renameSync(join(folder, `level-${level}`), island.dir)
@@ -75,6 +76,7 @@ test.each([
   ['0.5.0', 'level-6.backup', 2],
   ['0.6.0', 'level-7.backup', 2],
   ['0.7.0', 'level-8.backup', 2],
+  ['0.8.0', 'level-8.backup', 2],
 ])('a backup of %s is restored', async (release, file, holders) => {
   unpack(`${release}-data.tar.gz`, folder)
   expect(await run('restore', join(folder, file), '--dir', island.dir)).toMatchObject({
@@ -84,7 +86,7 @@ test.each([
   await expectWhole(file)
 })
 
-const SINCE_LEVEL_5 = ['0.4.0', '0.5.0', '0.6.0', '0.7.0']
+const SINCE_LEVEL_5 = ['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
 const lawIn = (file: string) => ['--law', resolve(__dirname, '../../../../chaos/released', file)]
 
 test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state', async (release) => {

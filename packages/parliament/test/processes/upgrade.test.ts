@@ -180,6 +180,7 @@ describe.each([
   { release: '0.5.0', level: 6, mode: 'serve' },
   { release: '0.6.0', level: 7, mode: 'serve' },
   { release: '0.7.0', level: 8, mode: 'serve' },
+  { release: '0.8.0', level: 8, mode: 'serve' },
 ] as const)('$release under $mode, with leases, locks and keys that expire,', ({ release, level, mode }) => {
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
