@@ -118,7 +118,7 @@ test('without a decree it is unavailable however the priests look, and the line 
 
 test.each([
   [4, /stays 4 .* alpha$/],
-  [5, /risen to 5 .* alpha$/],
+  [5, /risen to 5 .* alpha; .*level 5/],
 ])('a hold on the feature level is explained at level %d, and is no problem', (level, text) => {
   const lines = NAMES.map((name) => line(name, { level, latestLevel: 5, ...(name === 'alpha' && { holdLevel: 4 }) }))
   expect(judgeHealth(lines, { trial: PASSED })).toMatchObject({ health: 'healthy', text: expect.stringMatching(text) })
