@@ -13,7 +13,9 @@ export async function farAway(roundTripMs, port = 0) {
     let line = Promise.resolve()
     const later = (act) => {
       const dueAt = Math.max(performance.now(), notBefore) + roundTripMs / 2
-      line = line.then(() => (dueAt > performance.now() ? pause(dueAt - performance.now()) : null)).then(act)
+      line = line
+        .then(() => (dueAt > performance.now() ? pause(Math.max(0, dueAt - performance.now())) : null))
+        .then(act)
     }
     from.on('data', (bytes) => later(() => to().write(bytes)))
     from.on('close', () => later(() => to().end()))
