@@ -1,3 +1,4 @@
+import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, refused } from '../../../testing/http/http-island.js'
 
 let island: HttpIsland
@@ -36,7 +37,8 @@ test('a reader that stalls keeps its place among the few that are served, until 
   expect(await island.ask('/v1/history?key=other')).toMatchObject(refused(503, 'OVERLOADED'))
   await stalled.body?.cancel()
   await island.metricBecomes('paxon_watches', 0)
-  expect((await island.ask('/v1/history?key=other')).status).toBe(200)
+  // The reading may end a turn of the event loop after its watch.
+  await eventually('a free place', async () => (await island.ask('/v1/history?key=other')).status === 200)
 })
 
 test('no line of JSON has a character at which some readers split it', async () => {

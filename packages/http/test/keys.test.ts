@@ -189,7 +189,7 @@ test('a read that waits for a decree gives its room back when its caller goes', 
     await eventually('the read', async () => (await own.metric('paxon_requests_total{kind="inquiry"}')) || null)
     raw.socket.destroy()
     await own.metricBecomes('paxon_http_connections', 0)
-    expect(await own.post('get', { key: 'n' })).toMatchObject({ status: 200 })
+    await eventually('room', async () => (await own.post('get', { key: 'n' })).status === 200)
   } finally {
     await own.stop()
   }

@@ -324,7 +324,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await tell('0f'.repeat(16))
       await page.locator('#secret', { hasText: 'another secret' }).waitFor()
       await tell(secret)
-      await page.locator('#caption', { hasText: 'presides' }).waitFor()
+      await page.locator('#caption', { hasText: 'presides in ballot' }).waitFor()
       expect(await page.evaluate('JSON.stringify([{ ...localStorage }, { ...sessionStorage }])')).toBe('[{},{}]')
 
       for (const [index, value] of ['blue', 'green', HOSTILE].entries()) await write(`colour-${index}`, value)
@@ -373,7 +373,7 @@ inBrowser('the live page', isHere, (newPage) => {
       expect(await accessibilityFaults(page)).toEqual([])
       for (const open of [() => page.goto(link), () => page.reload()]) {
         await open()
-        await page.locator('#caption', { hasText: 'presides' }).waitFor()
+        await page.locator('#caption', { hasText: 'presides in ballot' }).waitFor()
         expect(page.url()).not.toContain('f0f0')
       }
       expect(await accessibilityFaults(page)).toEqual([])
@@ -410,7 +410,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.goto(String(limited.up.said[0]?.chamber))
       await page.getByLabel('Secret').fill(billing)
       await page.getByRole('button', { name: 'Open' }).click()
-      await page.locator('#caption', { hasText: 'presides' }).waitFor()
+      await page.locator('#caption', { hasText: 'presides in ballot' }).waitFor()
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
       expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual([
