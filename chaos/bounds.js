@@ -41,6 +41,7 @@ export function summarize({ calls, events }) {
   const countOf = (what) => events.filter((event) => event.what === what).length
   const times = acknowledged.map(({ ended }) => ended?.ms ?? 0).sort((a, b) => a - b)
   const gaps = times.map((from, place) => ({ from, to: times[place + 1] ?? Math.max(from, loadEndMs(calls)) }))
+  const outages = outagesIn(gaps, spansWithoutMajority(events))
   return {
     petitions: petitions.length,
     acknowledged: acknowledged.length,
@@ -52,7 +53,8 @@ export function summarize({ calls, events }) {
     presidents: events.filter(({ wasPresident }) => wasPresident).length,
     seconds: ((times.at(-1) ?? 0) - (times[0] ?? 0)) / 1000,
     /** The longest times without an acknowledged decree while a majority was up, the longest first. */
-    outagesMs: outages(gaps, spansWithoutMajority(events)),
+    outagesMs: outages.map(lengthOf),
+    longestOutage: outages[0],
   }
 }
 
@@ -82,13 +84,16 @@ function spansWithoutMajority(events) {
  * @param {Span[]} gaps
  * @param {Span[]} withoutMajority
  */
-const outages = (gaps, withoutMajority) =>
+const outagesIn = (gaps, withoutMajority) =>
   gaps
     .map(({ from, to }) => {
       const before = withoutMajority.filter((span) => span.from < to)
-      return to - before.reduce((begin, span) => Math.max(begin, Math.min(span.to, to)), from)
+      return { from: before.reduce((begin, span) => Math.max(begin, Math.min(span.to, to)), from), to }
     })
-    .sort((a, b) => b - a)
+    .sort((a, b) => lengthOf(b) - lengthOf(a))
+
+/** @param {Span} span */
+const lengthOf = ({ from, to }) => to - from
 
 /**
  * A fault begins when all priests are up and one goes down, and ends when all are up again.

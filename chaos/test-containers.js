@@ -124,13 +124,14 @@ async function testPage() {
       `docs/operations/CONTAINERS.md has ${steps.length} steps after the start; at least ${STEPS_MIN} are expected.`,
     )
   await runStep(first)
+  // The start of a browser starves the priests of a small machine, so the timed load begins after it.
+  await testLink(shell.output.find((line) => line.includes('#secret=')))
+  await testUrl()
   const secret = readFileSync(join(ROOT, '.secret'), 'utf8').trim()
   parliament = new ComposeParliament({ secret })
   await parliament.allCaughtUp(1, BACK_MS_MAX)
   file = new HistoryFile(join(folder, 'history.jsonl'), { test: 'containers', seed, priests: parliament.names })
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
-  await testLink(shell.output.find((line) => line.includes('#secret=')))
-  await testUrl()
   for (const step of steps) await runStep(step)
   const alarms = unexpectedAlarms(shell.output, walked)
   if (alarms.length > 0) throw new Error(`The page does not lead one to expect these lines:\n${alarms.join('\n')}`)
@@ -199,12 +200,14 @@ function check(history, ledgers) {
   if (undetected.length > 0) throw new Error(`The checker does not recognise: ${undetected.join('; ')}.`)
   const summary = summarize(history)
   const [longest = 0] = summary.outagesMs
+  const outageAt = performance.timeOrigin + (summary.longestOutage?.from ?? performance.now())
+  const where = `in or after the step "${walked.findLast(({ from }) => from <= outageAt).step.title}"`
   const text = (count) => count.toLocaleString('en-US')
   console.log(`
 ${text(summary.acknowledged)} of ${text(summary.petitions)} decrees acknowledged, ${summary.unknown} with unknown outcome; ${text(ledgers[0].passedTo)} in each of five ledgers
-longest time without a decree while a majority was up: ${Math.round(longest)} ms`)
+longest time without a decree while a majority was up: ${Math.round(longest)} ms, ${where}`)
   const missed = missedBounds(summary)
-  if (missed.length > 0) throw new Error(missed.join(' '))
+  if (missed.length > 0) throw new Error(`${missed.join(' ')} The longest pause began ${where}.`)
 }
 
 async function runPart(name, test) {
