@@ -22,8 +22,8 @@ const CASES = {
   async heap(tools) {
     const { client, connect, scaled, sample } = tools
     await leaveAnswers(await connect(scaled(200)), scaled(49), [putBody('k', 'v')])
-    // With the watchers and the waiting ones, these are nearly all that this heap allows.
-    await inParallel(scaled(48), 1, () => connect(50))
+    // With the watchers and the waiting ones, these are nearly all of the 2,048 connections that this heap allows.
+    await inParallel(scaled(40), 1, () => connect(50))
     for (const [i, watcher] of (await connect(10)).entries()) {
       const keys = times(scaled(10_000), (n) => `watched/${i}/${n}`.padEnd(64, '.'))
       await watcher.ask(keys.map((key) => ({ type: 'watch', topic: { key }, after: null, seen: 0 })))
