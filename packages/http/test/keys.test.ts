@@ -182,14 +182,18 @@ test('a read of a decree that has not passed holds nobody else up', async () => 
 })
 
 test('a read that waits for a decree gives its room back when its caller goes', async () => {
-  const body = JSON.stringify({ key: 'n', atLeast: 1_000_000, deadlineMs: 3_600_000 })
+  // A short body always has room, so these are padded.
+  const padded = (given: object) => JSON.stringify(given).padEnd(6_000)
+  const body = padded({ key: 'n', atLeast: 1_000_000, deadlineMs: 3_600_000 })
   const own = await HttpIsland.start({ limits: { bodiesBytesMax: body.length } })
   try {
     const raw = await own.raw(head('POST /v1/get', `content-length: ${body.length}`) + body)
     await eventually('the read', async () => (await own.metric('paxon_requests_total{kind="inquiry"}')) || null)
+    const get = () => own.ask('/v1/get', { method: 'POST', body: padded({ key: 'n' }) })
+    expect(await get()).toMatchObject(refused(503, 'OVERLOADED'))
     raw.socket.destroy()
     await own.metricBecomes('paxon_http_connections', 0)
-    await eventually('room', async () => (await own.post('get', { key: 'n' })).status === 200)
+    await eventually('room', async () => (await get()).status === 200)
   } finally {
     await own.stop()
   }
