@@ -2,12 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Expression, parseSync, type VariableDeclarator } from '@swc/core'
 import { analyse, type Literal } from 'scslre'
+import { costsMoreThan } from '../testing/cost.js'
 
 // A regular expression whose time grows faster than its text lets one caller hold up a whole process.
 
 const PACKAGES = join(__dirname, '../packages')
 
-test('no regular expression of the packages is slow on a long text', () => {
+test('no regular expression of the packages is slow on a long text', async () => {
   const files = readdirSync(PACKAGES)
     .filter((name) => !name.includes('.'))
     .flatMap((name) =>
@@ -18,7 +19,7 @@ test('no regular expression of the packages is slow on a long text', () => {
     patternsIn(readFileSync(join(PACKAGES, file), 'utf8')).map((pattern) => ({ file, ...pattern })),
   )
   expect(found.length).toBeGreaterThan(50)
-  expect(found.filter(isSlow)).toEqual([])
+  for (const pattern of found) expect([pattern, await isSlow(pattern)]).toEqual([pattern, false])
 })
 
 test.each([
@@ -31,8 +32,8 @@ test.each([
   [`new RegExp(\`\${unknown}+$\`)`, true],
   ['/(?<!\\s)\\s+$/', false],
   [`new RegExp(\`^[a-f]{\${length}}$\`)`, false],
-])('%s is slow: %s', (source, expected) => {
-  expect(patternsIn(source).map(isSlow)).toEqual([expected])
+])('%s is slow: %s', async (source, expected) => {
+  expect(await Promise.all(patternsIn(source).map(isSlow))).toEqual([expected])
 })
 
 test('a pattern that cannot be seen in the source is refused', () => {
@@ -76,7 +77,7 @@ const LENGTH = 100_000
 const CPU_MS_MAX = 100
 
 /** The library finds what is slow on a run of one character. Runs of the pattern's own words are tried out. */
-function isSlow({ source, flags }: Literal): boolean {
+async function isSlow({ source, flags }: Literal): Promise<boolean> {
   // Most patterns repeat nothing, and to analyse them would take most of the time.
   if (!/[*+]|\{\d/.test(source)) return false
   if (analyse({ source, flags }, { maxReports: 1 }).reports.length > 0) return true
@@ -85,9 +86,9 @@ function isSlow({ source, flags }: Literal): boolean {
       .replace(/\\\w|\[[^\]]*\]/g, '|')
       .replaceAll('\\', '')
       .match(/[\w /=-]{2,}/g) ?? []
-  return words.some((word) => {
-    const before = process.cpuUsage()
-    new RegExp(source, flags).test(`${word.repeat(LENGTH / word.length)}\0\n\0`)
-    return process.cpuUsage(before).user / 1_000 > CPU_MS_MAX
-  })
+  for (const word of words) {
+    const text = `${word.repeat(LENGTH / word.length)}\0\n\0`
+    if (await costsMoreThan(CPU_MS_MAX, () => () => new RegExp(source, flags).test(text))) return true
+  }
+  return false
 }

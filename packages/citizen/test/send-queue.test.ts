@@ -2,6 +2,7 @@ import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
 import { errorReply, FakeParliament, FakePriest, forwardsTo, onePriest } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
+import { costsMoreThan } from '../../../testing/cost.js'
 import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { LastSeen } from '../src/connection/last-seen.js'
@@ -54,28 +55,29 @@ describe('OwnSession', () => {
   })
 })
 
-test('the next petition is found at once, however many inquiries there were since the last one', () => {
-  const world = new World()
-  const owner = { welcomed() {}, received() {}, ended() {} }
-  const environment = { network: world.network(), clock: world, lastSeen: new LastSeen(null) }
-  const limits = { connectMs: 400, welcomeMs: 400, record: 0 }
-  const connection = new PriestConnection('ws://alpha:4701', null, limits, environment, owner)
-  const link = { isSwitching: false, isHandingOver: false, bulkAhead: () => 0, touch: { slackMs: 0 } }
-  const queue = new SendQueue(
-    timesFor(ROUND_TRIP_MS),
-    link,
-    () => {},
-    () => {},
-  )
-  queue.session = new OwnSession(1)
-  const begin = performance.now()
-  // Ids are given to all calls. To look at each id between the two would take seconds.
-  for (const id of [1, 1_000_000_000]) {
-    const operation = { kind: 'petition', body: new Uint8Array(0), done() {} } as const
-    queue.add(new Call(id, operation, { now: 0, wall: 0 }, 10_000, () => {}))
-    expect(queue.takeFrame(connection, 0)).toMatchObject([{ id }])
+test('the next petition is found at once, however many inquiries there were since the last one', async () => {
+  const takeTwo = () => {
+    const world = new World()
+    const owner = { welcomed() {}, received() {}, ended() {} }
+    const environment = { network: world.network(), clock: world, lastSeen: new LastSeen(null) }
+    const limits = { connectMs: 400, welcomeMs: 400, record: 0 }
+    const connection = new PriestConnection('ws://alpha:4701', null, limits, environment, owner)
+    const link = { isSwitching: false, isHandingOver: false, bulkAhead: () => 0, touch: { slackMs: 0 } }
+    const queue = new SendQueue(
+      timesFor(ROUND_TRIP_MS),
+      link,
+      () => {},
+      () => {},
+    )
+    queue.session = new OwnSession(1)
+    // Ids are given to all calls. To look at each id between the two would take seconds.
+    for (const id of [1, 1_000_000_000]) {
+      const operation = { kind: 'petition', body: new Uint8Array(0), done() {} } as const
+      queue.add(new Call(id, operation, { now: 0, wall: 0 }, 10_000, () => {}))
+      expect(queue.takeFrame(connection, 0)).toMatchObject([{ id }])
+    }
   }
-  expect(performance.now() - begin).toBeLessThan(500)
+  expect(await costsMoreThan(500, () => takeTwo)).toBe(false)
 })
 
 describe('large petitions', () => {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
+import { costsMoreThan } from '../../../testing/cost.js'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
 import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.js'
 
@@ -199,7 +200,7 @@ describe('nested JSON', () => {
   })
 })
 
-test('long runs of characters are read or refused in a time that grows no faster than they do', () => {
+test('long runs of characters are read or refused in a time that grows no faster than they do', async () => {
   const beginnings = [
     '',
     'export',
@@ -214,14 +215,15 @@ test('long runs of characters are read or refused in a time that grows no faster
   ]
   const runs = [' ', '\n', '\\', '"', '`', '1', 'a', '=', '[]', '{}', ' #', '\\t']
   for (const text of beginnings.flatMap((beginning) => runs.map((run) => `${beginning}${run.repeat(60_000)}!`))) {
-    const before = process.cpuUsage()
-    try {
-      read(text)
-    } catch (error) {
-      expect(error).toBeInstanceOf(RangeError)
+    const readOrRefuse = () => {
+      try {
+        read(text)
+      } catch (error) {
+        expect(error).toBeInstanceOf(RangeError)
+      }
     }
     // A cost that grows with the square would be seconds.
-    expect([text.slice(0, 20), process.cpuUsage(before).user < 500_000]).toEqual([text.slice(0, 20), true])
+    expect([text.slice(0, 20), await costsMoreThan(500, () => readOrRefuse)]).toEqual([text.slice(0, 20), false])
   }
 })
 

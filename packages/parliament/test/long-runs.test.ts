@@ -10,6 +10,7 @@ import { silentLog } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
+import { costsMoreThan } from '../../../testing/cost.js'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { HttpIsland, head, SECRET } from '../../../testing/http/http-island.js'
 import { certificatesIn, privateKeyIn, readIsland } from '../../../testing/internals.js'
@@ -41,13 +42,7 @@ type Feed = (run: string) => unknown
 
 /** @returns the beginnings of the runs that took too long. It stops at the first, since each may take seconds. */
 async function slowRuns(feed: Feed): Promise<string[]> {
-  const isSlow = async (run: string) => {
-    const before = process.cpuUsage()
-    await feed(run)
-    return process.cpuUsage(before).user / 1_000 > CPU_MS_MAX
-  }
-  // The first time may include loading and compiling.
-  for (const run of RUNS) if ((await isSlow(run)) && (await isSlow(run))) return [run.slice(0, 5)]
+  for (const run of RUNS) if (await costsMoreThan(CPU_MS_MAX, () => () => feed(run))) return [run.slice(0, 5)]
   return []
 }
 

@@ -1,4 +1,5 @@
 import { nameOf, OLIVE_DAY } from '@paxon/synod'
+import { costsMoreThan } from '../../../testing/cost.js'
 import { joined } from '../../../testing/wire/arbitraries.js'
 import { helloOf, messageOf } from '../../../testing/wire/builders.js'
 import {
@@ -119,7 +120,7 @@ test('a hello with a name or number out of range is refused', () => {
   }
 })
 
-test('a frame with 200,000 invalid values costs no more than its first one', () => {
+test('a frame with 200,000 invalid values costs no more than its first one', async () => {
   const faults = (count: number) => new Array<number>(count).fill(0)
   const lastVote = { ...messageOf('LastVote'), ballot: [1, 'alpha'] }
   const addresses = Object.fromEntries(faults(50_000).map((fault, i) => [i.toString(36), fault]))
@@ -128,10 +129,11 @@ test('a frame with 200,000 invalid values costs no more than its first one', () 
     { type: 'hello', addresses },
     { type: 'addresses', addresses },
   ].map((head) => joined(encodeFrame(head, []))) as [Uint8Array, Uint8Array, Uint8Array]
-  const begin = process.cpuUsage()
-  expect(() => decodePeerFrame(votes)).toThrow(/messages\.0\.votes\.0/)
-  expect(() => decodeHello(hello)).toThrow(BadFrame)
-  expect(() => decodeGodMessage(told)).toThrow(/addresses\.0/)
-  // Reading on would take half a second for each. CPU time does not count what else the machine does.
-  expect(process.cpuUsage(begin).user / 1_000).toBeLessThan(500)
+  const refuse = () => {
+    expect(() => decodePeerFrame(votes)).toThrow(/messages\.0\.votes\.0/)
+    expect(() => decodeHello(hello)).toThrow(BadFrame)
+    expect(() => decodeGodMessage(told)).toThrow(/addresses\.0/)
+  }
+  // Reading on would take half a second for each.
+  expect(await costsMoreThan(500, () => refuse)).toBe(false)
 })
