@@ -8,15 +8,23 @@ import { chromium } from 'playwright-core'
 const PROGRAMS = ['chromium', 'chromium-browser', 'google-chrome', 'chrome']
 const RESULT_MS_MAX = 60_000
 
-/** The path of the browser: that in CHROMIUM, or the first known one on PATH; undefined if there is none. */
-export const BROWSER =
+/** @param {string[]} names */
+const find = (names) =>
   process.env.CHROMIUM ||
-  PROGRAMS.flatMap((name) => (process.env.PATH ?? '').split(delimiter).map((at) => join(at, name))).find(existsSync)
+  names.flatMap((name) => (process.env.PATH ?? '').split(delimiter).map((at) => join(at, name))).find(existsSync)
 
-/** @param {string[]} args further flags of Chromium */
-export function launchBrowser(args = []) {
+/** The path of the browser: that in CHROMIUM, or the first known one on PATH; undefined if there is none. */
+export const BROWSER = find(PROGRAMS)
+/** The same engine without the browser's own windows, which cost more than most pages that the tests open. */
+const SHELL = find(['chromium-headless-shell'])
+
+/**
+ * @param {string[]} args further flags of Chromium
+ * @param {{ isWhole?: boolean }} options `isWhole`: with the browser's own pages, such as its warning of a certificate
+ */
+export function launchBrowser(args = [], { isWhole = false } = {}) {
   if (BROWSER === undefined) throw new Error('No browser was found. Install Chromium, or set CHROMIUM to its path.')
-  return chromium.launch({ executablePath: BROWSER, chromiumSandbox: false, args })
+  return chromium.launch({ executablePath: isWhole ? BROWSER : (SHELL ?? BROWSER), chromiumSandbox: false, args })
 }
 
 /** Serves one page with a script and a strict content security policy. The script posts JSON to `/result`. */

@@ -32,14 +32,19 @@ export async function inNewTab(link: Locator): Promise<Page> {
  * Tests pages in Chromium, if it is there. A test fails if a page has an error, or loads something from elsewhere.
  * @param isOwn whether an address belongs to the page
  */
-export function inBrowser(name: string, isOwn: (url: URL) => boolean, tests: (newPage: NewPage) => void): void {
+export function inBrowser(
+  name: string,
+  isOwn: (url: URL) => boolean,
+  tests: (newPage: NewPage) => void,
+  launch = launchBrowser,
+): void {
   if (BROWSER === undefined) return console.warn(`${name} is not opened, because there is no Chromium.`)
   describe(name, () => {
     let browser: Browser
     const wrong: string[] = []
 
     beforeAll(async () => {
-      browser = await launchBrowser()
+      browser = await launch()
     })
 
     afterAll(async () => await browser?.close())
@@ -60,3 +65,7 @@ export function inBrowser(name: string, isOwn: (url: URL) => boolean, tests: (ne
     })
   })
 }
+
+/** The same with the browser's own pages, which is slower. */
+export const inWholeBrowser: typeof inBrowser = (name, isOwn, tests) =>
+  inBrowser(name, isOwn, tests, () => launchBrowser([], { isWhole: true }))

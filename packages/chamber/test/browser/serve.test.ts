@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { accessibilityFaults, inBrowser } from './in-browser.js'
+import { accessibilityFaults, inWholeBrowser } from './in-browser.js'
 
 /** The live page under `serve`, in a browser that does not trust the charter's CA. */
 
@@ -22,7 +22,7 @@ async function openAndAccept(page: Page, address: string): Promise<void> {
 
 const isOwn = ({ hostname, protocol }: URL): boolean => hostname === '127.0.0.1' || protocol === 'data:'
 
-inBrowser('the page of serve', isOwn, (newPage) => {
+inWholeBrowser('the page of serve', isOwn, (newPage) => {
   const patience = ['--deadline', `${DEADLINE_MS}ms`]
   const open = async () => {
     const page = await newPage()
