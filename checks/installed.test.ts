@@ -145,11 +145,12 @@ describe.each([
   })
 })
 
-test.each(['1', '2', '3'])('seed %s has the same trace on each version of Node', async (seed) => {
-  const args = ['node_modules/.bin/paxon', 'simulate', '--seed', seed, '--json']
+test('three seeds have the same traces on each version of Node', async () => {
+  const args = ['node_modules/.bin/paxon', 'simulate', '--seed', '1', '--seeds', '3', '--jobs', '1', '--verbose']
   const runs = await Promise.all(VERSIONS.map((version) => sandbox.run(fromTarball, node(version), ...args)))
-  const traces = new Set(runs.map(({ stdout }) => JSON.parse(stdout).trace))
-  expect([...traces]).toEqual([expect.stringMatching(/^[0-9a-f]{16}$/)])
+  const traces = runs.map(({ stderr }) => stderr.match(/trace [0-9a-f]{16}$/gm))
+  expect(traces[0]).toHaveLength(3)
+  expect(traces).toEqual(VERSIONS.map(() => traces[0]))
 })
 
 test('the package is built without a warning', () => {

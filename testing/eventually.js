@@ -5,6 +5,7 @@ export const DEADLINE_MS = 20_000
 /** The limit for a whole test, which waits for many things in turn. */
 export const TEST_MS = 120_000
 const LOOK_MS = 20
+const LOOK_MS_MAX = 100
 
 /**
  * Calls `look` until it gives something other than null or false.
@@ -14,12 +15,14 @@ const LOOK_MS = 20
  * @returns {Promise<T>}
  */
 export async function eventually(what, look, deadlineMs = DEADLINE_MS) {
-  const deadline = performance.now() + deadlineMs
+  const began = performance.now()
   for (;;) {
     const found = await look()
     if (found !== null && found !== false) return found
-    if (performance.now() > deadline) throw new Error(`${what}: not within ${Math.round(deadlineMs)} ms`)
-    await new Promise((resolve) => setTimeout(resolve, LOOK_MS))
+    const waitedMs = performance.now() - began
+    if (waitedMs > deadlineMs) throw new Error(`${what}: not within ${Math.round(deadlineMs)} ms`)
+    // Each look takes the processors from what it waits for, so a long wait looks less often.
+    await new Promise((resolve) => setTimeout(resolve, Math.min(LOOK_MS + waitedMs / 10, LOOK_MS_MAX)))
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { TIMING } from '@paxon/synod'
-import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
+import { drawPlan, failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
@@ -13,6 +13,9 @@ const seedsOf = (isWanted: (plan: Plan) => boolean): number[] =>
     .filter((seed) => isWanted(drawPlan(seed)))
     .slice(0, 2)
 
+/** A seed often has several of these conditions, and each of its runs is the same. */
+const outcomes = new Map<number, Outcome>()
+
 describe.each<[string, (plan: Plan) => boolean]>([
   ['large values', ({ largeValues }) => largeValues !== null],
   ['priests that are far apart', isFar],
@@ -24,7 +27,8 @@ describe.each<[string, (plan: Plan) => boolean]>([
   ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults !== null],
 ])('a parliament with %s', (_, isWanted) => {
   it.each(seedsOf(isWanted))('is clean with seed %i', async (seed) => {
-    const outcome = await simulate({ seed })
+    const outcome = outcomes.get(seed) ?? (await simulate({ seed }))
+    outcomes.set(seed, outcome)
     if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
   })
 })
