@@ -79,7 +79,7 @@ test('a part that fails makes the run fail, and the later parts still run', () =
 
 test('seeds that fail beside the suites make the run fail, and say why', () => {
   const { status, stdout } = runCi({ failing: 'simulate' })
-  expect([status, stdout]).toEqual([1, expect.stringMatching(/--seeds 300.*\nits reason\n.* 1 failed\n$/s)])
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/--seeds 100.*\nits reason\n.* 1 failed\n$/s)])
 })
 
 test('an image that cannot be built in the background makes the run fail, and no older one is tested', () => {
@@ -94,9 +94,9 @@ test('a script that cannot run here is named as skipped', () => {
 })
 
 test('the seeds follow from the commit', () => {
-  const seedsOf = (hash: string) => /simulate --seed \d+ --seeds 300/.exec(runCi({ hash }).stdout)?.[0]
-  expect(seedsOf('0000010')).toBe('simulate --seed 100000016 --seeds 300')
-  expect(seedsOf('fffffff')).toBe('simulate --seed 368435455 --seeds 300')
+  const seedsOf = (hash: string) => /simulate --seed \d+ --seeds 100/.exec(runCi({ hash }).stdout)?.[0]
+  expect(seedsOf('0000010')).toBe('simulate --seed 100000016 --seeds 100')
+  expect(seedsOf('fffffff')).toBe('simulate --seed 368435455 --seeds 100')
 })
 
 test.each([

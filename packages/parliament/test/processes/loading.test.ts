@@ -16,7 +16,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 function run(...words: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
-    const options = { cwd: folder, env: ownEnvironment(), timeout: DEADLINE_MS }
+    const options = { cwd: folder, env: { ...ownEnvironment(), NODE_OPTIONS: '' }, timeout: DEADLINE_MS }
     execFile(process.execPath, words, options, (_, stdout, stderr) => resolve(stdout + stderr)).stdin?.end('1')
   })
 }
