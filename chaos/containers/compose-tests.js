@@ -60,11 +60,14 @@ async function withLaw(source, check) {
   }
 }
 
-const startPriest = (options, ...words) =>
-  docker(
+async function startPriest(options, ...words) {
+  // A run that was killed has left its container.
+  await docker('rm', '--force', SIGNALLED).catch(() => {})
+  await docker(
     ...['run', '-d', '--init=false', '--read-only', '--name', SIGNALLED, '--tmpfs', '/data:uid=1000', ...options],
     ...['paxon-parliament', 'priest', '--name', 'alpha', '--dir', '/data', ...words],
   )
+}
 
 /**
  * @returns {Promise<number>} ms until the priest had ended

@@ -51,6 +51,8 @@ export async function testKubernetes() {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-pods-'))
   try {
     const charter = await makeCharter(folder, await foundersOfManifest())
+    // A run that was killed has left its pods.
+    await removePods()
     await docker('network', 'create', POD_NETWORK)
     await docker(
       ...['run', '--rm', '--user', '0', '--volume', `${charter}:/given:ro`],
@@ -73,11 +75,15 @@ export async function testKubernetes() {
     console.log(`  the CronJob: ${stderr.trim()}`)
     await growAndShrink()
   } finally {
-    await docker('rm', '--force', ...PRIESTS, ...NEWCOMERS).catch(() => {})
-    await docker('volume', 'rm', SECRET, ...VOLUMES).catch(() => {})
-    await docker('network', 'rm', POD_NETWORK).catch(() => {})
+    await removePods()
     rmSync(folder, { recursive: true, force: true })
   }
+}
+
+async function removePods() {
+  await docker('rm', '--force', ...PRIESTS, ...NEWCOMERS).catch(() => {})
+  await docker('volume', 'rm', SECRET, ...VOLUMES).catch(() => {})
+  await docker('network', 'rm', POD_NETWORK).catch(() => {})
 }
 
 /** The hosts that the head of the manifest gives to `init`. */

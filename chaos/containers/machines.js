@@ -33,8 +33,10 @@ export class Machines {
     }
   }
 
-  open() {
-    return docker('network', 'create', '--subnet', '10.177.0.0/24', NETWORK)
+  async open() {
+    // A run that was killed has left its machines.
+    await this.#shutDown()
+    await docker('network', 'create', '--subnet', '10.177.0.0/24', NETWORK)
   }
 
   container(host, service) {
@@ -61,9 +63,18 @@ export class Machines {
   }
 
   async close() {
-    const line = 'docker compose --profile tool down --volumes --remove-orphans; rm -rf ./*'
-    await Promise.allSettled([...this.addresses.keys()].map((host) => this.run(host, line)))
-    await docker('network', 'rm', NETWORK).catch(() => {})
+    await this.#shutDown()
+    await this.#tryOnAll('rm -rf ./*')
     rmSync(this.folder, { recursive: true, force: true })
+  }
+
+  async #shutDown() {
+    await this.#tryOnAll('docker compose --profile tool down --volumes --remove-orphans')
+    await docker('network', 'rm', NETWORK).catch(() => {})
+  }
+
+  /** @param {string} line */
+  #tryOnAll(line) {
+    return Promise.allSettled([...this.addresses.keys()].map((host) => this.run(host, line)))
   }
 }
