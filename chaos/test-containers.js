@@ -8,11 +8,18 @@ import { missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { unexpectedAlarms } from './containers/alarms.js'
 import { testChamber, testLink } from './containers/chamber-test.js'
-import { testAudit, testMountedLaw, testOnePort, testResume, testSignals } from './containers/compose-tests.js'
+import {
+  removeSignalled,
+  testAudit,
+  testMountedLaw,
+  testOnePort,
+  testResume,
+  testSignals,
+} from './containers/compose-tests.js'
 import { testCutLedgers } from './containers/cut-ledgers-test.js'
-import { testKubernetes } from './containers/deploy-tests.js'
+import { removePods, testKubernetes } from './containers/deploy-tests.js'
 import { ComposeParliament, compose, docker, ROOT, runOutside } from './containers/docker.js'
-import { testOperatorPage } from './containers/operator-test.js'
+import { removeMachines, testOperatorPage } from './containers/operator-test.js'
 import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
@@ -225,6 +232,8 @@ function cleanUp() {
   removeAll()
 }
 
+// A run that was killed has left its containers, networks and volumes.
+await Promise.all([removeSignalled(), removeMachines(), removePods()])
 removeAll()
 process.once('SIGINT', () => {
   cleanUp()

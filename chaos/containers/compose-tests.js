@@ -30,7 +30,7 @@ export async function testSignals() {
       const ms = await endBy(signal, '0')
       console.log(`  signals: after SIGUSR2 twice, SIG${signal} ended the priest in ${ms} ms with exit code 0`)
     } finally {
-      await docker('rm', '--force', SIGNALLED).catch(() => {})
+      await removeSignalled()
     }
   }
   await withLaw(LAW_THAT_NEVER_LOADS, async () => {
@@ -55,19 +55,18 @@ async function withLaw(source, check) {
     await startPriest(['--volume', `${folder}:/law:ro`], '--law', '/law/law.mjs')
     await check()
   } finally {
-    await docker('rm', '--force', SIGNALLED).catch(() => {})
+    await removeSignalled()
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-async function startPriest(options, ...words) {
-  // A run that was killed has left its container.
-  await docker('rm', '--force', SIGNALLED).catch(() => {})
-  await docker(
+export const removeSignalled = () => docker('rm', '--force', SIGNALLED).catch(() => {})
+
+const startPriest = (options, ...words) =>
+  docker(
     ...['run', '-d', '--init=false', '--read-only', '--name', SIGNALLED, '--tmpfs', '/data:uid=1000', ...options],
     ...['paxon-parliament', 'priest', '--name', 'alpha', '--dir', '/data', ...words],
   )
-}
 
 /**
  * @returns {Promise<number>} ms until the priest had ended

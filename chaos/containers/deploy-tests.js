@@ -51,8 +51,6 @@ export async function testKubernetes() {
   const folder = mkdtempSync(join(tmpdir(), 'parliament-pods-'))
   try {
     const charter = await makeCharter(folder, await foundersOfManifest())
-    // A run that was killed has left its pods.
-    await removePods()
     await docker('network', 'create', POD_NETWORK)
     await docker(
       ...['run', '--rm', '--user', '0', '--volume', `${charter}:/given:ro`],
@@ -80,7 +78,7 @@ export async function testKubernetes() {
   }
 }
 
-async function removePods() {
+export async function removePods() {
   await docker('rm', '--force', ...PRIESTS, ...NEWCOMERS).catch(() => {})
   await docker('volume', 'rm', SECRET, ...VOLUMES).catch(() => {})
   await docker('network', 'rm', POD_NETWORK).catch(() => {})

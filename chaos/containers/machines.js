@@ -33,10 +33,8 @@ export class Machines {
     }
   }
 
-  async open() {
-    // A run that was killed has left its machines.
-    await this.#shutDown()
-    await docker('network', 'create', '--subnet', '10.177.0.0/24', NETWORK)
+  open() {
+    return docker('network', 'create', '--subnet', '10.177.0.0/24', NETWORK)
   }
 
   container(host, service) {
@@ -63,18 +61,9 @@ export class Machines {
   }
 
   async close() {
-    await this.#shutDown()
-    await this.#tryOnAll('rm -rf ./*')
-    rmSync(this.folder, { recursive: true, force: true })
-  }
-
-  async #shutDown() {
-    await this.#tryOnAll('docker compose --profile tool down --volumes --remove-orphans')
+    const line = 'docker compose --profile tool down --volumes --remove-orphans; rm -rf ./*'
+    await Promise.allSettled([...this.addresses.keys()].map((host) => this.run(host, line)))
     await docker('network', 'rm', NETWORK).catch(() => {})
-  }
-
-  /** @param {string} line */
-  #tryOnAll(line) {
-    return Promise.allSettled([...this.addresses.keys()].map((host) => this.run(host, line)))
+    rmSync(this.folder, { recursive: true, force: true })
   }
 }

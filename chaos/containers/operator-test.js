@@ -52,6 +52,8 @@ export async function testOperatorPage() {
   }
 }
 
+export const removeMachines = () => new Machines([...THREE, D]).close()
+
 /** The blocks by heading and number, such as "Upgrade 2". Each has groups of a place and its lines. */
 function blocksOfPage() {
   const sections = readFileSync(join(ROOT, 'docs/operations/COMPOSE.md'), 'utf8').split(/^##+ /m)
