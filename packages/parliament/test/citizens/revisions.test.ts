@@ -115,6 +115,43 @@ describe('a revision', () => {
     await expect(done(questions.balance('ada'))).rejects.toMatchObject({ code: 'OVERLOADED' })
   })
 
+  test('halts all priests if no ledger says any more that the pause has passed, and the old law cures that', async () => {
+    const { island, citizen, done, restart, ready, halted, balance, removeSnapshots } = await setUp()
+    await done(citizen.preside('gamma'))
+    await island.pass(500)
+    const [alpha, gamma] = [island.host('alpha'), island.host('gamma')]
+    island.host('beta').kill()
+    const { passed } = gamma.status
+    island.delayMs = () => 20
+    const pausing = citizen.pauseLaw()
+    await island.until(() => gamma.status.passed > passed)
+    // Alpha saves its snapshot first, and ends before it has noted that the pause has passed or the snapshot is agreed.
+    const withVoteOnly = alpha.copy()
+    gamma.disk.hang()
+    await island.until(() => alpha.status.snapshot?.state === 'new')
+    await island.pass(30)
+    alpha.freeze()
+    gamma.disk.release()
+    await island.until(() => gamma.status.snapshot?.state === 'agreed')
+    alpha.kill()
+    await done(pausing)
+    gamma.kill()
+    alpha.thaw()
+    alpha.restore(withVoteOnly)
+    gamma.wipe()
+    removeSnapshots('gamma')
+    restart(Cents)
+    await island.pass(5_000)
+    await halted(/needs revision 1.*go back to the old law/)
+    restart(Bank)
+    await ready()
+    await done(citizen.pauseLaw())
+    restart(Cents)
+    await ready()
+    await done(citizen.resumeLaw())
+    expect(await balance()).toBe(10_000)
+  })
+
   test('needs a pause, and is rolled back only by a higher one', async () => {
     const { citizen, done, restart, halted, balance } = await setUp(Bank, ['alpha'])
     restart(Cents)
