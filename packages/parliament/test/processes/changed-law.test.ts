@@ -1,6 +1,5 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -13,8 +12,6 @@ jest.setTimeout(2 * TEST_MS)
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const PAXON = JSON.stringify(pathToFileURL(resolve(__dirname, '../../../../dist/index.js')))
-/** Between two calls of a load, which would otherwise take the processors from the priests that start. */
-const PAUSE_MS = 40
 let island: Cluster
 beforeEach(() => {
   island = new Cluster({ mode: 'up' })
@@ -115,10 +112,7 @@ test('under load a bank gains a command, is edited and rolled back, and takes in
   const credits: unknown[] = []
   let isOver = false
   const load = Array.from({ length: 4 }, async () => {
-    while (!isOver) {
-      credits.push(await commands.deposit?.('ada', 10))
-      await pause(PAUSE_MS)
-    }
+    while (!isOver) credits.push(await commands.deposit?.('ada', 10))
   })
   const change = async (fee: number, ...names: string[]) => {
     expect(await call('law', 'pause')).toMatchObject({ code: 0 })
@@ -195,7 +189,6 @@ test('under load a booking changes its shape, beside a priest that is away and o
       // Every other buyer asks for a seat that was sold long ago.
       const seat = ++buyers % 2 === 0 ? buyers : buyers % 20
       told.push([seat, await commands.sell?.(seat, buyers)])
-      await pause(PAUSE_MS)
     }
   })
   const moreSales = (least = told.length + 50) => eventually('more sales', () => told.length > least || null)
