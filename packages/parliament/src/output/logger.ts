@@ -4,7 +4,8 @@ import { value } from '../settings/settings.js'
 import { oneOf } from '../settings/value-parsers.js'
 import { statOf } from '../stat-of.js'
 import { isDetail, prettyOptions } from './log-format.js'
-import { LogWriter, plainOutlet, RollingFile } from './log-writer.js'
+import { LogWriter, type Outlet, plainOutlet, RollingFile } from './log-writer.js'
+import { openOwnPipe } from './own-pipe.js'
 import { unblock, wantsColours } from './print-and-exit-codes.js'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
@@ -56,12 +57,16 @@ export async function openLog(
   base: { readonly priest: string } | { readonly citizen: string },
   file: string | null,
 ): Promise<OpenLog> {
-  const outlet =
-    file === null ? { ...plainOutlet(STDOUT), unblock: () => unblock(process.stdout) } : new RollingFile(file)
+  const outlet = file === null ? stdoutOutlet() : new RollingFile(file)
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
   const stream = await formatInto(writer, format, file === null && wantsColours(process.stdout))
   return { log: pino({ level, base, hooks }, stream), flush: () => writer.flushSync() }
+}
+
+function stdoutOutlet(): Outlet {
+  const own = openOwnPipe(STDOUT)
+  return own === null ? { ...plainOutlet(STDOUT), unblock: () => unblock(process.stdout) } : plainOutlet(own)
 }
 
 /**

@@ -4,6 +4,7 @@ import { type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@pa
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
 import { WAITING_MAX } from './log-writer.js'
+import { ownPipeStream } from './own-pipe.js'
 
 // What commands print, and the exit code of the process.
 
@@ -102,10 +103,13 @@ export function outliveReaders(): void {
   outlivesReaders = true
   ignoreStdoutErrors()
   for (const stream of [process.stdout, process.stderr]) {
-    const write = stream.write.bind(stream)
+    const { write } = stream
+    const own = ownPipeStream(stream)
     stream.write = (...args: unknown[]): boolean => {
-      unblock(stream)
-      if (stream.writableLength < WAITING_MAX) return Reflect.apply(write, stream, args)
+      // A named pipe may get a new reader, and only the inherited stream outlives the old one.
+      const target = own?.writable ? own : stream
+      if (target === stream) unblock(stream)
+      if (target.writableLength < WAITING_MAX) return Reflect.apply(target === own ? own.write : write, target, args)
       const done = args.at(-1)
       if (typeof done === 'function') process.nextTick(done)
       return false
@@ -115,8 +119,8 @@ export function outliveReaders(): void {
 
 /**
  * Lets writes to a pipe or a terminal fail instead of waiting. Node lets those to a terminal wait, and has no public
- * way to change that. A pipe shares this setting with other processes, which may reset it at any time, as Node does
- * when it ends.
+ * way to change that. Another process may undo it even before the next write, so a pipe is better opened again
+ * (own-pipe.ts).
  */
 export function unblock(stream: NodeJS.WriteStream & { readonly _handle?: { setBlocking?(is: boolean): void } }): void {
   stream._handle?.setBlocking?.(false)

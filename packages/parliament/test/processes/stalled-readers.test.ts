@@ -1,6 +1,7 @@
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, constants, existsSync, openSync, readFileSync, readSync, writeSync } from 'node:fs'
+import { join } from 'node:path'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { freePort } from '../../../../testing/processes/machine.js'
@@ -60,6 +61,46 @@ test.each([
   } finally {
     for (const { child } of [god, priest]) child.kill('SIGKILL')
   }
+})
+
+const onLinux = process.platform === 'linux' ? test : test.skip
+
+onLinux('god and a priest work and end while another process keeps making their pipe wait', async () => {
+  const [godPort, port] = [await freePort(), await freePort()]
+  const start = (...words: string[]) =>
+    terminal.cluster.launch([process.execPath, ...words], { cwd: terminal.folder, stdio: ['ignore', pipe, pipe] })
+  const other = start('-e', 'while (process.uptime() < 60) process.stdout._handle.setBlocking(true)')
+  const god = start(PROGRAM, ...`god --found alpha --listen 127.0.0.1:${godPort}`.split(' '))
+  const words = `priest --name alpha --listen 127.0.0.1:${port} --god ws://127.0.0.1:${godPort}`
+  const priest = start(PROGRAM, ...words.split(' '))
+  try {
+    await answers(port, '/ready')
+    await expectEnd(priest)
+    await expectEnd(god)
+    expect(other.child.exitCode).toBeNull()
+  } finally {
+    for (const { child } of [other, god, priest]) child.kill('SIGKILL')
+  }
+})
+
+test('what a server prints reaches a slow reader whole, and the next reader of a named pipe too', () => {
+  const output = join(__dirname, '../../dist/output/print-and-exit-codes.js')
+  const program = `
+    import { once } from 'node:events'
+    import { closeSync, constants, openSync, readSync } from 'node:fs'
+    import { outliveReaders } from ${JSON.stringify(output)}
+    outliveReaders()
+    for (let n = 0; n < 50; n++) if (!process.stdout.write('x'.repeat(100_000))) await once(process.stdout, 'drain')
+    closeSync(3)
+    await new Promise((done) => process.stderr.write('lost', done))
+    const reader = openSync('named', constants.O_RDONLY | constants.O_NONBLOCK)
+    await new Promise((done) => process.stderr.write('found', done))
+    const taken = Buffer.alloc(100)
+    process.stdout.write(taken.subarray(0, readSync(reader, taken)))`
+  const line = 'mkfifo named; "$0" --input-type=module -e "$1" 3<>named 2>named | { sleep 1; cat; }'
+  const options = { cwd: terminal.folder, encoding: 'utf8', maxBuffer: 6_000_000, timeout: 30_000 } as const
+  const printed = execFileSync('sh', ['-c', line, process.execPath, program], options)
+  expect([printed.length, printed.slice(-6)]).toEqual([5_000_005, 'xfound'])
 })
 
 test('up and watch end when they are told', async () => {
