@@ -96,8 +96,11 @@ async function linesOf(names, { from }) {
     .sort((a, b) => a.time - b.time)
 }
 
-const president = async (names) =>
-  (await linesOf(names, { from: 0 })).findLast(({ event }) => event === 'presides').priest
+/** The highest ballot counts, not the last line: of two priests that stand at once, the loser may log later. */
+async function president(names) {
+  const lines = (await linesOf(names, { from: 0 })).filter(({ event }) => event === 'presides')
+  return lines.sort((a, b) => a.ballot.localeCompare(b.ballot, 'en', { numeric: true })).at(-1).priest
+}
 
 /** @returns the first line with these fields that any of the named containers has logged */
 async function oneLogs(names, span, fields) {
