@@ -295,6 +295,8 @@ export class Member implements LoopListener, MemberFacts {
       ledger,
       clock,
       whyNotSaved: (decree) => options.snapshots.whyNotSaved(decree),
+      isPauseAtRisk: () =>
+        executor.terms.mode === 'paused' && !options.snapshots.isGivenByMajority(executor.terms.pausedAt),
       facts: () => ({
         parliament: founding.parliament,
         level: this.lawKeeper.level,

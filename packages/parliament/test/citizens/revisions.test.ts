@@ -115,15 +115,16 @@ describe('a revision', () => {
     await expect(done(questions.balance('ada'))).rejects.toMatchObject({ code: 'OVERLOADED' })
   })
 
-  test('halts all priests if no ledger says any more that the pause has passed, and the old law cures that', async () => {
-    const { island, citizen, done, restart, ready, halted, balance, removeSnapshots } = await setUp()
+  test('is not deployed on the word of one ledger, which may be lost right after the pause', async () => {
+    const { island, citizen, done, restart, ready, balance, removeSnapshots } = await setUp()
     await done(citizen.preside('gamma'))
     await island.pass(500)
     const [alpha, gamma] = [island.host('alpha'), island.host('gamma')]
     island.host('beta').kill()
     const { passed } = gamma.status
     island.delayMs = () => 20
-    const pausing = citizen.pauseLaw()
+    const paused = jest.fn()
+    const pausing = citizen.pauseLaw().then(paused)
     await island.until(() => gamma.status.passed > passed)
     // Alpha saves its snapshot first, and ends before it has noted that the pause has passed or the snapshot is agreed.
     const withVoteOnly = alpha.copy()
@@ -134,18 +135,16 @@ describe('a revision', () => {
     gamma.disk.release()
     await island.until(() => gamma.status.snapshot?.state === 'agreed')
     alpha.kill()
-    await done(pausing)
-    gamma.kill()
+    await island.pass(5_000)
+    expect(paused).not.toHaveBeenCalled()
     alpha.thaw()
     alpha.restore(withVoteOnly)
+    restart(Bank, ['alpha'])
+    await done(pausing)
+    alpha.kill()
+    gamma.kill()
     gamma.wipe()
     removeSnapshots('gamma')
-    restart(Cents)
-    await island.pass(5_000)
-    await halted(/needs revision 1.*go back to the old law/)
-    restart(Bank)
-    await ready()
-    await done(citizen.pauseLaw())
     restart(Cents)
     await ready()
     await done(citizen.resumeLaw())

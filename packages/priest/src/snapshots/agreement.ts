@@ -28,6 +28,15 @@ export class SnapshotAgreement {
 
   /** Whether a peer has an agreed snapshot that includes this decree. */
   isGivenByOthers(decree: number): boolean {
-    return [...this.received.values()].flat().some(({ number, agreed }) => agreed && number >= decree)
+    return [...this.received.values()].some((snapshots) => includes(snapshots, decree))
+  }
+
+  /** Whether each priest of a majority has an agreed snapshot that includes this decree. */
+  isGivenByMajority(decree: number, own: readonly SnapshotInfo[], roll: readonly Seat[]): boolean {
+    const gives = (birth: Birth) => includes(birth === this.me ? own : (this.received.get(birth) ?? []), decree)
+    return tally(roll, 'gives', (birth) => (gives(birth) ? 'gives' : undefined)).kind === 'agreed'
   }
 }
+
+const includes = (snapshots: readonly SnapshotInfo[], decree: number): boolean =>
+  snapshots.some(({ number, agreed }) => agreed && number >= decree)

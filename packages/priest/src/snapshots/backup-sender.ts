@@ -12,6 +12,8 @@ export interface BackupSenderOptions {
   readonly clock: Clock
   /** Why no snapshot as of this decree will come; null while one may come. */
   readonly whyNotSaved: (decree: number) => ParliamentError | null
+  /** The law is paused, and too few ledgers are known to keep that: an edited law might find none to start from. */
+  readonly isPauseAtRisk: () => boolean
   /** What a backup says of the parliament. */
   readonly facts: () => Omit<BackupHead, 'decree' | 'digest' | 'bytes'>
 }
@@ -48,7 +50,7 @@ export class BackupSender {
   }
 
   send(citizen: Requester, { id, decree, offset }: Extract<CitizenRequest, { type: 'saved' }>): void {
-    const { me, ledger, facts, whyNotSaved } = this.options
+    const { me, ledger, facts, whyNotSaved, isPauseAtRisk } = this.options
     const { parliament, ...others } = facts()
     // A later snapshot has all of an earlier one that was given up for it.
     const info = ledger.snapshots.all.find(
@@ -56,6 +58,8 @@ export class BackupSender {
     )
     // The citizen asks again after a pause, or another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
+    // Citizens of all releases take the start of a backup for the word that a paused law may be edited.
+    if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info
     const backup = this.backupFor(citizen, number)
@@ -117,3 +121,6 @@ const tooManyBackups = (me: Name): ParliamentError =>
 
 const notSaved = (me: Name, decree: number): ParliamentError =>
   new ParliamentError('BEHIND', `${me} has no intact snapshot as of decree ${decree} that a majority has agreed on`)
+
+const pauseAtRisk = (me: Name): ParliamentError =>
+  new ParliamentError('BEHIND', `${me} has not heard yet that a majority has stored the pause of the law`)

@@ -213,6 +213,12 @@ export class Snapshots {
       this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))
   }
 
+  /** Whether a majority would start from a snapshot that includes this decree. */
+  isGivenByMajority(decree: number): boolean {
+    const { ledger, member } = this.options
+    return this.agreement.isGivenByMajority(decree, ledger.snapshots.all, member()?.core.roll ?? [])
+  }
+
   /** Why no snapshot as of this decree will come, as far as this priest can tell; null while one may come. */
   whyNotSaved(number: number): ParliamentError | null {
     const { failure, isSaving } = this.saver
