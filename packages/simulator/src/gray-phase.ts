@@ -43,6 +43,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   const allowed = allowanceOf(world, plan, site)
   const writers = names.map((name) => site.citizen({ name: `g-${name}`, at: [name], learn: false }))
   const largeWriter = site.citizen({ name: 'g-large', at: names, learn: true })
+  const faultsAt = scheduler.now + WARM_UP_MS
   let answeredAt = scheduler.now
   let isOver = false
   const answered = () => {
@@ -50,7 +51,9 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   }
   const write = (writer: SimulatedCitizen, key: string) => {
     if (isOver) return
-    if (writer.openCalls === 0) writer.putSized(key, 0, allowed.pauseMs, answered)
+    // A write from before the faults must last to the end of the allowed pause, or nobody would see that it has passed.
+    const deadlineMs = allowed.pauseMs + Math.ceil(Math.max(0, faultsAt - scheduler.now))
+    if (writer.openCalls === 0) writer.putSized(key, 0, deadlineMs, answered)
     scheduler.after(WRITE_EVERY_MS, () => write(writer, key))
   }
   for (const [i, writer] of writers.entries())

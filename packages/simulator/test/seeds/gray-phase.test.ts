@@ -54,6 +54,11 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
   expect(await simulate({ seed: 92_000_649 })).toMatchObject({ why: null, plan })
 })
 
+test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
+  const plan = { alpha: 1, gray: { faults: ['isolated'], strikesPresident: false } }
+  expect(await simulate({ seed: 731_000_329 })).toMatchObject({ why: null, plan })
+})
+
 test('plans have large values together with narrow links', () => {
   expect(plans.some(({ largeValues, links }) => largeValues !== null && links.bytesPerMs < 500)).toBe(true)
   expect(plans.some(({ gray }) => gray !== null && gray.valueBytes > 500_000 && gray.bytesPerMs < 250)).toBe(true)
