@@ -63,9 +63,7 @@ test.each([
   }
 })
 
-const onLinux = process.platform === 'linux' ? test : test.skip
-
-onLinux('god and a priest work and end while another process keeps making their pipe wait', async () => {
+test('god and a priest work and end while another process keeps making their pipe wait', async () => {
   const [godPort, port] = [await freePort(), await freePort()]
   const start = (...words: string[]) =>
     terminal.cluster.launch([process.execPath, ...words], { cwd: terminal.folder, stdio: ['ignore', pipe, pipe] })
