@@ -2,8 +2,8 @@ import { constants, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { statOf } from '../stat-of.js'
 
-// Whether a write to a full pipe waits is a setting that all processes share which have inherited the pipe. Any of them
-// may change it at any time, as Node does when it starts a program or ends. Who opens the pipe again has its own setting.
+// Processes that inherit a pipe share its flag O_NONBLOCK. Any of them may clear it, as Node does when it starts a
+// program or ends, and then a write to the full pipe blocks. A process that opens the pipe again has a flag of its own.
 
 /**
  * Opens an inherited pipe again, so that no write waits for its reader.

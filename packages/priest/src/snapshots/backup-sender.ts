@@ -58,7 +58,7 @@ export class BackupSender {
     )
     // The citizen asks again after a pause, or another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
-    // Citizens of all releases take the start of a backup for the word that a paused law may be edited.
+    // `pauseLaw` sends this request too, also in older releases, and reports success once it is answered.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info
