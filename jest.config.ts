@@ -37,9 +37,12 @@ const config: Config = {
   // finds a test in any of them.
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
-      '/test/(?:processes|seeds|load|browser)/',
+      '\\.heavy\\.test\\.ts$',
+      '/test/(?:processes|seeds|load|browser|upgrades|timing)/',
       '/checks/(?:packed|installed|newest-nodes|guides|kubernetes|openapi|workflows)[./]',
     ]),
+    // Tests in memory that take more than about a second for each file.
+    project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'),
     // Real processes, started and killed by the command line.
     { ...project('processes', 'packages/*/test/processes/**/*.test.ts'), ...patient },
     // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
@@ -50,6 +53,10 @@ const config: Config = {
     { ...project('browser', 'packages/*/test/browser/**/*.test.ts'), ...patient },
     // The packages as npm installs and publishes them, and a client that a tool from npm generates.
     project('packed', 'checks/{packed,installed,newest-nodes,guides,kubernetes,openapi,workflows}.test.ts'),
+    // Live upgrades from the releases before the last one, and their clients.
+    { ...project('upgrades', 'packages/*/test/upgrades/**/*.test.ts'), ...patient },
+    // Tight bounds on real time and on processor time, which a busy machine can miss.
+    { ...project('timing', 'packages/*/test/timing/**/*.test.ts'), ...patient },
   ],
 }
 
