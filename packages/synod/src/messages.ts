@@ -128,9 +128,7 @@ export interface BeatAnswer {
   readonly isWatched?: boolean
   /** From feature level 6: the longest of the sender's last syncs, including the one under way. */
   readonly syncMs?: number
-  /**
-   * From feature level 6: the sender reaches a majority without the president, and would take over for its slow disk.
-   */
+  /** From feature level 6: the sender reaches a majority without the president, and would take over from it. */
   readonly canRelieve?: boolean
   /** The sender should preside only if no other priest can. */
   readonly isLastResort?: boolean

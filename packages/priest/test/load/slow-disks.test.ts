@@ -11,10 +11,12 @@ function slowDown(hosts: readonly Host[], ms: number): void {
   for (const host of hosts) host.syncMs = () => Math.round(ms * (0.5 + chance()))
 }
 
-async function parliament(names: readonly string[]) {
+/** @param turn rotates the followers, of which the first has the citizen */
+async function parliament(names: readonly string[], turn = 0) {
   const island = await Island.founded(...names)
   const { president } = island
-  const others = names.filter((name) => name !== president.name).map((name) => island.host(name))
+  const followers = names.filter((name) => name !== president.name).map((name) => island.host(name))
+  const others = [...followers.slice(turn), ...followers.slice(0, turn)]
   const citizen = island.greeting(others[0]?.name ?? president.name)
   const session = await citizen.session()
   let seq = 0
@@ -108,13 +110,31 @@ test('a president that waits for disks which hang resigns in the end, since othe
   await island.until(hasResigned, 1_000)
 })
 
-test('a disk that hangs does not keep a president in office for ever, while the others have a majority without both', async () => {
-  const { island, president, others, write } = await parliament(FIVE)
-  const [, hanging, ...apart] = others
-  hanging?.disk.hang()
-  await write()
-  for (const { name } of apart) island.hub.cut(president.name, name)
-  // From now on the president proposes nothing, so it has no decree under way that fails to pass.
-  await island.pass(1_000)
-  expect(await write()).toBeLessThan(12_000)
-})
+test.each([0, 1, 2, 3])(
+  'a president that needs a hung disk gives way to a priest that has a majority without both (order %d)',
+  async (turn) => {
+    const { island, president, others, write } = await parliament(FIVE, turn)
+    const [, hanging, ...apart] = others
+    hanging?.disk.hang()
+    await write()
+    for (const { name } of apart) island.hub.cut(president.name, name)
+    // From now on the president proposes nothing, so it has no decree under way that fails to pass.
+    await island.pass(1_000)
+    expect(await write()).toBeLessThan(2_000)
+  },
+)
+
+test.each(['dead', 'cut off from all'])(
+  'a president that needs a slow disk stays if two of five priests are %s, since nobody could relieve it',
+  async (fate) => {
+    const { island, president, others, write, ballots } = await parliament(FIVE)
+    for (const absent of others.slice(2))
+      if (fate === 'dead') absent.kill()
+      else for (const name of FIVE.filter((name) => name !== absent.name)) island.hub.cut(absent.name, name)
+    await island.pass(5_000)
+    const before = ballots()
+    slowDown(others.slice(1, 2), 3_000)
+    for (let n = 0; n < 5; n++) expect(await write()).toBeLessThan(10_000)
+    expect([island.president.name, ballots()]).toEqual([president.name, before])
+  },
+)

@@ -136,9 +136,7 @@ export class Office {
     const { now, rolls } = this.context
     const isFit = (name: Name) => progress.unmarkedSuccessor(rolls.current, (each) => each === name) !== null
     // One that reaches a majority only with this priest may reach no other.
-    const best = () =>
-      progress.unmarkedSuccessor(rolls.current, (name) => progress.canRelieve(name)) ??
-      progress.unmarkedSuccessor(rolls.current, () => true)
+    const best = () => progress.reliever(rolls.current) ?? progress.unmarkedSuccessor(rolls.current, () => true)
     this.lastResort.tick(now, isFit, best)
   }
 
@@ -175,6 +173,7 @@ export class Office {
       blockedMs: this.msSince(
         Math.max(clock.phaseStartedAt, clock.rollChangedAt, progress.majorityUnstalledAt(rolls.current)),
       ),
+      canBeRelieved: progress.reliever(rolls.current) !== null,
       usualSyncMs: diskPace.usualMs,
       paceMs: progress.paceMs(rolls.current, status === 'trying'),
       othersPaceMs: progress.othersPaceMs(rolls.current),

@@ -45,6 +45,8 @@ export interface Standing {
   readonly hasMajority: boolean
   /** For how long each majority has included a stalled disk. Nothing is proposed meanwhile. */
   readonly blockedMs: number
+  /** A fit follower says that it reaches a majority without this priest, and would take over. */
+  readonly canBeRelieved: boolean
   /** How long its own syncs have taken lately. */
   readonly usualSyncMs: number
   /** The longest sync within the quickest majority, and within the quickest one that does without this priest. */
@@ -58,7 +60,7 @@ export interface Standing {
  */
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
-  const { usualSyncMs, paceMs, othersPaceMs } = standing
+  const { canBeRelieved, usualSyncMs, paceMs, othersPaceMs } = standing
   const isStuck = waitedMs >= patienceMs(electionMs, paceMs)
   if (presidedMs === null) return isStuck ? 'its ballot was not answered' : null
   // A new president has heard from the others only after an election time.
@@ -69,7 +71,10 @@ export function whyResign(standing: Standing): ResignReason | null {
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
   if (isStuck) return 'decrees are under way and none passes'
-  return blockedMs >= DISK_ELECTIONS_MAX * electionMs ? 'no majority answers its beats' : null
+  // A follower may reach good disks that this priest is cut off from. If none does, a short wait would depose each
+  // president before a slow disk has voted, and nothing would pass.
+  const givesWay = canBeRelieved && blockedMs >= 2 * Math.max(electionMs, othersPaceMs)
+  return givesWay || blockedMs >= DISK_ELECTIONS_MAX * electionMs ? 'no majority answers its beats' : null
 }
 
 /** What decides whether another priest would serve citizens better. Each successor is null if there is none. */

@@ -412,7 +412,12 @@ export class ReplicaProgress {
     return this.best(roll, 'has room', (name) => !this.isLastResort(name) && isEligible(name))
   }
 
-  canRelieve(name: Name): boolean {
+  /** The best of those that reach a majority without this priest. */
+  reliever(roll: Roll): Name | null {
+    return this.unmarkedSuccessor(roll, (name) => this.canRelieve(name))
+  }
+
+  private canRelieve(name: Name): boolean {
     return this.paces.get(name)?.canRelieve === true
   }
 

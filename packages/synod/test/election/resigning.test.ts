@@ -10,6 +10,7 @@ const WELL: Standing = {
   stalledMs: 0,
   hasMajority: true,
   blockedMs: 0,
+  canBeRelieved: false,
   usualSyncMs: 0,
   paceMs: 0,
   othersPaceMs: 0,
@@ -34,6 +35,9 @@ test.each<[Partial<Standing>, keyof Standing, number, string]>([
   [{ stalledMs: 5_000 }, 'presidedMs', 600, STALLED],
   [{ hasMajority: false }, 'presidedMs', 600, ALONE],
   [{}, 'blockedMs', 9_600, ALONE],
+  [{ canBeRelieved: true }, 'blockedMs', 1_200, ALONE],
+  [{ canBeRelieved: true, othersPaceMs: 3_000 }, 'blockedMs', 6_000, ALONE],
+  [{ canBeRelieved: true, othersPaceMs: 60_000 }, 'blockedMs', 9_600, ALONE],
 ])('with %j, a priest resigns when %s reaches %d: %s', (standing, field, ms, why) => {
   expect([ms - 1, ms].map((each) => whyResign({ ...WELL, ...standing, [field]: each }))).toEqual([null, why])
 })
