@@ -8,6 +8,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   testEnvironment: 'node',
   runtime: '<rootDir>/testing/jest-runtime.cjs',
   setupFiles: ['<rootDir>/testing/property-tests.ts'],
+  setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts'],
   transform: {
     '^.+\\.ts$|/(?:examples|testing)/.+\\.js$': [
       '@swc/jest',
@@ -23,7 +24,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   modulePathIgnorePatterns: ['<rootDir>/dist/', '<rootDir>/packages/[a-z]+/dist/'],
 })
 
-const patient = { setupFilesAfterEnv: ['<rootDir>/testing/processes/jest-timeout.ts'] }
+const patient = { setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts', '<rootDir>/testing/processes/jest-timeout.ts'] }
 
 const config: Config = {
   // Most tests wait for processes, disks and sockets now and then: one worker for each processor keeps them all busy.

@@ -10,6 +10,7 @@ import {
   withoutPresident,
 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
+import { expectWarnings } from '../../../testing/warnings.js'
 import { Link } from '../src/connection/link.js'
 import type { PriestConnection } from '../src/connection/priest-connection.js'
 
@@ -753,7 +754,6 @@ describe('a broken assertion drops the connections and warns, and the call goes 
     ['replies from a connection that has ended', (link, ended) => link.received(ended, [])],
     ['a call that waits at such a connection', (link, ended) => link.overdue(ended, 0)],
   ])('%s', async (_, breakRule) => {
-    const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
     const { mock } = jest.spyOn(Link.prototype, 'welcomed')
     const { world, alpha, beta, gamma } = setUp()
     const citizen = world.citizen({ at: urls(alpha, beta, gamma) })
@@ -763,10 +763,10 @@ describe('a broken assertion drops the connections and warns, and the call goes 
     beta.script = () => null
     const call = citizen.put('a', '3')
     await world.pass(10)
-    expect([beta.connections.size, warn.mock.calls]).toEqual([1, []])
+    expect([beta.connections.size, expectWarnings()]).toEqual([1, []])
     breakRule(mock.contexts[0], ...(mock.calls[0] as [PriestConnection]))
     await world.until(call)
     expect([beta.connections.size, gamma.met, world.now()]).toEqual([0, 1, 10])
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('settled'), { code: 'PAXON_LINK_RESET' }]])
+    expect(expectWarnings('PAXON_LINK_RESET')[0]).toContain('settled')
   })
 })

@@ -8,6 +8,7 @@ import {
   servingAsVersion2,
 } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
+import { expectWarnings } from '../../../testing/warnings.js'
 import type { Citizen } from '../src/index.js'
 
 const key = { key: 'a' }
@@ -177,14 +178,12 @@ test('a change that comes twice is not given, and the watch starts over with a w
   const [alpha] = priests as [FakePriest]
   const events = citizen.watch(key)
   await world.until(events.next())
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
   const change = { type: 'event', id: alpha.asked('watch')[0]?.id ?? 0, decree: 2, body: Buffer.from('[]') } as const
   for (const kind of ['change', 'state']) {
     alpha.say(change)
     expect((await world.until(events.next())).value).toMatchObject({ kind })
   }
-  expect(warn.mock.calls).toEqual([[expect.stringContaining('following'), { code: 'PAXON_LINK_RESET' }]])
-  warn.mockRestore()
+  expect(expectWarnings('PAXON_LINK_RESET')[0]).toContain('following')
 })
 
 test('a watch that catches up tells how far it has got', async () => {

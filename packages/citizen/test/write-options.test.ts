@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { expectWarnings } from '../../../testing/warnings.js'
 import { termsOf, WRITE_OPTIONS, type WriteCall } from '../src/keys/write-options.js'
 
 test('the reference has the table of the code', () => {
@@ -19,8 +20,6 @@ test.each<[WriteCall, string, string]>([
   ['transact', 'ttlMs', '{ put: key, value, ttlMs }'],
   ['atomically', 'lease', 'tx.put(key, value, { lease })'],
 ])('%s drops %s, and its warning names the form that works', (call, option, form) => {
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
   expect(termsOf(call, { [option]: 1_000 }).lifetime).toEqual({ kind: 'permanent' })
-  expect(warn.mock.calls).toEqual([[expect.stringContaining(form), { code: 'PAXON_IGNORED_OPTION' }]])
-  warn.mockRestore()
+  expect(expectWarnings('PAXON_IGNORED_OPTION')[0]).toContain(form)
 })

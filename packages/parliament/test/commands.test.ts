@@ -21,6 +21,12 @@ const mockTold: string[] = []
 /** The parliament that priests had to belong to, for each question of `status`. */
 const mockAsked: (string | null)[] = []
 let mockOnAsked = () => {}
+/** The events that were logged as warnings. */
+const mockWarned: string[] = []
+jest.mock('../src/output/logger.js', () => ({
+  ...jest.requireActual<object>('../src/output/logger.js'),
+  openStderrLog: async () => ({ warn: ({ event }: { event: string }) => mockWarned.push(event) }),
+}))
 jest.mock('@paxon/citizen', () => ({
   ...jest.requireActual<object>('@paxon/citizen'),
   Citizen: class {
@@ -70,6 +76,7 @@ let printed: string
 let folder: string
 beforeEach(() => {
   printed = ''
+  mockWarned.length = 0
   mockIsland.isGivenUp = false
   jest.spyOn(process.stdout, 'write').mockImplementation((text) => {
     printed += String(text)
@@ -86,15 +93,15 @@ afterEach(() => {
 
 describe('up', () => {
   test.each([
-    ['an answer', []],
-    ['no president yet, then an answer', ['NO_PRESIDENT']],
-    ['an answer that is too large to be sent', ['TOO_LARGE']],
-    ['a law that throws at the question', ['REFUSED_BY_LAW']],
-  ] as const)('is ready once its parliament has %s', async (_, outcomes) => {
+    ['an answer', [], []],
+    ['no president yet, then an answer', ['NO_PRESIDENT'], ['no answer yet']],
+    ['an answer that is too large to be sent', ['TOO_LARGE'], []],
+    ['a law that throws at the question', ['REFUSED_BY_LAW'], []],
+  ] as const)('is ready once its parliament has %s', async (_, outcomes, warnings) => {
     mockOutcomes.push(...outcomes)
     expect(await runCommand(up, { json: true })).toBe(0)
     expect(JSON.parse(printed)).toMatchObject({ event: 'ready' })
-    expect(mockIsland.isGivenUp).toBe(false)
+    expect([mockIsland.isGivenUp, mockWarned]).toEqual([false, warnings])
   })
 
   test.each([
@@ -118,7 +125,7 @@ describe('up', () => {
       message: 'no majority is left',
     })
     expect(mockIsland.isGivenUp).toBe(true)
-    expect(printed).toBe('')
+    expect([printed, mockWarned]).toEqual(['', ['no answer yet']])
   })
 })
 

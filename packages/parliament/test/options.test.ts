@@ -4,10 +4,9 @@ import { TestParliament } from '@paxon/simulator'
 import { TIMING } from '@paxon/synod'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
+import { expectWarnings } from '../../../testing/warnings.js'
 
 /** The options of what `paxon` offers beside `Citizen`. */
-
-afterEach(() => jest.restoreAllMocks())
 
 const colour = { colour: 'green' }
 const priest = () => new Priest({ name: 'alpha', dir: 'nowhere' })
@@ -21,10 +20,9 @@ test.each<[string, () => unknown]>([
   ['restore', () => restore({ file: new Uint8Array(0), dir: 'nowhere', ...colour })],
   ['refound', () => refound({ folders: [], dir: 'nowhere', ...colour })],
 ])('%s warns once of a field that it ignores', async (name, call) => {
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
   for (const _ of [1, 2]) await expect((async () => await call())()).rejects.toMatchObject({ outcome: 'none' })
   const warning = expect.stringMatching(`${name} .*"colour"`)
-  expect(warn.mock.calls).toEqual([[warning, { code: 'PAXON_IGNORED_OPTION' }]])
+  expect(expectWarnings('PAXON_IGNORED_OPTION')).toEqual([warning])
 })
 
 test('a time that is given as undefined has its default', async () => {

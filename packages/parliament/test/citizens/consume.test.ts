@@ -1,5 +1,6 @@
 import { type ConsumeOptions, type KeyChange, ParliamentError, type Tx } from '@paxon/citizen'
 import { twoPrograms } from './two-programs.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
 
 type Handle = (changes: readonly KeyChange[], tx: Tx) => unknown
 const orders = (length: number) => Array.from({ length }, (_, i) => [`o/${i}`, 'paid'] as const)
@@ -43,6 +44,7 @@ test('the first call begins at the present, and a holder that wakes up handles n
   stop.abort()
   await soon(Promise.all([slow, next]))
   expect(await read('count')).toBe('5')
+  expectWarnings('PAXON_RETRYING')
 })
 
 test.each(['lock', 'cursor'])('a commit needs its %s', async (what) => {
@@ -60,6 +62,7 @@ test.each(['lock', 'cursor'])('a commit needs its %s', async (what) => {
   })
   await comesTo('count', '1')
   expect(runs).toBeGreaterThan(1)
+  expectWarnings('PAXON_RETRYING')
 })
 
 test('a backlog behind a stored cursor is committed in few decrees', async () => {
@@ -88,6 +91,7 @@ test('a decree that exceeds a transaction is split, and another instance goes on
   void consume(countEach, {}, bob)
   await island.pass(1_000)
   expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(300).fill('1'))
+  expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE')
 })
 
 test('the changes of a decree that fits stay together, and large results are divided', async () => {
@@ -103,6 +107,7 @@ test('the changes of a decree that fits stay together, and large results are div
   })
   await comesTo('count', '104')
   expect(batches[0]).toHaveLength(100)
+  expectWarnings('PAXON_RETRYING')
 })
 
 test.each<[string, Handle]>([
@@ -116,6 +121,7 @@ test.each<[string, Handle]>([
   await soon(bob.putAll(orders(3)))
   await expect(soon(consume(handle))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect([await read('c'), await holders('c')]).toEqual([cursor, []])
+  expectWarnings('PAXON_BAD_CHANGE')
 })
 
 test('a name within the prefix, or of a key with other data, is refused', async () => {
@@ -182,6 +188,7 @@ test('a change is tried again if an outage has used up the time of its transacti
   await island.pass(600)
   island.host('alpha').thaw()
   await comesTo('count', '1')
+  expectWarnings('PAXON_RETRYING')
 })
 
 test('a handle that hangs loses the lock, and one that is always too slow rejects', async () => {
@@ -193,6 +200,7 @@ test('a handle that hangs loses the lock, and one that is always too slow reject
   await island.pass(100)
   await expect(soon(consume(() => pause(300), { deadlineMs: 200 }, bob))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(onError.mock.calls).toMatchObject([[{ code: 'LEASE_ENDED' }]])
+  expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE')
 })
 
 /** Handles each change by itself, and goes on after the error of one. */
@@ -221,6 +229,7 @@ describe('a batch that is too large', () => {
     await island.pass(1_000)
     expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(100).fill('1'))
     expect(ended).not.toHaveBeenCalled()
+    expectWarnings('PAXON_RETRYING')
   })
 
   test('never commits if it has made one value too large', async () => {
@@ -239,6 +248,7 @@ describe('a batch that is too large', () => {
     }
     await soon(reading())
     expect(chars).toBe(4 * 400_000)
+    expectWarnings('PAXON_RETRYING')
   })
 
   test('rejects the call if it is one change, of which only a part would be written', async () => {
@@ -377,10 +387,8 @@ describe('a change that the handler throws at', () => {
     const { bob, soon, consume, storeCursor } = await setUp()
     await storeCursor()
     await soon(bob.put('o/1', ''))
-    const warning = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
     await expect(soon(consume(failsAt('o/1')))).rejects.toBe(malformed)
-    expect(warning.mock.calls).toEqual([[expect.stringContaining('"o/1"'), { code: 'PAXON_BAD_CHANGE' }]])
-    warning.mockRestore()
+    expect(expectWarnings('PAXON_BAD_CHANGE')[0]).toContain('"o/1"')
   })
 
   test.each([

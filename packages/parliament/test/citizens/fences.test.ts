@@ -1,7 +1,10 @@
 import type { Citizen, WriteOptions } from '@paxon/citizen'
+import { expectWarnings } from '../../../../testing/warnings.js'
 import { twoPrograms } from './two-programs.js'
 
 const LOST = { code: 'LEASE_ENDED', outcome: 'none' }
+/** A call warns only once in a process of the fields `name` and `token`, which are no options of it. */
+const warnedCalls = new Set<string | undefined>()
 
 test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>, string | null]>([
   ['put', (c, o) => c.put('k/a', '2', o), '2'],
@@ -24,7 +27,7 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   ['typed update', (c, o) => c.json('k/').update('a', () => 2, o), '2'],
   ['typed delete', (c, o) => c.json('k/').delete('a', o), null],
   ['typed deletePrefix', (c, o) => c.json('k/').deletePrefix('a', o), null],
-])('%s passes only with a lock that is held', async (_, write, written) => {
+])('%s passes only with a lock that is held', async (what, write, written) => {
   const { ada, bob, soon, read } = await twoPrograms()
   const lost = await soon(ada.acquire('l'))
   await soon(bob.freeLock('l', { token: lost.token }))
@@ -43,11 +46,13 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   expect(await read('k/a')).toBe('1')
   await soon(write(bob, { lock }))
   expect(await read('k/a')).toBe(written)
+  const [call] = what.replace('typed ', '').split(' ')
+  if (!warnedCalls.has(call)) expectWarnings('PAXON_IGNORED_OPTION')
+  warnedCalls.add(call)
 })
 
 test('options that are a lock fence the write, without a warning', async () => {
   const { ada, bob, soon, read } = await twoPrograms()
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
   const writeTwice = async (key: string, held: WriteOptions) => {
     await ada.put(key, 'held', held)
     for (const { token } of (await bob.lockStatus(key)).holders) await bob.freeLock(key, { token })
@@ -67,8 +72,7 @@ test('options that are a lock fence the write, without a warning', async () => {
     Array(3).fill('refused'),
     ...Array(3).fill('held'),
   ])
-  expect(warn).not.toHaveBeenCalled()
-  warn.mockRestore()
+  expectWarnings()
 })
 
 test('a write under a lock that is lost says why it was lost', async () => {
@@ -111,7 +115,6 @@ test('a write of several decrees stops where its lock ends', async () => {
 
 test('update keeps a lease if it is told to, and warns once if it drops one untold', async () => {
   const { ada, bob, soon } = await twoPrograms()
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
   const [first, lease] = await soon(Promise.all([ada.lease(), bob.lease()]))
   await soon(ada.put('a', '1', { lease: first }))
   const overtaken = async (old: string | null) => {
@@ -121,14 +124,13 @@ test('update keeps a lease if it is told to, and warns once if it drops one unto
   await soon(Promise.all([1, 2].map(() => ada.update('a', overtaken, { keepLease: true }))))
   expect(await soon(ada.get('a'))).toMatchObject({ value: '2++', lease: lease.id })
   for (const [keepLease, warnings] of [
-    [false, 0],
-    [undefined, 1],
-    [undefined, 1],
+    [false, []],
+    [undefined, ['PAXON_LEASE_DROPPED']],
+    [undefined, []],
   ] as const) {
     await soon(bob.put('a', '', { lease }))
     await soon(ada.update('a', () => '3', { keepLease }))
     expect(await soon(ada.get('a'))).not.toHaveProperty('lease')
-    expect(warn).toHaveBeenCalledTimes(warnings)
+    expectWarnings(...warnings)
   }
-  warn.mockRestore()
 })

@@ -1,4 +1,5 @@
 import type { HeldLock, HeldLocks } from '@paxon/citizen'
+import { expectWarnings } from '../../../../testing/warnings.js'
 import { aborted, twoPrograms } from './two-programs.js'
 
 const ttlMs = 1_000
@@ -58,6 +59,7 @@ describe('lead', () => {
       return terms
     }
     expect(await soon(ada.lead('l', work))).toBe(2)
+    expectWarnings('PAXON_RETRYING')
   })
 
   test('keeps the lock after its signal until the work has ended', async () => {
@@ -85,12 +87,10 @@ describe('lead', () => {
 
   test('the shared loop warns once if it is refused again and again, and nobody listens', async () => {
     const { island, ada, bob, soon } = await twoPrograms()
-    const warn = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
     await soon(bob.limitPrefix('n/', 1))
     void ada.register('n/a', '')
     await island.pass(6_000)
-    expect(warn).toHaveBeenCalledTimes(1)
-    warn.mockRestore()
+    expectWarnings('PAXON_RETRYING')
   })
 
   test('ends with its citizen, and gives up on what cannot heal', async () => {

@@ -1,13 +1,8 @@
 import type { Citizen } from '@paxon/citizen'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
 import { PaxonStore } from '../../src/entries/express-rate-limit.js'
-
-let warnings: jest.SpyInstance
-beforeEach(() => {
-  warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
-})
-afterEach(() => warnings.mockRestore())
 
 const withStore = (work: (store: PaxonStore, citizen: Citizen, island: Island) => Promise<void>) => async () => {
   const island = await Island.founded('alpha')
@@ -45,7 +40,7 @@ test(
   withStore(async (store, citizen) => {
     citizen.close()
     for (const client of ['ada', 'bob']) await store.decrement(client)
-    expect(warnings.mock.calls).toEqual([[expect.any(String), { code: 'PAXON_RATE_LIMIT' }]])
+    expectWarnings('PAXON_RATE_LIMIT')
   }),
 )
 
@@ -55,6 +50,7 @@ test(
     await citizen.put('rate/ada', '9', { ttlMs: 60_000 })
     await citizen.limitPrefix('rate/', 250)
     expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
+    expectWarnings('PAXON_RATE_LIMIT')
     await expect(store.increment('bob')).rejects.toMatchObject({ code: 'REFUSED_BY_LAW' })
   }),
 )
@@ -66,7 +62,7 @@ test(
     await citizen.limitPrefix('rate/', 250)
     store.init({ windowMs: 60_000, limit: 20 })
     for (const totalHits of [9, 21, 21]) expect(await store.increment('ada')).toMatchObject({ totalHits })
-    expect(warnings.mock.calls).toEqual([[expect.stringContaining('blocks'), { code: 'PAXON_RATE_LIMIT' }]])
+    expect(expectWarnings('PAXON_RATE_LIMIT')[0]).toContain('blocks')
     await citizen.limitPrefix('rate/', 10_000)
     expect(await store.increment('ada')).toMatchObject({ totalHits: 10 })
   }),

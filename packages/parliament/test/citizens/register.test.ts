@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { twoPrograms } from './two-programs.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
 
 const ttlMs = 1_000
 
@@ -33,6 +34,7 @@ test('the key does not go while its earlier lease outlives an outage of the prie
   void island.host('alpha').start()
   await island.pass(7_000)
   expect((await soon(ada.watch({ key: 'a' }, { after }).next())).value).toMatchObject({ changes: [{ value: '1' }] })
+  expectWarnings('PAXON_RETRYING')
 })
 
 test('a displaced instance waits until the key is absent, and never removes that of its successor', async () => {
@@ -50,6 +52,7 @@ test('a displaced instance waits until the key is absent, and never removes that
   await soon(bob.register('a', 'bob'))
   await soon(old.end())
   expect(await read('a')).toBe('bob')
+  expectWarnings('PAXON_RETRYING', 'PAXON_RETRYING')
 })
 
 test('a first write whose answer was lost does not overwrite a second time', async () => {

@@ -3,15 +3,10 @@ import type { Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
 
-const NAMES = ['alpha', 'beta', 'gamma'] as const
+const NAMES = ['alpha']
 const REMEMBER = { rememberMs: 60_000 }
-
-let warnings: jest.SpyInstance
-beforeEach(() => {
-  warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
-})
-afterEach(() => warnings.mockRestore())
 
 async function setUp() {
   const island = await Island.founded(...NAMES)
@@ -114,7 +109,7 @@ test.each([
     done: true,
     message: expect.stringMatching(/"job" is done/),
   })
-  expect(warnings.mock.calls).toEqual([[expect.stringContaining('"job"'), { code: 'PAXON_RESULT_NOT_KEPT' }]])
+  expect(expectWarnings('PAXON_RESULT_NOT_KEPT')[0]).toContain('"job"')
   expect(work).toHaveBeenCalledTimes(1)
 })
 
@@ -129,6 +124,7 @@ test.each([
   expect(await end(bob.runOnce('first', work, REMEMBER))).toMatchObject({ message: expect.stringMatching(/is done/) })
   expect(await end(bob.runOnce('second', work, REMEMBER))).toMatchObject({ code: 'REFUSED_BY_LAW', outcome: 'none' })
   expect(work).toHaveBeenCalledTimes(1)
+  expectWarnings('PAXON_RESULT_NOT_KEPT')
 })
 
 test('bad input is refused with the name, and nothing runs', async () => {

@@ -1,11 +1,9 @@
 import { judgeHealth } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
-
-afterEach(() => jest.restoreAllMocks())
+import { expectWarnings } from '../../../../testing/warnings.js'
 
 test('a memory limit above half of the smallest heap is set with a warning, also while a priest is down', async () => {
-  const warn = jest.spyOn(process, 'emitWarning').mockImplementation()
   const island = await Island.founded('alpha', 'beta', 'gamma')
   const small = island.host('gamma')
   small.kill()
@@ -17,7 +15,7 @@ test('a memory limit above half of the smallest heap is set with a warning, also
   expect(await settled(island, citizen.limitMemory(2 ** 28))).not.toHaveProperty('warning')
   const warning = expect.stringMatching(/gamma, 512 MiB.*at most 256 MiB/)
   expect(await settled(island, citizen.limitMemory(2 ** 29))).toMatchObject({ limit: 2 ** 29, warning })
-  expect(warn.mock.calls).toEqual([[warning, { code: 'PAXON_MEMORY_LIMIT' }]])
+  expect(expectWarnings('PAXON_MEMORY_LIMIT')).toEqual([warning])
 })
 
 test.each([
