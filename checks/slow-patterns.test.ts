@@ -2,13 +2,13 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Expression, parseSync, type VariableDeclarator } from '@swc/core'
 import { analyse, type Literal } from 'scslre'
-import { costsMoreThan } from '../testing/cost.js'
+import { endsInTime } from '../testing/cost.js'
 
 // A regular expression whose time grows faster than its text lets one caller hold up a whole process.
 
 const PACKAGES = join(__dirname, '../packages')
 
-test('no regular expression of the packages is slow on a long text', async () => {
+test('no regular expression of the packages is slow on a long text', () => {
   const files = readdirSync(PACKAGES)
     .filter((name) => !name.includes('.'))
     .flatMap((name) =>
@@ -19,7 +19,7 @@ test('no regular expression of the packages is slow on a long text', async () =>
     patternsIn(readFileSync(join(PACKAGES, file), 'utf8')).map((pattern) => ({ file, ...pattern })),
   )
   expect(found.length).toBeGreaterThan(50)
-  for (const pattern of found) expect([pattern, await isSlow(pattern)]).toEqual([pattern, false])
+  for (const pattern of found) expect([pattern, isSlow(pattern)]).toEqual([pattern, false])
 })
 
 test.each([
@@ -32,8 +32,9 @@ test.each([
   [`new RegExp(\`\${unknown}+$\`)`, true],
   ['/(?<!\\s)\\s+$/', false],
   [`new RegExp(\`^[a-f]{\${length}}$\`)`, false],
-])('%s is slow: %s', async (source, expected) => {
-  expect(await Promise.all(patternsIn(source).map(isSlow))).toEqual([expected])
+])('%s is slow: %s', (source, expected) => {
+  // A short deadline saves waiting. The fast patterns among these have no word to be tried with.
+  expect(patternsIn(source).map((pattern) => isSlow(pattern, 200))).toEqual([expected])
 })
 
 test('a pattern that cannot be seen in the source is refused', () => {
@@ -72,12 +73,11 @@ function patternsIn(text: string): Literal[] {
   return patterns
 }
 
-/** On so many characters a linear pattern takes under 1 ms, and a quadratic one about a second. */
-const LENGTH = 100_000
-const CPU_MS_MAX = 100
+/** On so many characters a linear pattern takes a few ms, and a quadratic one minutes. */
+const LENGTH = 1_000_000
 
 /** The library finds what is slow on a run of one character. Runs of the pattern's own words are tried out. */
-async function isSlow({ source, flags }: Literal): Promise<boolean> {
+function isSlow({ source, flags }: Literal, deadlineMs?: number): boolean {
   // Most patterns repeat nothing, and to analyse them would take most of the time.
   if (!/[*+]|\{\d/.test(source)) return false
   if (analyse({ source, flags }, { maxReports: 1 }).reports.length > 0) return true
@@ -88,7 +88,7 @@ async function isSlow({ source, flags }: Literal): Promise<boolean> {
       .match(/[\w /=-]{2,}/g) ?? []
   for (const word of words) {
     const text = `${word.repeat(LENGTH / word.length)}\0\n\0`
-    if (await costsMoreThan(CPU_MS_MAX, () => () => new RegExp(source, flags).test(text))) return true
+    if (!endsInTime(() => new RegExp(source, flags).test(text), deadlineMs)) return true
   }
   return false
 }

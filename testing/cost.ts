@@ -1,17 +1,27 @@
-const TRIES = 3
+import { runInNewContext } from 'node:vm'
+import { DEADLINE_MS } from './eventually.js'
 
 /**
- * Whether some work takes more processor time than this, each time. One measurement does not show that: it also counts
- * the threads that compile, and those that collect the garbage of earlier tests.
- * @param prepare gives the work for one try. Its own time does not count.
+ * Whether synchronous work ends by a generous deadline, at which it is interrupted. Give it an input for which the right
+ * algorithm takes a moment and the wrong one minutes, so that the speed of the machine decides nothing.
  */
-export async function costsMoreThan(ms: number, prepare: () => () => unknown): Promise<boolean> {
-  for (let tried = 0; tried < TRIES; tried++) {
-    const work = prepare()
-    const before = process.cpuUsage()
-    await work()
-    const { user, system } = process.cpuUsage(before)
-    if ((user + system) / 1_000 < ms) return false
+export function endsInTime(work: () => unknown, deadlineMs = DEADLINE_MS): boolean {
+  try {
+    runInNewContext('work()', { work }, { timeout: deadlineMs })
+    return true
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT') return false
+    throw error
   }
-  return true
+}
+
+/** Where Node can tell, this leaves out the threads that compile, and those that collect the garbage of earlier tests. */
+const cpuUsage: typeof process.cpuUsage = Reflect.get(process, 'threadCpuUsage') ?? process.cpuUsage
+
+/** The processor time that some work takes. A bound on it belongs into the suite `timing`. */
+export async function processorMs(work: () => unknown): Promise<number> {
+  const before = cpuUsage()
+  await work()
+  const { user, system } = cpuUsage(before)
+  return (user + system) / 1_000
 }

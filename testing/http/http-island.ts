@@ -8,6 +8,7 @@ import { httpToken, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { MemoryNote, nodeEnvironment, Priest, type PriestOptions, silentLog } from '@paxon/priest'
 import { Door } from '../../packages/http/src/door.js'
 import { HTTP_LIMITS, type HttpLimits } from '../../packages/http/src/limits.js'
+import { chanceOf } from '../chance.js'
 import { eventually, soon } from '../eventually.js'
 import { samplesOf } from '../scrape.js'
 
@@ -50,7 +51,7 @@ export class HttpIsland {
       port: 0,
       network: new WebSocketNetwork(),
       clock: systemClock,
-      chance: Math.random,
+      chance: chanceOf(1),
       randomHex: (bytes) => randomBytes(bytes).toString('hex'),
       logger: silentLog,
       listener: { onMet: nothing, onLost: nothing, onFounded: nothing, onStopped: nothing, onDown: async () => {} },
@@ -60,7 +61,7 @@ export class HttpIsland {
     const note = (fields: object, message?: string) => void island.logged.push({ ...fields, message })
     for (const name of names) {
       const disk = new SimulatedDisk({
-        random: Math.random,
+        random: chanceOf(1),
         later: (call) => void island.disksGoOn.then(() => setImmediate(call)),
       })
       const priest = new Priest({

@@ -2,7 +2,7 @@ import { ROUND_TRIP_MS } from '@paxon/wire'
 import fc from 'fast-check'
 import { errorReply, FakeParliament, FakePriest, forwardsTo, onePriest } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
-import { costsMoreThan } from '../../../testing/cost.js'
+import { endsInTime } from '../../../testing/cost.js'
 import { Call, OwnSession } from '../src/calls/call.js'
 import { SendQueue } from '../src/calls/send-queue.js'
 import { LastSeen } from '../src/connection/last-seen.js'
@@ -55,7 +55,7 @@ describe('OwnSession', () => {
   })
 })
 
-test('the next petition is found at once, however many inquiries there were since the last one', async () => {
+test('the next petition is found at once, however many inquiries there were since the last one', () => {
   const takeTwo = () => {
     const world = new World()
     const owner = { welcomed() {}, received() {}, ended() {} }
@@ -70,14 +70,14 @@ test('the next petition is found at once, however many inquiries there were sinc
       () => {},
     )
     queue.session = new OwnSession(1)
-    // Ids are given to all calls. To look at each id between the two would take seconds.
-    for (const id of [1, 1_000_000_000]) {
+    // Ids are given to all calls. To look at each id between the two would take hours.
+    for (const id of [1, 1e13]) {
       const operation = { kind: 'petition', body: new Uint8Array(0), done() {} } as const
       queue.add(new Call(id, operation, { now: 0, wall: 0 }, 10_000, () => {}))
       expect(queue.takeFrame(connection, 0)).toMatchObject([{ id }])
     }
   }
-  expect(await costsMoreThan(500, () => takeTwo)).toBe(false)
+  expect(endsInTime(takeTwo)).toBe(true)
 })
 
 describe('large petitions', () => {

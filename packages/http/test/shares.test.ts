@@ -44,9 +44,10 @@ test('the large requests of a program wait for its earlier ones, and hold up no 
 test('lists that wait for a later decree hold up no other list of their program', async () => {
   island = await HttpIsland.start()
   const { decree } = await island.call('put', { key: 'k', value: '' })
-  const waiting = Array.from({ length: 8 }, () => island.post('list', { atLeast: decree + 1, level: 'at-least' }))
+  const later = { atLeast: decree + 1, level: 'at-least', deadlineMs: 3_600_000 }
+  const waiting = Array.from({ length: 8 }, () => island.post('list', later))
   await haveArrived(8)
-  await island.call('list', { deadlineMs: 2_000 })
+  await island.call('list', {})
   await island.call('put', { key: 'k', value: '' })
   for (const answer of await Promise.all(waiting)) expect(answer).toMatchObject({ status: 200 })
 })

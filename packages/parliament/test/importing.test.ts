@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import fc from 'fast-check'
-import { costsMoreThan } from '../../../testing/cost.js'
+import { anyCharacter } from '../../../testing/property-tests.js'
 import { IMPORT_KEYS_MAX, ImportEntries } from '../src/importing/entries.js'
 import { type Format as AnyFormat, entriesIn, readEntries } from '../src/importing/read-entries.js'
 
@@ -72,8 +72,8 @@ test.each(FILES)('%s is read alike, however it was saved', (_, format, text) => 
 })
 
 test('whatever list --json prints comes back as it was', () => {
-  const value = fc.oneof(fc.string({ unit: 'binary' }), fc.constantFrom('C:\temp', '\ud800', '\0'))
-  const entries = fc.uniqueArray(fc.tuple(fc.string({ unit: 'binary', minLength: 1 }), value), {
+  const value = fc.oneof(fc.string({ unit: anyCharacter }), fc.constantFrom('C:\temp', '\ud800', '\0'))
+  const entries = fc.uniqueArray(fc.tuple(fc.string({ unit: anyCharacter, minLength: 1 }), value), {
     minLength: 1,
     selector: ([key]) => key,
   })
@@ -198,33 +198,6 @@ describe('nested JSON', () => {
   ])('is refused with %s', (_, text, message) => {
     expect(() => nested(text)).toThrow(message)
   })
-})
-
-test('long runs of characters are read or refused in a time that grows no faster than they do', async () => {
-  const beginnings = [
-    '',
-    'export',
-    'A=',
-    'A="C:\\',
-    'A=``',
-    '{',
-    '{"count":',
-    '{"a":',
-    '{"a":"C:\\t',
-    '{"kvs":[{"key":"',
-  ]
-  const runs = [' ', '\n', '\\', '"', '`', '1', 'a', '=', '[]', '{}', ' #', '\\t']
-  for (const text of beginnings.flatMap((beginning) => runs.map((run) => `${beginning}${run.repeat(60_000)}!`))) {
-    const readOrRefuse = () => {
-      try {
-        read(text)
-      } catch (error) {
-        expect(error).toBeInstanceOf(RangeError)
-      }
-    }
-    // A cost that grows with the square would be seconds.
-    expect([text.slice(0, 20), await costsMoreThan(500, () => readOrRefuse)]).toEqual([text.slice(0, 20), false])
-  }
 })
 
 test('keys and values are checked against the limits of the store, with the prefix', () => {

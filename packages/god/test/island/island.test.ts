@@ -5,6 +5,7 @@ import { NodeDisk } from '@paxon/ledger'
 import { type Connection, ManualClock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { encodeGodMessage, GOD_FRAME_BYTES_MAX } from '@paxon/wire'
 import { pino } from 'pino'
+import { chanceOf } from '../../../../testing/chance.js'
 import { temporaryFolder } from '../../../../testing/folder.js'
 import { Island, type IslandOptions } from '../../src/island/island.js'
 import { readIsland } from '../../src/island/island-file.js'
@@ -38,7 +39,7 @@ const islandOf = (options: Partial<IslandOptions> = {}): Island =>
     disk,
     network,
     clock: systemClock,
-    chance: Math.random,
+    chance: chanceOf(1),
     randomHex: (bytes) => '0'.repeat(2 * bytes),
     logger,
     ...options,

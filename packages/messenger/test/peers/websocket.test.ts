@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect, createServer, type Socket } from 'node:net'
 import type { Message, Name } from '@paxon/synod'
+import { chanceOf } from '../../../../testing/chance.js'
 import { helloOf } from '../../../../testing/wire/builders.js'
 import { type Listener, Messenger, type MessengerLimits, systemClock, WebSocketNetwork } from '../../src/index.js'
 import { ALPHA, ask, BETA, page } from './test-network.js'
@@ -20,7 +21,7 @@ class Priest extends EventTarget {
     this.messenger = new Messenger({
       network: this.network,
       clock: systemClock,
-      random: Math.random,
+      random: chanceOf(1),
       me: name,
       hello: () => helloOf(name),
       refusalOf: () => null,

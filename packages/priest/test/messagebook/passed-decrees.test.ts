@@ -1,6 +1,6 @@
 import { type Ballot, type BeginBallot, type Decree, nameOf, RangeMap, type Run } from '@paxon/synod'
 import fc from 'fast-check'
-import { costsMoreThan } from '../../../../testing/cost.js'
+import { endsInTime } from '../../../../testing/cost.js'
 import { DecreesBegun, PendingVotes } from '../../src/messagebook/passed-decrees.js'
 
 const BALLOT = { round: 1, by: { name: nameOf('alpha'), incarnation: 1 } }
@@ -103,17 +103,14 @@ test('a voter: the decrees that the ledger holds as passed are listed, also wher
   ])
 })
 
-test('a voter: 40,000 votes of one decree each behind a gap take no quadratic time once the gap is closed', async () => {
-  const list = decrees(40_000)
-  const prepare = () => {
-    const votes = none()
-    for (const [i, decree] of list.entries())
-      if (i > 0) votes.wrote({ type: 'Voted', ballot: ballotOf(1), from: 1 + i, decrees: [decree] })
-    votes.wrote({ type: 'Learnt', from: 1, decrees: list.slice(0, 1) })
-    return () => votes.holdsAsPassed(list.map((decree, i) => ({ number: 1 + i, decree })))
-  }
-  // It takes 60 ms, and 3 s where each vote is removed by itself.
-  expect(await costsMoreThan(1_000, prepare)).toBe(false)
+test('a voter: 200,000 votes of one decree each behind a gap take no quadratic time once the gap is closed', () => {
+  const list = decrees(200_000)
+  const votes = none()
+  for (const [i, decree] of list.entries())
+    if (i > 0) votes.wrote({ type: 'Voted', ballot: ballotOf(1), from: 1 + i, decrees: [decree] })
+  votes.wrote({ type: 'Learnt', from: 1, decrees: list.slice(0, 1) })
+  // It takes 0.3 s, and over a minute where each vote is removed by itself.
+  expect(endsInTime(() => votes.holdsAsPassed(list.map((decree, i) => ({ number: 1 + i, decree }))))).toBe(true)
 })
 
 /** A model of PendingVotes that goes number by number. */

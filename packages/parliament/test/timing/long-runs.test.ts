@@ -10,20 +10,21 @@ import { silentLog } from '@paxon/priest'
 import { nameOf } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import fc from 'fast-check'
-import { costsMoreThan } from '../../../testing/cost.js'
-import { temporaryFolder } from '../../../testing/folder.js'
-import { HttpIsland, head, SECRET } from '../../../testing/http/http-island.js'
-import { certificatesIn, privateKeyIn, readIsland } from '../../../testing/internals.js'
-import { RawClient, upgradeRequest } from '../../../testing/messenger/raw-client.js'
-import { frameOf } from '../../../testing/wire/hostile-frames.js'
-import { priest } from '../src/commands/priest.js'
-import { readEntries } from '../src/importing/read-entries.js'
-import { keptLines } from '../src/output/log-reader.js'
-import { prettyLines } from '../src/output/logger.js'
-import { readSecrets } from '../src/reloading/secrets.js'
-import { readConfig } from '../src/settings/config-file.js'
-import { resolveSettings } from '../src/settings/settings.js'
-import { secretFrom } from '../src/settings/shared-flags.js'
+import { chanceOf } from '../../../../testing/chance.js'
+import { processorMs } from '../../../../testing/cost.js'
+import { temporaryFolder } from '../../../../testing/folder.js'
+import { HttpIsland, head, SECRET } from '../../../../testing/http/http-island.js'
+import { certificatesIn, privateKeyIn, readIsland } from '../../../../testing/internals.js'
+import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
+import { frameOf } from '../../../../testing/wire/hostile-frames.js'
+import { priest } from '../../src/commands/priest.js'
+import { entriesIn, readEntries } from '../../src/importing/read-entries.js'
+import { keptLines } from '../../src/output/log-reader.js'
+import { prettyLines } from '../../src/output/logger.js'
+import { readSecrets } from '../../src/reloading/secrets.js'
+import { readConfig } from '../../src/settings/config-file.js'
+import { resolveSettings } from '../../src/settings/settings.js'
+import { secretFrom } from '../../src/settings/shared-flags.js'
 
 // Each door and each reader of files gets long runs of one or two characters. On these, a pattern or a loop that starts
 // anew at each character takes seconds, in which a priest answers nobody.
@@ -42,7 +43,9 @@ type Feed = (run: string) => unknown
 
 /** @returns the beginnings of the runs that took too long. It stops at the first, since each may take seconds. */
 async function slowRuns(feed: Feed): Promise<string[]> {
-  for (const run of RUNS) if (await costsMoreThan(CPU_MS_MAX, () => () => feed(run))) return [run.slice(0, 5)]
+  // The first use of a door or a reader loads and compiles it.
+  await feed('xx!')
+  for (const run of RUNS) if ((await processorMs(() => feed(run))) > CPU_MS_MAX) return [run.slice(0, 5)]
   return []
 }
 
@@ -61,7 +64,7 @@ describe('at a door', () => {
       port: 0,
       network: new WebSocketNetwork(),
       clock: systemClock,
-      chance: Math.random,
+      chance: chanceOf(1),
       randomHex: (bytes) => randomBytes(bytes).toString('hex'),
       logger: silentLog,
       listener: { onMet: nothing, onLost: nothing, onFounded: nothing, onStopped: nothing, onDown: async () => {} },
@@ -231,4 +234,31 @@ describe('in a file', () => {
     }
     expect(await slowRuns(readOrRefused)).toEqual([])
   })
+})
+
+test('an import reads or refuses long runs behind each beginning in a time that grows no faster than they do', async () => {
+  const beginnings = [
+    '',
+    'export',
+    'A=',
+    'A="C:\\',
+    'A=``',
+    '{',
+    '{"count":',
+    '{"a":',
+    '{"a":"C:\\t',
+    '{"kvs":[{"key":"',
+  ]
+  const runs = [' ', '\n', '\\', '"', '`', '1', 'a', '=', '[]', '{}', ' #', '\\t']
+  for (const text of beginnings.flatMap((beginning) => runs.map((run) => `${beginning}${run.repeat(60_000)}!`))) {
+    const readOrRefuse = () => {
+      try {
+        Array.from(entriesIn(Buffer.from(text), { format: null, prefix: '' }))
+      } catch (error) {
+        expect(error).toBeInstanceOf(RangeError)
+      }
+    }
+    // A cost that grows with the square would be seconds.
+    expect([text.slice(0, 20), (await processorMs(readOrRefuse)) < 500]).toEqual([text.slice(0, 20), true])
+  }
 })
