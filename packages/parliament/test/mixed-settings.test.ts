@@ -105,10 +105,14 @@ test.each([
   ['backup --to late.backup', 'backup'],
   ['law pause', 'pauseLaw'],
 ] as const)('%s limits the saving of the state only by a --deadline that is given', async (line, method) => {
-  const call = jest.spyOn(Citizen.prototype, method).mockImplementation(() => {
-    throw new ParliamentError('NO_MAJORITY', 'scripted')
-  })
-  for (const flag of [' --deadline 3s', '']) await parliament(`${line} --at ws://127.0.0.1:1${flag}`)
-  expect(call.mock.calls.map(([options]) => options?.deadlineMs)).toEqual([3_000, undefined])
-  call.mockRestore()
+  const deadlines: unknown[] = []
+  for (const flag of [' --deadline 3s', '']) {
+    // Each command restores all mocks.
+    jest.spyOn(Citizen.prototype, method).mockImplementation((options?: { deadlineMs?: number | undefined }) => {
+      deadlines.push(options?.deadlineMs ?? 'none')
+      throw new ParliamentError('NO_MAJORITY', 'scripted')
+    })
+    await parliament(`${line} --at ws://127.0.0.1:1${flag}`)
+  }
+  expect(deadlines).toEqual([3_000, 'none'])
 })
