@@ -17,11 +17,13 @@ function withPackage(name: string, change: (each: Package) => Partial<Package>):
 
 /** The violations that a new file with this text in a package causes. */
 function violationsBy(name: string, text: string, path = 'new.ts'): string[] {
-  const before = new Set(violations(repository))
+  const ofPackage = (all: Repository) =>
+    violations({ ...all, packages: all.packages.filter((each) => each.name === name) })
+  const before = new Set(ofPackage(repository))
   const changed = withPackage(name, ({ sources }) => ({
     sources: [...sources, { path, facts: sourceFacts(text) }],
   }))
-  return violations(changed).filter((violation) => !before.has(violation))
+  return ofPackage(changed).filter((violation) => !before.has(violation))
 }
 
 test('every package imports only from lower floors, has no circle, and declares its imports', () => {

@@ -1,3 +1,4 @@
+const { statSync } = require('node:fs')
 const { setFlagsFromString } = require('node:v8')
 const { Script } = require('node:vm')
 const Runtime = require('jest-runtime').default
@@ -53,11 +54,31 @@ function rememberMappedNames(resolver) {
   }
 }
 
+/** What jest has made of each file in this process, by its path. */
+const transformed = new Map()
+
+/** Jest would read each source again for each test file, although it has the result of its transform. */
+function rememberTransforms(cache) {
+  const transform = cache.transform.bind(cache)
+  cache.transform = (filename, options) => {
+    const { mtimeMs } = statSync(filename)
+    const key = `${options?.isInternalModule === true} ${filename}`
+    let known = transformed.get(key)
+    if (known?.mtimeMs !== mtimeMs) {
+      known = { mtimeMs, code: transform(filename, options), sourceMap: cache.sourceMaps.get(filename) }
+      transformed.set(key, known)
+    }
+    if (known.sourceMap !== undefined) cache.sourceMaps.set(filename, known.sourceMap)
+    return known.code
+  }
+}
+
 /** Jest's loader of modules, without the work that it would repeat for each test file. */
 module.exports = class extends Runtime {
-  constructor(config, environment, resolver, ...others) {
-    super(config, environment, resolver, ...others)
+  constructor(config, environment, resolver, transformer, cacheFS, coverage, ...others) {
+    super(config, environment, resolver, transformer, cacheFS, coverage, ...others)
     rememberMappedNames(resolver)
+    if (!coverage.collectCoverage) rememberTransforms(this.executor.transformCache)
     const parameters = this.executor.injectedModuleParameters
     this.executor.compile = (source, filename) => {
       const context = environment.getVmContext()

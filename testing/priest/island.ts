@@ -106,5 +106,8 @@ export class Island {
   }
 }
 
+/** A global is slow to look up under jest, and this one is needed for each millisecond. */
+const { nextTick } = process
+
 /** Lets promises settle that depend only on each other. Under jest each `await` is slow, so there is only one. */
-const settled = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
+const settled = (): Promise<void> => new Promise((resolve) => nextTick(resolve))

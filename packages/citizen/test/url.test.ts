@@ -6,6 +6,7 @@ import fc from 'fast-check'
 import { FakeParliament, FakePriest, forwardsTo } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { Authority } from '../../../testing/messenger/authority.js'
+import { anyCharacter } from '../../../testing/property-tests.js'
 import { Citizen, type UrlOptions } from '../src/index.js'
 
 const SECRET = 'Sesame0123456789Sesame'
@@ -25,7 +26,7 @@ const failureOf = (url: string): Error => {
 test('a URL keeps any secret, has no special character, and shows other tools the secret as its password', () => {
   fc.assert(
     fc.property(
-      fc.string({ unit: 'binary', minLength: 1 }),
+      fc.string({ unit: anyCharacter, minLength: 1 }),
       fc.shuffledSubarray(AT, { minLength: 1 }),
       (secret, at) => {
         const url = writeUrl({ at, secret, ca: first.cert })

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { bytesOf } from '../../../testing/law/helpers.js'
+import { anyCharacter } from '../../../testing/property-tests.js'
 import { isCostlyJson } from '../src/encoding.js'
 import { encodeJson, readPlainJson } from '../src/plain-json.js'
 
@@ -81,7 +82,7 @@ describe('writing', () => {
 
   test('any data gives the bytes of JSON.stringify, which are not misread', () => {
     fc.assert(
-      fc.property(fc.jsonValue({ stringUnit: 'binary' }), fc.maxSafeInteger(), (a, b) => {
+      fc.property(fc.jsonValue({ stringUnit: anyCharacter }), fc.maxSafeInteger(), (a, b) => {
         const json = { none: undefined, a, b, list: [undefined, -0, Number.NaN] }
         expect(isWrittenRight(json)).toBe(true)
         expect(isMisread(encodeJson({ a, b }))).toBe(false)

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import fc from 'fast-check'
 import { temporaryFolder } from '../../../testing/folder.js'
+import { anyCharacter } from '../../../testing/property-tests.js'
 import { god } from '../src/commands/god.js'
 import { run } from '../src/index.js'
 import { inputJson } from '../src/settings/json-input.js'
@@ -210,7 +211,7 @@ test.each<[string | Buffer, RegExp]>([
 test('what a program writes as JSON is read as JSON.parse reads it', () => {
   const texts = ['a:\nb: 1', 'A:\n  b', 'C:\\temp\nD:\\new', '// a,]']
   fc.assert(
-    fc.property(fc.oneof(fc.jsonValue({ maxDepth: 5, stringUnit: 'binary' }), fc.constant(texts)), (value) => {
+    fc.property(fc.oneof(fc.jsonValue({ maxDepth: 5, stringUnit: anyCharacter }), fc.constant(texts)), (value) => {
       const text = JSON.stringify(value, null, '\t')
       expect(inputJson(Buffer.from(text))).toEqual(JSON.parse(text))
     }),

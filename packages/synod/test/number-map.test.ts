@@ -37,11 +37,12 @@ test('it behaves like a Map, whatever the numbers', () => {
 
 test('it holds a window of numbers that keeps moving', () => {
   const map = new NumberMap<number>()
+  let deleted = 0
   for (let n = 1; n <= 20_000; n++) {
     map.set(n, n)
-    if (n > 700) expect(map.delete(n - 700)).toBe(true)
+    if (n > 700 && map.delete(n - 700)) deleted += 1
   }
-  expect(map.size).toBe(700)
+  expect([deleted, map.size]).toEqual([19_300, 700])
   expect(map.keys()[0]).toBe(19_301)
 })
 

@@ -48,7 +48,7 @@ test('the last 16,384 numbers of a ballot are remembered; those before them are 
   president.nextBallot(ALPHA, FIRST)
   president.lastVote(lastVote(ALPHA))
   const begin = (number: number, decree = X) => president.beginBallot(FIRST, [ALPHA], [[number, decree]])
-  for (let number = 1; number <= 16_385; number++) expect(begin(number)).toBeNull()
+  expect(new Set(Array.from({ length: 16_385 }, (_, at) => begin(1 + at)))).toEqual(new Set([null]))
   president.voted('alpha', FIRST, [1, 16_385])
   const hasPassed = (number: number) => president.hasPassed(FIRST, number, decreeFingerprint(X))
   expect([1, 2, 16_385].map(hasPassed)).toEqual([false, true, true])

@@ -9,6 +9,7 @@ import {
   petition,
   put,
 } from '../../../../testing/law/helpers.js'
+import { anyCharacter } from '../../../../testing/property-tests.js'
 import { Digest } from '../../src/executor/digest.js'
 import { casBody, deleteBody, getQuestion, KeyValueLaw, type Law, LawExecutor, putBody } from '../../src/index.js'
 
@@ -60,7 +61,7 @@ describe.each<[string, () => Law]>([
 test('the order in which keys came does not show in a snapshot', () => {
   fc.assert(
     fc.property(
-      fc.uniqueArray(fc.string({ minLength: 1, maxLength: 3, unit: 'binary' }), { maxLength: 12 }),
+      fc.uniqueArray(fc.string({ minLength: 1, maxLength: 3, unit: anyCharacter }), { maxLength: 12 }),
       (keys) => {
         const [forward, backward] = [keys, keys.toReversed()].map((order) => {
           const law = new KeyValueLaw()

@@ -1,11 +1,12 @@
 import fc from 'fast-check'
 import { textOf } from '../../../../testing/law/helpers.js'
+import { anyCharacter } from '../../../../testing/property-tests.js'
 import { deleteBody, KeyValueLaw, limitBody, putBody } from '../../src/index.js'
 import { Entries } from '../../src/key-value/entries.js'
 import { isBefore } from '../../src/key-value/key-order.js'
 import { Tree } from '../../src/key-value/tree.js'
 
-const anyText = fc.string({ minLength: 1, maxLength: 4, unit: 'binary' })
+const anyText = fc.string({ minLength: 1, maxLength: 4, unit: anyCharacter })
 const highText = fc.string({
   minLength: 1,
   maxLength: 4,

@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { bytesOf, inquireOf, jsonOf, textOf } from '../../../../testing/law/helpers.js'
+import { anyCharacter } from '../../../../testing/property-tests.js'
 import {
   casBody,
   deleteBody,
@@ -178,8 +179,8 @@ const odd = fc.constantFrom(
   '\n',
   '😀',
 )
-const anyKey = fc.oneof(odd, fc.string({ minLength: 1, maxLength: 5, unit: 'binary' }), fc.constantFrom('a', 'b'))
-const anyValue = fc.oneof(odd, fc.string({ maxLength: 90, unit: 'binary' }), fc.constantFrom('x', 'y'))
+const anyKey = fc.oneof(odd, fc.string({ minLength: 1, maxLength: 5, unit: anyCharacter }), fc.constantFrom('a', 'b'))
+const anyValue = fc.oneof(odd, fc.string({ maxLength: 90, unit: anyCharacter }), fc.constantFrom('x', 'y'))
 const anyCommand = fc.oneof(
   fc.record({ op: fc.constant('put'), key: anyKey, value: anyValue }),
   fc.record({ op: fc.constant('delete'), key: anyKey }),
@@ -399,7 +400,7 @@ describe('snapshots', () => {
 
 test('a put that is written and read without a parser is what a parser makes of it', () => {
   const text = fc.oneof(
-    fc.string({ unit: 'binary', maxLength: 12 }),
+    fc.string({ unit: anyCharacter, maxLength: 12 }),
     fc.constantFrom('', '"', '\\', '\u0000', '\ud800', '\u2028', 'é'),
   )
   fc.assert(

@@ -6,7 +6,7 @@ import { Island } from '../../../../testing/priest/island.js'
 /** What becomes of the history when disks are replaced and priests are away, with real priests in memory. */
 
 const ALL = ['alpha', 'beta', 'gamma']
-const OPTIONS = { history: 6_000_000, snapshotIntervals: { decrees: 40 } }
+const OPTIONS = { history: 1_500_000, snapshotIntervals: { decrees: 20 } }
 
 /** A parliament whose ledgers were cut. */
 async function aged(names = ALL) {
@@ -14,10 +14,10 @@ async function aged(names = ALL) {
   const citizen = citizenOf(island, names)
   async function write(count: number) {
     for (let i = 0; i < count; i += 10)
-      await settled(island, Promise.all(Array.from({ length: 10 }, () => citizen.put('k', 'x'.repeat(20_000)))))
+      await settled(island, Promise.all(Array.from({ length: 10 }, () => citizen.put('k', 'x'.repeat(10_000)))))
     await island.pass(300)
   }
-  await write(500)
+  await write(250)
   const { follower, president } = island
   const from = president.status.historyFrom ?? 0
   expect(from).toBeGreaterThan(1)
@@ -31,7 +31,7 @@ async function aged(names = ALL) {
   }
   /** Resolves when the follower has begun to replay over a link that needs 20 s for that. */
   async function replaceSlowly() {
-    island.bytesPerMs = (_, to) => (to === follower.name ? 200 : Number.POSITIVE_INFINITY)
+    island.bytesPerMs = (_, to) => (to === follower.name ? 50 : Number.POSITIVE_INFINITY)
     follower.kill()
     follower.wipe()
     start(follower)
@@ -100,7 +100,7 @@ test('it gets its vote although the others cut their ledgers during the replay',
   const { island, follower, from, write, ready, replaceSlowly } = await aged()
   await replaceSlowly()
   follower.freeze()
-  await write(500)
+  await write(250)
   expect(Math.max(...ALL.map((name) => island.host(name).status.historyFrom ?? 0))).toBeGreaterThan(from)
   island.bytesPerMs = () => Number.POSITIVE_INFINITY
   follower.thaw()
@@ -113,7 +113,7 @@ test('it gets its vote although the others cut their ledgers during the replay',
 test('a voter that lags takes the newest snapshot, and cannot declare a gap without a majority', async () => {
   const { island, follower, president, write, start, ready } = await aged()
   follower.kill()
-  await write(500)
+  await write(250)
   start(follower)
   await ready(follower)
   expect(follower.status.historyFrom).toBe((president.status.snapshot?.decree ?? 0) + 1)
