@@ -1,5 +1,5 @@
 // @ts-check
-// packages/priest/test/requests/round-trips.test.ts pins these counts.
+// packages/priest/test/requests/round-trips.heavy.test.ts pins these counts.
 import { EventEmitter, once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { entryOf, inParallel, median, times } from '../measure.js'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { twoPrograms } from './two-programs.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
+import { twoPrograms } from './two-programs.js'
 
 const ttlMs = 1_000
 
@@ -132,13 +132,4 @@ test('it waits for room in a full store, with growing pauses', async () => {
   await island.pass(3_000)
   expect(onError).toHaveBeenCalledTimes(6)
   await soon(Promise.all([bob.limitPrefix('n/', null), registering]))
-})
-
-test('a thousand at once are written, and go at the orderly end of their citizen', async () => {
-  const { ada, bob, soon } = await twoPrograms()
-  const all = await soon(Promise.all(Array.from({ length: 1_000 }, (_, i) => ada.register(`n/${i}`, ''))))
-  const count = async () => (await soon(bob.page({ prefix: 'n/' }))).entries.length
-  expect(await count()).toBe(1_000)
-  await soon(Promise.all([ada[Symbol.asyncDispose](), ...all.map(({ done }) => done)]))
-  expect(await count()).toBe(0)
 })

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { Terminal } from './terminal.js'
 
-/** What users of `import --sync` and `undo` type and read. plans.test.ts has the states that result. */
+/** What users of `import --sync` and `undo` type and read. plans.heavy.test.ts has the states that result. */
 
 const terminal = new Terminal()
 let url: string
