@@ -5,7 +5,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
   displayName,
   testMatch: [`<rootDir>/${files}`],
   testPathIgnorePatterns,
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/testing/jest-environment.cjs',
   runtime: '<rootDir>/testing/jest-runtime.cjs',
   setupFiles: ['<rootDir>/testing/property-tests.ts'],
   setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts'],
@@ -26,6 +26,19 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
 
 const patient = { setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts', '<rootDir>/testing/processes/jest-timeout.ts'] }
 
+/** The files of checks/ that install packages or programs, by their suites. */
+const INSTALLING = {
+  // The package as npm installs it, and a client that a tool from npm generates.
+  packed: ['installed', 'openapi'],
+  // The oldest and the newest Nodes, and the newest frameworks.
+  versions: ['oldest-nodes', 'newest-nodes', 'guides'],
+  // The scoped packages as npm would publish them, and the workflows.
+  publishing: ['packed', 'workflows'],
+  kubernetes: ['kubernetes'],
+  deployments: ['deployment'],
+}
+const checks = (names: readonly string[]) => `checks/@(${names.join('|')}).test.ts`
+
 const config: Config = {
   // Most tests wait for processes, disks and sockets now and then: one worker for each processor keeps them all busy.
   maxWorkers: '100%',
@@ -39,8 +52,8 @@ const config: Config = {
   projects: [
     project('quick', '{packages/*/test,checks}/**/*.test.ts', [
       '\\.heavy\\.test\\.ts$',
-      '/test/(?:processes|seeds|load|browser|upgrades|timing)/',
-      '/checks/(?:packed|installed|newest-nodes|guides|kubernetes|openapi|workflows)[./]',
+      '/(?:test|checks)/(?:processes|seeds|load|browser|upgrades|timing)/',
+      `/checks/(?:${Object.values(INSTALLING).flat().join('|')})\\.test`,
     ]),
     // Tests in memory that take more than about a second for each file.
     project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'),
@@ -52,12 +65,11 @@ const config: Config = {
     project('load', 'packages/*/test/load/**/*.test.ts'),
     // The chamber page in Chromium.
     { ...project('browser', 'packages/*/test/browser/**/*.test.ts'), ...patient },
-    // The packages as npm installs and publishes them, and a client that a tool from npm generates.
-    project('packed', 'checks/{packed,installed,newest-nodes,guides,kubernetes,openapi,workflows}.test.ts'),
     // Live upgrades from the releases before the last one, and their clients.
     { ...project('upgrades', 'packages/*/test/upgrades/**/*.test.ts'), ...patient },
     // Tight bounds on real time and on processor time, which a busy machine can miss.
-    { ...project('timing', 'packages/*/test/timing/**/*.test.ts'), ...patient },
+    { ...project('timing', '{packages/*/test,checks}/timing/**/*.test.ts'), ...patient },
+    ...Object.entries(INSTALLING).map(([name, files]) => project(name, checks(files))),
   ],
 }
 

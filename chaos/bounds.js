@@ -9,9 +9,17 @@ import { isInquiry, replyOf } from './history.js'
  * @typedef {{ from: number, to: number }} Span in ms
  */
 
+/**
+ * A busy machine can miss a tight bound, so these count only with TIMED=1, which `.ci/run --all` sets. Otherwise each
+ * is three times as wide, so that only a stall fails.
+ */
+export const IS_TIMED = process.env.TIMED === '1'
+/** @param {number} tight */
+export const bound = (tight) => (IS_TIMED ? tight : 3 * tight)
+
 /** Some citizens know only one priest, and some do not wait for long, so a few outcomes are always unknown. */
-const UNKNOWN_SHARE_MAX = 0.05
-const OUTAGE_MS_MAX = 2_000
+const UNKNOWN_PERCENT_MAX = bound(5)
+const OUTAGE_MS_MAX = bound(2_000)
 
 /**
  * One sentence for each bound that the run missed.
@@ -21,8 +29,8 @@ const OUTAGE_MS_MAX = 2_000
 export function missedBounds({ petitions, acknowledged, unknown, outagesMs: [longest = 0] }) {
   return [
     ...(acknowledged === 0 ? ['No decree was acknowledged.'] : []),
-    ...(unknown > petitions * UNKNOWN_SHARE_MAX
-      ? [`The outcome of ${unknown} of ${petitions} petitions is unknown; at most ${100 * UNKNOWN_SHARE_MAX} % may be.`]
+    ...(100 * unknown > petitions * UNKNOWN_PERCENT_MAX
+      ? [`The outcome of ${unknown} of ${petitions} petitions is unknown; at most ${UNKNOWN_PERCENT_MAX} % may be.`]
       : []),
     ...(longest > OUTAGE_MS_MAX
       ? [

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { eventually } from '../testing/eventually.js'
-import { missedBounds, summarize } from './bounds.js'
+import { bound, IS_TIMED, missedBounds, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { unexpectedAlarms } from './containers/alarms.js'
 import { testChamber, testLink } from './containers/chamber-test.js'
@@ -29,15 +29,16 @@ import { Random } from './random.js'
 
 /**
  * Runs every command of docs/operations/CONTAINERS.md with a real container engine, and waits for all output that the
- * page promises, while citizens read and write. No alarm may be unexpected, decrees must keep passing whenever a
+ * page promises, while citizens read and write. No error may be logged, decrees must keep passing whenever a
  * majority is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The
  * other parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts.
  * Each run first builds the image. The argument `image` does only that, and `--built` takes the image that is there.
+ * `--seed N` repeats the load of an earlier run. With TIMED=1 the bounds are tight, and no warning may be unexpected.
  * Set BUILD_NETWORK=host if image builds have no network of their own on this machine.
  */
-const READY_MS_MAX = 15_000
-const SEEN_MS_MAX = 15_000
-const BACK_MS_MAX = 10_000
+const READY_MS_MAX = bound(15_000)
+const SEEN_MS_MAX = bound(15_000)
+const BACK_MS_MAX = bound(10_000)
 const SETTLE_MS = 30_000
 /** The load is light, because this tests the containers and not the speed. */
 const LOAD_PAUSE_MS = 4_000
@@ -46,7 +47,10 @@ const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
 const PARTS = ['image', 'story', 'page', 'compose', 'deploy']
-const { values, positionals } = parseArgs({ options: { built: { type: 'boolean' } }, allowPositionals: true })
+const { values, positionals } = parseArgs({
+  options: { built: { type: 'boolean' }, seed: { type: 'string' } },
+  allowPositionals: true,
+})
 const parts = positionals.length > 0 ? positionals : PARTS
 if (!parts.every((part) => PARTS.includes(part))) throw new Error(`The parts of this test are ${PARTS.join(', ')}.`)
 
@@ -62,7 +66,7 @@ function removeAll() {
   // Only the page runs with the settings of the tour. The other parts read the logs as JSON.
   rmSync(ENV, { force: true })
 }
-const seed = Date.now() % 1_000_000
+const seed = Number(values.seed ?? Date.now() % 1_000_000)
 const folder = mkdtempSync(join(tmpdir(), 'parliament-containers-'))
 const shell = new Shell(ROOT, join(folder, 'bin'))
 /** @type {HistoryFile | null} */
@@ -140,7 +144,8 @@ async function testPage() {
   file = new HistoryFile(join(folder, 'history.jsonl'), { test: 'containers', seed, priests: parliament.names })
   load = new Load(parliament.urls, file, new Random(seed), { pauseMs: LOAD_PAUSE_MS, secret })
   for (const step of steps) await runStep(step)
-  const alarms = unexpectedAlarms(shell.output, walked)
+  // Which warnings a priest logs depends on the speed of the machine.
+  const alarms = unexpectedAlarms(shell.output, walked).filter((line) => IS_TIMED || !line.includes('] WARN: '))
   if (alarms.length > 0) throw new Error(`The page does not lead one to expect these lines:\n${alarms.join('\n')}`)
   if ((await compose(...WITH_CITIZENS, 'logs')).includes(secret)) throw new Error('A log has the secret.')
   await load.stop()

@@ -1,7 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { ParliamentError } from 'paxon/client'
-import { summarize } from './bounds.js'
+import { bound, summarize } from './bounds.js'
 import { errorsIn } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'
 import { readHistory } from './history.js'
@@ -18,7 +18,7 @@ import { runTest } from './run-test.js'
  */
 const MINIMUM = { rounds: 4, acknowledged: 1_000, holds: 40, abandoned: 2 }
 const SECONDS_MAX = 180
-const SETTLE_MS = 10_000
+const SETTLE_MS = bound(10_000)
 const LOCKS = ['north', 'south']
 const WORKERS = 6
 const TTL_MS = 1_000

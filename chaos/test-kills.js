@@ -1,5 +1,5 @@
 import { parseArgs } from 'node:util'
-import { countFaults, missedBounds, missedFaults, summarize } from './bounds.js'
+import { bound, countFaults, missedBounds, missedFaults, summarize } from './bounds.js'
 import { errorsIn, KeyValueModel } from './checker.js'
 import { FaultInjector, ROUNDS } from './faults.js'
 import { readHistory } from './history.js'
@@ -38,7 +38,7 @@ const SHORT = {
 }
 /** A ledger always keeps the last 8,192 decrees, and is cut by whole pages. */
 const CUT_ACKNOWLEDGED_MIN = 20_000
-const SETTLE_MS = 10_000
+const SETTLE_MS = bound(10_000)
 /** A machine that has not reached the minimum by then is too slow for this test. */
 const SECONDS_MAX = 180
 const SHOWN_ERRORS = 10

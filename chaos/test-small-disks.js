@@ -8,13 +8,18 @@ import { THIS_BUILD } from '../testing/processes/releases.js'
 /**
  * Rewrites one value of 1 MiB at three priests of `serve` whose disks have 600 MiB. Priests of 0.7.0 fill them, and are
  * upgraded. Then `--writes N` more must pass, 3,000 by default, while one priest is off twice and comes back. The disks
- * are in memory, in a mount namespace of this test, and take up to 1.8 GB.
+ * are in memory, in a mount namespace of this test, and take up to 1.8 GB. Without namespaces it exits with 77, which
+ * `.ci/run` counts as skipped.
  */
 const { values } = parseArgs({
   options: { writes: { type: 'string', default: '3000' }, 'has-namespace': { type: 'boolean' } },
 })
 if (!values['has-namespace']) {
   const words = ['--map-root-user', '--mount', ...process.argv, '--has-namespace']
+  if (spawnSync('unshare', ['--map-root-user', '--mount', 'true']).status !== 0) {
+    console.log('the small disks, for lack of namespaces')
+    process.exit(77)
+  }
   process.exit(spawnSync('unshare', words, { stdio: 'inherit' }).status ?? 1)
 }
 

@@ -23,7 +23,7 @@ interface Event {
  * @param module path from the repository's folder
  * @param call an expression that uses `module` and `input`
  */
-function resultsOf(module: string, call: string, inputs: readonly unknown[]): string[][] {
+function resultsOf(module: string, call: string, inputs: readonly unknown[], TIMED = '1'): string[][] {
   const script = `
 import * as module from ${JSON.stringify(pathToFileURL(join(__dirname, '..', module)).href)}
 let text = ''
@@ -31,7 +31,8 @@ process.stdin.on('data', (part) => { text += part }).on('end', () => {
   console.log(JSON.stringify(JSON.parse(text).map((input) => [${call}].flat())))
 })`
   const words = ['--input-type=module', '-e', script]
-  return JSON.parse(execFileSync(process.execPath, words, { input: JSON.stringify(inputs), encoding: 'utf8' }))
+  const env = { ...process.env, TIMED }
+  return JSON.parse(execFileSync(process.execPath, words, { input: JSON.stringify(inputs), encoding: 'utf8', env }))
 }
 
 const missedBounds = (...histories: { readonly calls: readonly Call[]; readonly events: readonly Event[] }[]) =>
@@ -61,6 +62,12 @@ const withoutMajority = (from: number, to: number): Event[] => [
 ]
 
 const OUTAGE = [expect.stringMatching(/^No decree passed for \d+ ms while a majority was up; at most 2000 ms /)]
+
+test('without TIMED=1, only a stall fails a chaos test', () => {
+  const runs = [8_000, 12_000].map((to) => ({ calls: writes({ from: 5_000, to }), events: [] }))
+  const missed = resultsOf('chaos/bounds.js', 'module.missedBounds(module.summarize(input))', runs, '')
+  expect(missed).toEqual([[], [expect.stringMatching(/^No decree passed for 7000 ms /)]])
+})
 
 test('a chaos test fails after an outage with a majority up, too many unknown outcomes, or no acknowledged decree', () => {
   const gap = writes({ from: 5_000, to: 8_000 })

@@ -4,13 +4,12 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../testing/eventually.js'
 import { freePort } from '../testing/processes/machine.js'
-import { programOf } from '../testing/processes/releases.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
  * Makes the projects of docs/programs/SERVICE.md and docs/programs/TESTING.md from the blocks of these pages, and runs
- * them.
+ * them with the newest versions of the frameworks.
  */
 const ROOT = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
@@ -22,16 +21,14 @@ const filesOf = (page: string): Record<string, string> =>
 
 jest.setTimeout(600_000)
 
-const sandbox = new Sandbox()
+const sandbox = new Sandbox({ isNewest: true })
 const shop = sandbox.folder('shop')
-const tarball = join(sandbox.root, `paxon-${JSON.parse(read('package.json')).version}.tgz`)
 const shell = (line: string) => sandbox.run(shop, 'bash', '-ec', line)
+let tarball: string
 let parliament: Parliament
 
 beforeAll(async () => {
-  // npm would build again, which installed.test.ts tests. This call fails if the build is out of date.
-  programOf()
-  await sandbox.run(ROOT, 'npm', 'pack', '--ignore-scripts', '--pack-destination', sandbox.root)
+  tarball = await sandbox.pack()
   await sandbox.install(shop, tarball)
   await shell(SERVICE.match(/^npm .*/gm)?.join('\n') ?? 'false')
   sandbox.write(shop, filesOf(SERVICE + read('docs/programs/TESTING.md')))

@@ -1,9 +1,7 @@
-import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, readdirSync, readFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { BROWSER, Site } from '../testing/browser.js'
 import { freePort } from '../testing/processes/machine.js'
-import { followDeployment } from './packed/deployment.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { followReadme } from './packed/readme.js'
 import { Sandbox } from './packed/sandbox.js'
@@ -20,11 +18,6 @@ const page = read('docs/programs/INSTALL.md')
 const TYPESCRIPT = `typescript@${/TypeScript (\d+\.\d+) or later/.exec(page)?.[1]}`
 const JSDOM = `jest-environment-jsdom@${JSON.parse(read('package.json')).devDependencies.jest}`
 
-/** The oldest versions of Node that package.json allows, and the latest. */
-const VERSIONS = ['20.19', '22.12', '24'] as const
-/** Without this program, which installs them, all tests run with the Node that is there. */
-const hasVersions = isProgram('micromamba')
-if (!hasVersions) console.warn(`Only Node ${process.version} is tested, because there is no micromamba.`)
 if (BROWSER === undefined) console.warn('No page is tested, because there is no Chromium.')
 
 jest.setTimeout(600_000)
@@ -39,15 +32,12 @@ let packing: string
 let origin: string
 let parliament: Parliament
 
-const node = (version: (typeof VERSIONS)[number] = '22.12') =>
-  hasVersions ? join(sandbox.root, `node-${version}`, 'bin', 'node') : process.execPath
+const NODE = process.execPath
 
 beforeAll(async () => {
-  await Promise.all([installVersions(), installFromGit()])
-  packing = (await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)).stderr
-  await sandbox.install(fromTarball, tarball, TYPESCRIPT, JSDOM)
+  await Promise.all([installFromGit(), installFromTarball()])
   origin = await site.open()
-  const program = [node(), join(fromTarball, 'node_modules/.bin/paxon')] as const
+  const program = [NODE, join(fromTarball, 'node_modules/.bin/paxon')] as const
   parliament = await startParliament(sandbox, fromTarball, join(fromTarball, 'island'), program, origin)
 })
 
@@ -57,12 +47,9 @@ afterAll(async () => {
   sandbox.remove()
 })
 
-async function installVersions(): Promise<void> {
-  if (!hasVersions) return
-  for (const version of VERSIONS) {
-    const folder = join(sandbox.root, `node-${version}`)
-    await sandbox.run(ROOT, 'micromamba', 'create', '-y', '-q', '-p', folder, '-c', 'conda-forge', `nodejs=${version}`)
-  }
+async function installFromTarball(): Promise<void> {
+  packing = (await sandbox.run(ROOT, 'npm', 'pack', '--pack-destination', sandbox.root)).stderr
+  await sandbox.install(fromTarball, tarball, TYPESCRIPT, JSDOM)
 }
 
 /** The repository that npm clones has the files as they are, committed or not. */
@@ -124,33 +111,25 @@ main(process.argv[2] ?? '').then((value: string | null) => console.log(value, ty
 `
 
 describe.each([
-  ['a git URL', fromGit, ['22.12'] as const],
-  ['a tarball', fromTarball, VERSIONS],
-])('installed from %s,', (_, folder, versions) => {
-  test.each(versions)('paxon can be imported and required by Node %s, and has its commands', async (version) => {
+  ['a git URL', fromGit],
+  ['a tarball', fromTarball],
+])('installed from %s,', (_, folder) => {
+  test('paxon can be imported and required, and has its commands', async () => {
     sandbox.write(folder, { 'use.mjs': IMPORT + PRINT, 'use.cjs': REQUIRE + PRINT })
     for (const file of ['use.mjs', 'use.cjs'])
-      expect((await sandbox.run(folder, node(version), file, parliament.url)).stdout).toBe(PRINTED)
+      expect((await sandbox.run(folder, NODE, file, parliament.url)).stdout).toBe(PRINTED)
     for (const command of ['paxon', 'parliament']) {
       const args = [join('node_modules/.bin', command), 'inquire', 'colour', '--at', parliament.url]
-      expect((await sandbox.run(folder, node(version), ...args)).stdout).toMatch(/^blue\s/)
+      expect((await sandbox.run(folder, NODE, ...args)).stdout).toMatch(/^blue\s/)
     }
   })
 
-  followReadme(sandbox, folder, node())
+  followReadme(sandbox, folder)
 
   test('paxon has the manual that its docstrings point to', () => {
     for (const page of ['docs/programs/CLIENT.md', 'docs/reference/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
       expect(readFileSync(join(folder, 'node_modules/paxon', page), 'utf8')).toBe(read(page))
   })
-})
-
-test('three seeds have the same traces on each version of Node', async () => {
-  const args = ['node_modules/.bin/paxon', 'simulate', '--seed', '1', '--seeds', '3', '--jobs', '1', '--verbose']
-  const runs = await Promise.all(VERSIONS.map((version) => sandbox.run(fromTarball, node(version), ...args)))
-  const traces = runs.map(({ stderr }) => stderr.match(/trace [0-9a-f]{16}$/gm))
-  expect(traces[0]).toHaveLength(3)
-  expect(traces).toEqual(VERSIONS.map(() => traces[0]))
 })
 
 test('the package is built without a warning', () => {
@@ -174,7 +153,7 @@ test.each(EXAMPLES.map(([, command = '', prints]) => ({ command, prints })))(
     const [, ...args] = parliament.withAddress(command).split(' ')
     sandbox.write(fromTarball, { 'late-answers.mjs': read('checks/packed/late-answers.js') })
     const late = ['--import', '../../late-answers.mjs']
-    expect((await sandbox.run(join(fromTarball, 'node_modules/paxon'), node(), ...late, ...args)).stdout).toBe(prints)
+    expect((await sandbox.run(join(fromTarball, 'node_modules/paxon'), NODE, ...late, ...args)).stdout).toBe(prints)
   },
 )
 
@@ -190,7 +169,7 @@ test('the entries have the classes of paxon, as ES modules and as CommonJS', asy
     'entries.cjs': entries.map(([name, from]) => `const ${name} = require('${from}')\n`).join('') + SAME_CLASSES,
   })
   for (const args of [['entries.mjs'], ['entries.cjs'], ['--no-experimental-require-module', 'entries.cjs']])
-    expect((await sandbox.run(fromTarball, node(), ...args)).stdout).toBe('true true\n')
+    expect((await sandbox.run(fromTarball, NODE, ...args)).stdout).toBe('true true\n')
 })
 
 test.each([
@@ -219,9 +198,9 @@ test.each([
     'tsconfig.json': JSON.stringify({ compilerOptions: { ...options, ...types } }),
     ...Object.fromEntries(sources.map((source) => [source, TYPED])),
   })
-  await sandbox.run(folder, node(), join(fromTarball, 'node_modules/typescript/bin/tsc'), '-p', '.')
+  await sandbox.run(folder, NODE, join(fromTarball, 'node_modules/typescript/bin/tsc'), '-p', '.')
   for (const source of sources) {
-    const { stdout } = await sandbox.run(folder, node(), source.replace('ts', 'js'), parliament.url)
+    const { stdout } = await sandbox.run(folder, NODE, source.replace('ts', 'js'), parliament.url)
     expect(stdout).toBe(PRINTED)
   }
 })
@@ -240,7 +219,7 @@ test('Jest runs a client and a priest, and a client with fake timers or jsdom as
     'plain.test.js': REQUIRE + testOf('plain'),
     'timers.test.js': `${REQUIRE}${timers}\n${testOf('timers')}`,
   })
-  const { stderr } = await sandbox.run(folder, node(), tool('jest/bin/jest.js'), '--rootDir', folder, '--runInBand')
+  const { stderr } = await sandbox.run(folder, NODE, tool('jest/bin/jest.js'), '--rootDir', folder, '--runInBand')
   expect(stderr).toContain('Tests:       4 passed, 4 total')
 })
 
@@ -249,14 +228,14 @@ test('esbuild makes an ES module for Node with the command of the page', async (
   sandbox.write(folder, { 'main.js': IMPORT + PRINT })
   const [, command = ''] = page.match(/^npx (esbuild (?:.*\\\n)*.*)$/m) ?? []
   await sandbox.run(folder, 'bash', '-c', join(ROOT, 'node_modules/.bin', command))
-  expect((await sandbox.run(folder, node(), 'bundle.mjs', parliament.url)).stdout).toBe(PRINTED)
+  expect((await sandbox.run(folder, NODE, 'bundle.mjs', parliament.url)).stdout).toBe(PRINTED)
 })
 
 test('a priest runs in the bundle that esbuild makes for Node by default, which is CommonJS', async () => {
   const folder = join(fromTarball, 'esbuild-cjs')
   sandbox.write(folder, { 'main.js': `${IMPORT}${ENTER}enter().then(() => console.log('left'))\n` })
   await sandbox.run(folder, tool('.bin/esbuild'), 'main.js', '--bundle', '--platform=node', '--outfile=bundle.cjs')
-  expect((await sandbox.run(folder, node(), 'bundle.cjs')).stdout).toBe('left\n')
+  expect((await sandbox.run(folder, NODE, 'bundle.cjs')).stdout).toBe('left\n')
 })
 
 test.each([
@@ -267,8 +246,8 @@ test.each([
   const folder = join(fromTarball, `serve-${file}`)
   sandbox.write(folder, { 'main.cjs': SERVE })
   await sandbox.run(folder, tool('.bin/esbuild'), 'main.cjs', '--bundle', '--platform=node', '--outfile=bundle.cjs')
-  await sandbox.run(folder, node(), '../node_modules/.bin/paxon', 'init', address)
-  const { stdout } = await sandbox.run(folder, node(), '--no-experimental-require-module', file, `https://${address}`)
+  await sandbox.run(folder, NODE, '../node_modules/.bin/paxon', 'init', address)
+  const { stdout } = await sandbox.run(folder, NODE, '--no-experimental-require-module', file, `https://${address}`)
   expect(stdout).toBe(`blue ${status}\n`)
 })
 
@@ -297,14 +276,3 @@ if (BROWSER !== undefined)
     const result = await site.show(readFileSync(join(folder, 'bundle.js'), 'utf8'))
     expect(result).toEqual({ value: 'blue', violations: [] })
   })
-
-followDeployment(sandbox, tarball, node())
-
-function isProgram(name: string): boolean {
-  try {
-    execFileSync(name, ['--version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}

@@ -30,7 +30,7 @@ const DIALS = `
 `
 
 jest.setTimeout(300_000)
-const sandbox = new Sandbox()
+const sandbox = new Sandbox({ isNewest: true })
 afterAll(() => sandbox.remove())
 
 test.each(MAJORS)('on the newest Node %d, no dial fails in a healthy parliament', async (major) => {

@@ -80,5 +80,5 @@ test('the commands for three machines in the README are among those of DEPLOYMEN
 
 test('the workflow runs on the oldest Node that package.json allows', () => {
   const [oldest] = /\d+\.\d+\.\d+/.exec(engines.node) ?? []
-  expect(read('.github/workflows/ci.yml')).toContain(`node: ["${oldest}", `)
+  expect(read('.github/workflows/ci.yml')).toContain(`node-version: "${oldest}"`)
 })

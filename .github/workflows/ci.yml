@@ -4,44 +4,52 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 2 * * *"
   workflow_dispatch:
+    inputs:
+      all:
+        description: Run all parts, and not only the gate
+        type: boolean
   # release.yml publishes nothing before these jobs have passed.
   workflow_call:
+    inputs:
+      all:
+        type: boolean
 
 permissions:
   contents: read
 
 # A new push to a pull request ends the run of the one before.
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   linux:
-    name: Everything, on Node ${{ matrix.node }}
+    name: The gate, or all parts at night and for a release
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
-    strategy:
-      fail-fast: false
-      matrix:
-        # The oldest supported Node, and that of the image. Each run also tries the newest release of every major.
-        node: ["20.19.0", "24"]
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      # The quick tests take this Node, the oldest supported one. .ci/run installs the others with micromamba.
       - uses: actions/setup-node@v7
         with:
-          node-version: ${{ matrix.node }}
-          check-latest: true
+          node-version: "20.19.0"
           cache: npm
+      - uses: mamba-org/setup-micromamba@v2
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
       - name: Install Prometheus and nginx
         run: |
           sudo apt-get update
           sudo apt-get install -y --no-install-recommends prometheus nginx-light
           sudo systemctl disable --now prometheus nginx
-      - run: bash .ci/run
+      - if: ${{ !inputs.all && github.event_name != 'schedule' }}
+        run: bash .ci/run
+      - if: ${{ inputs.all || github.event_name == 'schedule' }}
+        run: bash .ci/run --all
 
   macos:
     name: The quick tests, on macOS

@@ -48,6 +48,8 @@ jobs:
     permissions:
       contents: read
     uses: ./.github/workflows/ci.yml
+    with:
+      all: true
 
   image:
     name: Publish the image

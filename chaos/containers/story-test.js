@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { eventually } from '../../testing/eventually.js'
+import { bound } from '../bounds.js'
 import { OUTPUT_BYTES_MAX } from '../ledgers.js'
 import { compose, docker, logOf, ROOT } from './docker.js'
 
@@ -11,7 +12,7 @@ const PRIESTS = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const CITIZENS = ['ada', 'bob']
 export const WITH_CITIZENS = ['--profile', 'citizens']
 /** After a kill the priests must have logged it within this time. Citizens write only every few seconds. */
-const TOLD_MS_MAX = 3_000
+const TOLD_MS_MAX = bound(3_000)
 /** How long the test waits for a line, also of a process that has yet to start. What counts is the time in the line. */
 const SEEN_MS_MAX = 120_000
 /** Of each container, if a line does not come. */

@@ -8,7 +8,8 @@ import type { Sandbox } from './sandbox.js'
 const README = readFileSync(join(__dirname, '../../README.md'), 'utf8')
 
 /** Does what the README says, in a folder in which `paxon` is installed. */
-export function followReadme(sandbox: Sandbox, folder: string, node: string): void {
+export function followReadme(sandbox: Sandbox, folder: string): void {
+  const node = process.execPath
   const parliament = join(folder, 'node_modules/.bin/parliament')
 
   test('up runs, and no run of the program in the README is lost', async () => {
@@ -23,7 +24,7 @@ export function followReadme(sandbox: Sandbox, folder: string, node: string): vo
     }
   })
 
-  // deployment.ts runs the same commands on three hosts.
+  // deployment.test.ts runs the same commands on three hosts.
   test('init, serve and found of the README run a parliament on this machine, and console shows it', async () => {
     const host = `127.0.0.1:${await freePort()}`
     const [init = [], serve = [], found = []] = ['init', 'serve', 'found'].map((command) =>

@@ -3,14 +3,27 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type Ended, Process } from '../../testing/processes/process.js'
+import { programOf } from '../../testing/processes/releases.js'
 
 /** The longest time for one program. It is only reached if the program hangs. */
 const DEADLINE_MS = 500_000
+/**
+ * npm takes the versions that were published before this day, so that no release of others can fail a commit. Raise it
+ * when package.json names a later version.
+ */
+const VERSIONS_BEFORE = '2027-01-01'
+const ROOT = join(__dirname, '../..')
 
 /** Folders outside of the clone. With a registry of its own, programs there run without the settings of the user. */
 export class Sandbox {
   readonly root = mkdtempSync(join(tmpdir(), 'paxon-packed-'))
   private registry: string | null = null
+  private readonly isNewest: boolean
+
+  /** @param options `isNewest`: npm installs the newest versions, as it does for users */
+  constructor({ isNewest = false } = {}) {
+    this.isNewest = isNewest
+  }
 
   /** Lets npm install from this registry, not from that of the user. */
   useRegistry(url: string): void {
@@ -29,6 +42,13 @@ export class Sandbox {
       mkdirSync(dirname(join(folder, path)), { recursive: true })
       writeFileSync(join(folder, path), text)
     }
+  }
+
+  /** Packs the package `paxon` as it is built. @returns the path of the tarball @throws if the build is out of date */
+  async pack(): Promise<string> {
+    programOf()
+    const { stdout } = await this.run(ROOT, 'npm', 'pack', '--ignore-scripts', '--pack-destination', this.root)
+    return join(this.root, stdout.trim().split('\n').at(-1) ?? '')
   }
 
   /** Runs `npm install`. Without a package.json in the folder, npm would install into a folder above it. */
@@ -70,7 +90,8 @@ export class Sandbox {
       npm_config_update_notifier: 'false',
       npm_config_yes: 'true',
     }
-    if (this.registry === null) return { ...process.env, ...settings }
+    if (this.registry === null)
+      return { ...process.env, ...settings, ...(this.isNewest ? {} : { npm_config_before: VERSIONS_BEFORE }) }
     return {
       ...settings,
       PATH: process.env.PATH,

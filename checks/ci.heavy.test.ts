@@ -1,0 +1,178 @@
+import { execFileSync, spawnSync } from 'node:child_process'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import config from '../jest.config.js'
+
+const ROOT = join(__dirname, '..')
+const TOOLS = ['bash', 'cat', 'chmod', 'dirname', 'head', 'ln', 'mkdir', 'mktemp', 'rm', 'tail', 'tee']
+const PROGRAMS = [
+  'cc',
+  'chromium',
+  'curl',
+  'docker',
+  'ip',
+  'mkfs.ext4',
+  'mkfs.xfs',
+  'nft',
+  'nginx',
+  'npm',
+  'openssl',
+  'prometheus',
+  'python3',
+  'unshare',
+]
+
+/** The Node that it installs says its version, and otherwise acts like the installed one. */
+const MICROMAMBA = `mkdir -p "$5/bin"
+printf '#!/bin/sh\\nVERSION=v%s exec %s "$@"\\n' "\${8#*=}" "\${0%/*}/node" >"$5/bin/node"
+chmod +x "$5/bin/node"`
+
+/**
+ * Runs a copy of `.ci/run` among stand-ins for all scripts and programs. Its `apt-get` installs nothing, and each script
+ * prints on which Node it runs.
+ */
+function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as string[] } = {}) {
+  const folder = mkdtempSync(join(tmpdir(), 'ci-'))
+  const standIn = (path: string, text: string) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true })
+    writeFileSync(join(folder, path), `#!/bin/sh\n${text}\n`, { mode: 0o755 })
+  }
+  const failIf = (words: string) => `[ "${words}" != "${failing || 'nothing'}" ] || { echo its reason; exit ${code}; }`
+  try {
+    cpSync(join(ROOT, '.ci'), join(folder, 'clone/.ci'), { recursive: true })
+    for (const name of readdirSync(join(ROOT, 'scripts')))
+      standIn(`clone/scripts/${name}`, `echo "on $(node --version) with TIMED=$TIMED"\n${failIf(`${name} $1`)}`)
+    standIn('clone/node_modules/.bin/biome', failIf('biome'))
+    if (lacking !== 'micromamba') standIn('bin/micromamba', failing === 'micromamba' ? 'exit 1' : MICROMAMBA)
+    for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
+    standIn('bin/id', `echo ${user}`)
+    const version = `[ "$1" != --version ] || echo "\${VERSION:-v22.12.0}"`
+    const count = '[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))'
+    standIn('bin/node', `${version}\n${count}\n${failIf('$2')}`)
+    const paths = execFileSync('bash', ['-c', 'type -P "$@"', '', ...TOOLS], { encoding: 'utf8' }).split('\n')
+    for (const [i, name] of TOOLS.entries()) symlinkSync(paths[i] ?? '', join(folder, 'bin', name))
+    const env = { PATH: join(folder, 'bin'), CI: 'true' }
+    return spawnSync('bash', [join(folder, 'clone/.ci/run'), ...flags], { env, encoding: 'utf8' })
+  } finally {
+    rmSync(folder, { recursive: true })
+  }
+}
+
+const commandsIn = ({ stdout }: { stdout: string }): string[] => stdout.match(/(?<=^\$ ).*?(?= +#)/gm) ?? []
+const gate = runCi()
+const all = runCi({ flags: ['--all'] })
+
+test.each([
+  ['the gate', gate],
+  ['--all', all],
+])('%s passes, and skips nothing, if all its commands do', (_, { status, stdout, stderr }) => {
+  expect([status, stdout, stderr]).toEqual([0, expect.stringMatching(/\n\d+ passed, 0 failed\n$/), ''])
+  expect(stdout).not.toContain('skipped')
+})
+
+test('each test file is in a suite, and --all runs each suite and each script of chaos/', () => {
+  const linesOf = (program: string, ...words: string[]) =>
+    execFileSync(program, words, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')
+  const files = linesOf('git', 'ls-files', '-co', '--exclude-standard').filter((path) => existsSync(join(ROOT, path)))
+  const inSuites = linesOf(process.execPath, 'node_modules/jest/bin/jest.js', '--listTests')
+  const tests = files.filter((path) => /\.(?:test|spec)\.\w+$/.test(path))
+  expect(tests.length).toBeGreaterThan(100)
+  expect(tests.filter((path) => !inSuites.includes(join(ROOT, path)))).toEqual([])
+
+  const suites = (config.projects as { displayName: string }[]).map(({ displayName }) => displayName)
+  const commands = commandsIn(all)
+  for (const name of suites) expect(commands).toContain(`./scripts/test${name === 'quick' ? '' : `-suite ${name}`}`)
+  const scripts = commands.map((command) => /test-system (\S+)/.exec(command)?.[1])
+  for (const path of files)
+    for (const name of path.match(/(?<=^chaos\/test-).*(?=\.js$)/) ?? []) expect(scripts).toContain(name)
+})
+
+test('the table of HACKING has each part with its run, and the gate names those that it leaves', () => {
+  const page = readFileSync(join(ROOT, 'docs/internals/HACKING.md'), 'utf8')
+  const rows = [...page.matchAll(/^\| `([a-z-]+)` \| (gate|`--all`) \|/gm)]
+  const parts = /the parts are: (.*)/.exec(runCi({ flags: ['--help'] }).stderr)?.[1]
+  expect(rows.map(([, name]) => name).join(' ')).toBe(parts)
+  const left = rows.filter(([, , run]) => run !== 'gate').map(([, name]) => name)
+  expect(gate.stdout).toContain(`\nLeft to --all: ${left.join(' ')}\n`)
+  expect(all.stdout).not.toContain('Left to')
+})
+
+test('the gate has the same seeds in each run and wide bounds, and --all has fresh seeds and tight bounds', () => {
+  expect(commandsIn(runCi())).toEqual(commandsIn(gate))
+  for (const name of ['kills', 'pauses', 'power', 'roll', 'http', 'containers'])
+    for (const command of commandsIn(gate).filter((each) => each.includes(`test-system ${name}`)))
+      expect(command).toMatch(/ --seed 1\b/)
+  expect(gate.stdout).not.toContain('TIMED=1')
+  expect(all.stdout).not.toMatch(/ --seed 1\b|TIMED=\n/)
+  expect(commandsIn(all)).not.toContain(commandsIn(runCi({ flags: ['simulate'] }))[0])
+})
+
+test('the quick tests take the installed Node, the short pass the oldest, and all others that of the image', () => {
+  const [, image] = /^FROM node:(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? []
+  const { stdout } = runCi({ flags: ['quick', 'processes', 'oldest', 'packed'] })
+  expect(stdout.match(/(?<=^on v)\d+/gm)).toEqual(['22', image, '20', image])
+})
+
+test('a Node that cannot be installed makes the run fail', () => {
+  expect(runCi({ failing: 'micromamba', flags: ['load'] }).status).toBe(1)
+})
+
+test('with names of parts it runs only those, and refuses an unknown name', () => {
+  const commandsOf = (...flags: string[]) => commandsIn(runCi({ flags }))
+  expect(commandsOf('load', 'quick')).toEqual(['./scripts/test', './scripts/test-suite load'])
+  expect(commandsOf('simulate', 'containers')).toEqual([
+    'result_of_image',
+    expect.stringContaining('./scripts/test-system containers --built'),
+    expect.stringContaining('simulate --seed'),
+  ])
+  expect(commandsOf('--all', 'bench')).toEqual(['./scripts/test-system bench'])
+  expect(runCi({ flags: ['quick', 'lod'] })).toMatchObject({ status: 2, stdout: '' })
+})
+
+test('a part that fails makes the run fail, and the later parts still run', () => {
+  const { status, stdout } = runCi({ failing: 'test-suite packed' })
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/containers.* 1 failed\n$/s)])
+})
+
+test.each([
+  ['simulate', 'simulate'],
+  ['lint', 'biome'],
+])('the part %s makes the run fail, and says why', (part, failing) => {
+  const { status, stdout } = runCi({ failing, flags: [part] })
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/\nits reason\n.* 1 failed\n$/s)])
+})
+
+test('an image that cannot be built in the background makes the run fail, and no older one is tested', () => {
+  const { status, stdout } = runCi({ failing: 'test-system containers' })
+  expect([status, stdout]).toEqual([1, expect.stringMatching(/\nits reason\n.* 1 failed\n$/s)])
+  expect(stdout).not.toContain('--built')
+})
+
+test('a script that cannot run here is named as skipped', () => {
+  const { status, stdout } = runCi({ failing: 'test-system power', code: 77 })
+  expect([status, stdout]).toEqual([0, expect.stringContaining('\nskipped  its reason\n')])
+})
+
+test.each([
+  { lacking: 'chromium', user: 0, verdict: 'failed' },
+  { lacking: 'nginx', user: 0, verdict: 'failed' },
+  { lacking: 'nginx', user: 1000, verdict: 'skipped' },
+  { lacking: 'nft', user: 0, verdict: 'failed' },
+  { lacking: 'micromamba', user: 0, verdict: 'skipped' },
+  { lacking: 'docker', user: 0, verdict: 'skipped' },
+])('without $lacking, as user $user, its tests are named as $verdict', ({ lacking, user, verdict }) => {
+  const { status, stdout } = runCi({ lacking, user })
+  expect(stdout).toMatch(new RegExp(`${verdict}  the .*, for lack of ${lacking}\n`))
+  expect(status).toBe(verdict === 'failed' ? 1 : 0)
+})
