@@ -89,6 +89,7 @@ const crashOf = (seed: number, why: string, programs = false): Outcome => ({
   rollChanges: 0,
   calls: { answered: 0, none: 0, unknown: 0 },
   faults: {},
+  reached: [],
   recoveryMs: null,
   undecided: 0,
   lastLines: [],

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import type { Fault, Plan } from './faults/plan.js'
+import { RARE_CASES, type RareCase } from './rare-cases.js'
 
 /** How a run ended, and the exit code of `simulate` for it. */
 export const EXIT = { clean: 0, wrong: 1, 'no progress': 4, crash: 5 } as const
@@ -21,6 +22,7 @@ export interface Outcome {
   readonly rollChanges: number
   readonly calls: { readonly answered: number; readonly none: number; readonly unknown: number }
   readonly faults: Readonly<Partial<Record<Fault, number>>>
+  readonly reached: readonly RareCase[]
   /** The virtual time from the end of all faults until a decree passed that was proposed after it; null if none did. */
   readonly recoveryMs: number | null
   /** The number of keys whose history was too long to be judged. */
@@ -100,6 +102,8 @@ export class Tally {
   private undecided = 0
   private recoveryMsMax = 0
   private readonly traces = new Map<number, string>()
+  /** By rare case, how many seeds have reached it. */
+  private readonly reached = new Map(RARE_CASES.map((name) => [name, 0]))
 
   add(outcome: Outcome): void {
     this.runs += 1
@@ -110,6 +114,7 @@ export class Tally {
     this.undecided += outcome.undecided
     this.recoveryMsMax = Math.max(this.recoveryMsMax, outcome.recoveryMs ?? 0)
     this.traces.set(outcome.seed, outcome.trace)
+    for (const name of outcome.reached) this.reached.set(name, (this.reached.get(name) ?? 0) + 1)
     if (outcome.ending !== 'clean') this.failed.push(outcome)
   }
 
@@ -137,6 +142,7 @@ export class Tally {
       actions: this.actions,
       undecided: this.undecided,
       recoveryMsMax: this.recoveryMsMax,
+      reached: Object.fromEntries(this.reached),
       trace: this.trace,
       seedsPerSecond: Math.round((this.runs / wallMs) * 10_000) / 10,
     }
@@ -145,7 +151,11 @@ export class Tally {
   summaryText(wallMs: number): string {
     const rate = ((this.runs / wallMs) * 1_000).toFixed(1)
     const endings = this.failed.length === 0 ? 'all clean' : `${this.failed.length} not clean`
-    return `${this.runs} seeds, ${endings}: ${this.decrees} decrees, ${this.answered} answers, ${rate} seeds/s`
+    return [
+      'seeds that have reached each rare case:',
+      ...[...this.reached].map(([name, seeds]) => `${String(seeds).padStart(String(this.runs).length + 2)}  ${name}`),
+      `${this.runs} seeds, ${endings}: ${this.decrees} decrees, ${this.answered} answers, ${rate} seeds/s`,
+    ].join('\n')
   }
 }
 
@@ -161,6 +171,7 @@ export const outcomeJson = ({
   decrees,
   calls,
   faults,
+  reached,
   recoveryMs,
 }: Outcome): object => ({
   event: 'simulated',
@@ -173,6 +184,7 @@ export const outcomeJson = ({
   decrees,
   calls,
   faults,
+  reached,
   recoveryMs,
   ...(ending === 'clean' ? {} : { replay: replayLine(seed, plan) }),
 })

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { KeyValueLaw } from '@paxon/law'
 import { DISK_RESERVE_BYTES, type Disk, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
+import { stretch } from '@paxon/wire'
 import { checkDigests } from './checkers/agreement.js'
 import { AnswerChecker } from './checkers/answers.js'
 import { ExpiryChecker } from './checkers/expiry.js'
@@ -13,6 +14,7 @@ import { Monitor } from './checkers/monitor.js'
 import { checkPrefixLimits } from './checkers/prefix-limits.js'
 import { checkIdentities, checkToldRolls } from './checkers/seats.js'
 import { checkWatches } from './checkers/watches.js'
+import { runDepositionPhase } from './deposition-phase.js'
 import { Faults, LastingFaults } from './faults/faults.js'
 import { Messengers } from './faults/message-faults.js'
 import { type CitizenPlan, drawPlan, GOD, type Plan, RIVAL } from './faults/plan.js'
@@ -20,6 +22,7 @@ import { type GraySite, runGrayPhase } from './gray-phase.js'
 import { type Outcome, Verdict } from './outcome.js'
 import { drawsPrograms, planOfPrograms } from './programs/plan.js'
 import { Programs } from './programs/programs.js'
+import { RARE_CASES, type RareCase } from './rare-cases.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
 import { Deploys, drawsDeploys, planOfDeploys } from './world/deploys.js'
@@ -84,11 +87,14 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   const { seed, changePlan } = options
   if (outcome.ending !== 'clean' || changePlan !== undefined) return outcome
   // Further runs are shown only if they fail.
-  if (drawsDeploys(seed) && (await simulateDeploys({ seed })).ending !== 'clean') return await simulateDeploys(options)
-  if (!drawsPrograms(seed)) return outcome
-  const { ending, trace } = await simulatePrograms({ seed })
-  if (ending !== 'clean') return await simulatePrograms(options)
-  return { ...outcome, trace: createHash('sha256').update(outcome.trace).update(trace).digest('hex').slice(0, 16) }
+  const deploys = drawsDeploys(seed) ? await simulateDeploys({ seed }) : null
+  if (deploys !== null && deploys.ending !== 'clean') return await simulateDeploys(options)
+  const programs = drawsPrograms(seed) ? await simulatePrograms({ seed }) : null
+  if (programs !== null && programs.ending !== 'clean') return await simulatePrograms(options)
+  const reached = RARE_CASES.filter((name) => [outcome, deploys, programs].some((run) => run?.reached.includes(name)))
+  if (programs === null) return { ...outcome, reached }
+  const trace = createHash('sha256').update(outcome.trace).update(programs.trace).digest('hex').slice(0, 16)
+  return { ...outcome, reached, trace }
 }
 
 /** Runs the machines and faults of a seed with careless programs, whether or not the seed draws that run. */
@@ -148,18 +154,20 @@ class SeedRun {
     const trace = new Trace(onLine ?? null)
     const scheduler = new Scheduler(trace, plan.programs && drainMicrotasks)
     const verdict = new Verdict(() => scheduler.stop())
+    const reached = new Set<RareCase>()
     this.plan = plan
     this.world = {
       plan,
       scheduler,
       links: new Links(scheduler, plan.links, chance.split('wires')),
       messengers: new Messengers(scheduler, plan.messengers, chance.split('messengers')),
-      monitor: new Monitor(verdict, trace, plan),
+      monitor: new Monitor(verdict, trace, plan, reached),
       leases: new LeaseChecker(verdict),
       expiry: new ExpiryChecker(verdict),
       histories: new HistoryChecker(verdict, plan.snapshots?.history, plan.programs?.shortOfRoom),
       verdict,
       trace,
+      reached,
       messagebooks: new Messagebooks(plan),
       largeValues: new LargeValues(plan.largeValues, chance.split('bulk')),
       wrapDisk,
@@ -304,6 +312,7 @@ class SeedRun {
     if (!(await this.concludesRollChanges())) return
     if (!(await this.toleratesLastingFaults())) return
     if (!(await this.toleratesGrayFailures())) return
+    if (!(await this.toleratesDepositions())) return
     if (!(await this.makesProgress())) return
     this.checkAnswers()
     this.checkInvariants()
@@ -358,7 +367,7 @@ class SeedRun {
   }
 
   outcome(): Outcome {
-    const { scheduler, verdict, trace, monitor } = this.world
+    const { scheduler, verdict, trace, monitor, reached } = this.world
     return {
       seed: this.plan.seed,
       ending: verdict.ending,
@@ -375,6 +384,7 @@ class SeedRun {
         unknown: this.history.count('unknown'),
       },
       faults: this.faults.counts,
+      reached: RARE_CASES.filter((name) => reached.has(name)),
       recoveryMs: this.recoveryMs,
       undecided: this.undecided,
       lastLines: trace.lastLines,
@@ -420,12 +430,31 @@ class SeedRun {
   private async toleratesGrayFailures(): Promise<boolean> {
     const { world, legislators, hosts } = this
     if (this.plan.gray === null) return true
-    if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
-    const isWhole = this.checkedRarely(() => this.areSeated() && hosts.every(({ status }) => status?.lag === 0))
-    if (!(await this.until(isWhole, READMISSION_MS + PROGRESS_MS, 'not all priests have caught up'))) return false
+    if (!(await this.becomesWhole())) return false
     const site = { legislators, priestCount: hosts.length, citizen: this.citizenWithoutPlan }
     await runGrayPhase(world, this.plan.gray, site)
     return world.verdict.isClean
+  }
+
+  private async toleratesDepositions(): Promise<boolean> {
+    const { world, legislators } = this
+    const patient = legislators.find(({ name }) => name === this.plan.patient?.priest)
+    if (patient === undefined || legislators.length < 3) return true
+    if (!(await this.becomesWhole())) return false
+    await runDepositionPhase(world, { legislators, patient, citizen: this.citizenWithoutPlan })
+    return world.verdict.isClean
+  }
+
+  /** Whether decrees pass, and all priests have seats and catch up. */
+  private async becomesWhole(): Promise<boolean> {
+    if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
+    const isWhole = this.checkedRarely(() => this.areSeated() && this.hosts.every(({ status }) => status?.lag === 0))
+    return this.until(isWhole, READMISSION_MS + PROGRESS_MS, 'not all priests have caught up')
+  }
+
+  /** A bound on progress in this run. Any step may need the patient priest, so it grows as that one's timeouts do. */
+  private boundOf(usualMs: number): number {
+    return stretch(usualMs, this.plan.patient?.roundTripMs) + this.carryingMs
   }
 
   /** How much longer anything may take because large values have to cross narrow links. */
@@ -471,7 +500,11 @@ class SeedRun {
     const { scheduler, verdict } = this.world
     const ttls = this.plan.leases?.holders.map(({ ttlMs }) => ttlMs) ?? []
     // A call of the holder may still begin a lease, and a clock may be slow.
-    if (ttls.length > 0) await scheduler.runUntil(() => !verdict.isClean, 3 * Math.max(...ttls) + LEASES_END_MS)
+    if (ttls.length > 0)
+      await scheduler.runUntil(
+        () => !verdict.isClean,
+        3 * Math.max(...ttls) + stretch(LEASES_END_MS, this.plan.patient?.roundTripMs),
+      )
     return verdict.isClean
   }
 
@@ -481,7 +514,7 @@ class SeedRun {
    */
   private putAnswered(): () => boolean {
     const { scheduler } = this.world
-    const end = scheduler.now + PROGRESS_MS + this.carryingMs
+    const end = scheduler.now + this.boundOf(PROGRESS_MS)
     const put = () => {
       const index = this.history.calls.length
       this.lastCitizen.put('k0', end - scheduler.now)
@@ -532,7 +565,7 @@ class SeedRun {
 
   /** Runs until the condition holds. If it does not in time, the verdict is no progress, with the text `otherwise`. */
   private async until(condition: () => boolean, usualMs: number, otherwise: string): Promise<boolean> {
-    const withinMs = usualMs + this.carryingMs
+    const withinMs = this.boundOf(usualMs)
     const { scheduler, verdict } = this.world
     if (await scheduler.runUntil(() => condition() || !verdict.isClean, withinMs)) return verdict.isClean
     verdict.noProgress(`${otherwise} within ${withinMs} ms of virtual time: ${this.stateText()}`)
@@ -563,6 +596,9 @@ class SeedRun {
     }
     const answers = new AnswerChecker(decrees, monitor.founding?.format ?? 1)
     answers.check(this.history.calls, verdict)
+    for (const { wish, ended } of this.history.calls)
+      if (ended?.how.kind === 'unknown' && 'token' in wish && answers.executedAs.has(wish.token))
+        this.world.reached.add('a write with an unknown outcome has passed')
     if (this.plan.leases !== null) this.world.leases.check(decrees, monitor.founding?.format ?? 1)
     if (this.writers.length > 0) this.world.expiry.check(decrees, monitor.founding?.format ?? 1)
     const told = this.limiters.flatMap((limiter) => limiter.told)

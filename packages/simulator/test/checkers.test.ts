@@ -237,6 +237,17 @@ describe('what a priest told others', () => {
     ],
   ])('is missed in the ledger: %s', (_, state, why) => expect(opened({ ...whole, ...state })).toMatch(why))
 
+  it('includes that it vouches for no ballot below its promise', () => {
+    const verdict = newVerdict()
+    const checker = new DurabilityChecker(verdict)
+    checker.messageSent(beta.birth, { type: 'Voted', ballot: ballot(2), from: 1, to: 1 })
+    checker.vouchSent(beta, ballot(2))
+    checker.vouchSent(alpha, ballot(1))
+    expect(verdict.why).toBeNull()
+    checker.vouchSent(beta, ballot(1))
+    expect(verdict.why).toMatch(/^beta vouches for ballot 1:alpha after it has promised 2:alpha/)
+  })
+
   it('need not be in a new ledger', () => {
     expect(opened({}, birth(7))).toBeNull()
   })

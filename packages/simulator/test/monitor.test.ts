@@ -9,7 +9,7 @@ test('the checkers still know the decrees whose last copy was in a ledger that i
   const { decree } = await settled(island, citizenOf(island, ['alpha']).put('a', '1'))
   await island.pass(2_000)
   const [{ disk }, folder] = [island.president, 'island/alpha']
-  const monitor = new Monitor(new Verdict(() => {}), new Trace(null), { seed: 1 })
+  const monitor = new Monitor(new Verdict(() => {}), new Trace(null), { seed: 1 }, new Set())
   monitor.recordLedger(disk, folder, 'alpha')
   disk.wipe(folder)
   expect(monitor.rolls()?.number ?? 0).toBeGreaterThanOrEqual(decree)

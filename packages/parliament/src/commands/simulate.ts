@@ -28,7 +28,7 @@ const settings = {
     defaultText: 'one for each processor',
     default: availableParallelism(),
   }),
-  programs: flag('run only the careless programs of each seed, which otherwise one seed in seven has'),
+  programs: flag('run only the careless programs of each seed, which otherwise one seed in five has'),
   verbose: flag('print what happens, for a single seed; for several, one line for each'),
 } satisfies Settings
 

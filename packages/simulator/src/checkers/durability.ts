@@ -8,6 +8,7 @@ import {
   higherBallot,
   type Identity,
   type Message,
+  parseBallot,
 } from '@paxon/synod'
 import { tryDecode } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
@@ -51,6 +52,18 @@ export class DurabilityChecker {
         return
       default:
     }
+  }
+
+  /**
+   * A vouch says that its author has promised nothing higher. It leaves in the turn in which it is made, so it cannot be
+   * older than a promise that has left before.
+   */
+  vouchSent({ name, birth }: Identity, ballot: Ballot): void {
+    const promised = this.byBirth.get(birth)?.promised ?? null
+    if (compareBallots(ballot, promised) < 0)
+      this.verdict.wrong(
+        `${name} vouches for ballot ${ballotText(ballot)} after it has promised ${ballotText(promised)}`,
+      )
   }
 
   /** A ledger that was rolled back may lack what its priest said. Instead {@link RollbackChecker} applies to it. */
@@ -103,9 +116,12 @@ interface RolledBack {
  */
 const BINDING: ReadonlySet<Message['type']> = new Set(['NextBallot', 'LastVote', 'BeginBallot', 'Voted', 'BeatAnswer'])
 
-function hasVouch(part: Uint8Array): boolean {
+/** The ballots for which a priest vouches in a part that the messenger carries without reading it. */
+export function vouchesIn(part: Uint8Array): Ballot[] {
+  if (!Buffer.from(part.buffer, part.byteOffset, part.length).includes('"vouch"')) return []
   const forwarded = tryDecode(decodeForwarded, part)
-  return 'requests' in forwarded && forwarded.requests.some((asked) => asked.type === 'inquiry' && asked.vouch)
+  const requests = 'requests' in forwarded ? forwarded.requests : []
+  return requests.flatMap((asked) => (asked.type === 'inquiry' && asked.vouch && parseBallot(asked.vouch)) || [])
 }
 
 /**
@@ -174,9 +190,9 @@ export class RollbackChecker {
     if (BINDING.has(type)) this.bound(from, type)
   }
 
-  /** A vouch says as much as a BeatAnswer. @param parts those that the messenger carries without reading them */
-  partsSent(from: Identity, parts: readonly Uint8Array[]): void {
-    if (this.isWatching(from.birth) && parts.some(hasVouch)) this.bound(from, 'vouch')
+  /** A vouch says as much as a BeatAnswer. */
+  vouchSent(from: Identity): void {
+    this.bound(from, 'vouch')
   }
 
   private bound(from: Identity, type: string): void {

@@ -2,21 +2,31 @@ import { crc32 } from 'node:zlib'
 import { decodeEnvelope } from '@paxon/law'
 import { type LedgerReading, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { FrameParts } from '@paxon/messenger'
-import { type BeginBallot, type Birth, type Founding, heldToOf, type Identity } from '@paxon/synod'
+import {
+  type Ballot,
+  type BeginBallot,
+  type Birth,
+  compareBallots,
+  type Founding,
+  heldToOf,
+  higherBallot,
+  type Identity,
+} from '@paxon/synod'
 import { decodeHello, decodePeerFrame, type PeerFrame, type PeerHello } from '@paxon/wire'
 import type { LedgerCondition } from '../faults/ledger-damage.js'
 import type { Plan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
+import type { RareCase } from '../rare-cases.js'
 import { tokenOfBody } from '../world/law.js'
 import type { Trace } from '../world/trace.js'
 import { AgreementChecker, FoundingChecker } from './agreement.js'
 import { B1Checker, B3Checker, InvariantChecker } from './conditions.js'
-import { DurabilityChecker, RollbackChecker } from './durability.js'
+import { DurabilityChecker, RollbackChecker, vouchesIn } from './durability.js'
 import { majorityOf, RollModel } from './roll-model.js'
 import { SeatChecker } from './seats.js'
 import { SnapshotChecker } from './snapshots.js'
 
-/** The messages that checkers look at. Frames without any of them are not decoded. */
+/** The messages that checkers look at. Frames without any of them, and without a vouch, are not decoded. */
 const CHECKED = ['"NextBallot"', '"LastVote"', '"BeginBallot"', '"Voted"', '"Page"']
 
 /** A machine whose ledger the checkers may read. */
@@ -49,20 +59,31 @@ export class Monitor {
   hosts: readonly LedgerHost[] = []
   /** Called when a president has proposed to change the names on the roll, or to settle that. */
   onRollStep: () => void = () => {}
+  /** Called when a priest has sent a promise. */
+  onPromise: (name: string) => void = () => {}
   private model: RollModel | null = null
+  /** The highest ballot in which a decree was proposed. A majority has promised it, so lower ones are deposed. */
+  private presiding: Ballot | null = null
   /** The last decree number of which {@link onRollStep} was told. */
   private lastRollStep = 0
   /** Whether no two petitions have the same value. The library sends that of a program again, as for `lead`. */
   private readonly hasTokens: boolean
   private readonly verdict: Verdict
   private readonly trace: Trace
+  private readonly reached: Set<RareCase>
   private readonly senders = new WeakMap<Uint8Array, Identity>()
   /** Decoded hellos by their bytes, since a priest that cannot connect sends the same hello again and again. */
   private readonly hellos = new Map<string, PeerHello>()
   /** The frame before this one: the same frame often goes to several peers and is only decoded once. */
   private last: { readonly parts: FrameParts; readonly frame: PeerFrame | null } = { parts: [], frame: null }
 
-  constructor(verdict: Verdict, trace: Trace, plan: Pick<Plan, 'seed'> & Partial<Pick<Plan, 'programs'>>) {
+  constructor(
+    verdict: Verdict,
+    trace: Trace,
+    plan: Pick<Plan, 'seed'> & Partial<Pick<Plan, 'programs'>>,
+    reached: Set<RareCase>,
+  ) {
+    this.reached = reached
     this.hasTokens = !plan.programs
     this.verdict = verdict
     this.trace = trace
@@ -83,7 +104,7 @@ export class Monitor {
     const frame = this.read(parts)
     if (frame === null) return
     const from = this.sender(hello)
-    this.rollback.partsSent(from, frame.forwarded)
+    for (const ballot of frame.forwarded.flatMap(vouchesIn)) this.vouchSent(from, ballot)
     for (const message of frame.messages) {
       this.seats.messageSent(from, message)
       this.rollback.messageSent(from, message)
@@ -91,14 +112,23 @@ export class Monitor {
       this.b3.messageSent(from, message)
       this.invariants?.messageSent(from, message)
       this.durability.messageSent(from.birth, message)
-      if (message.type === 'BeginBallot') this.noteRollStep(message)
+      if (message.type === 'BeginBallot') this.noteProposal(message)
+      if (message.type === 'LastVote' && message.to !== null) this.reached.add('a LastVote has several pages')
+      if (message.type === 'LastVote') this.onPromise(from.name)
       if (message.type !== 'Page') continue
       for (const [index, decree] of message.decrees.entries())
         this.agreement.hasPassed(message.from + index, decree, `a Page from ${from.name}`)
     }
   }
 
-  private noteRollStep({ from, decrees: [first] }: BeginBallot): void {
+  private vouchSent(from: Identity, ballot: Ballot): void {
+    this.rollback.vouchSent(from)
+    this.durability.vouchSent(from, ballot)
+    if (compareBallots(ballot, this.presiding) < 0) this.reached.add('a vouch for a deposed president')
+  }
+
+  private noteProposal({ ballot, from, decrees: [first] }: BeginBallot): void {
+    this.presiding = higherBallot(this.presiding, ballot)
     if (from <= this.lastRollStep || first === undefined || first.length === 0) return
     const kind = decodeEnvelope(first)?.kind
     if (kind !== 'enrol' && kind !== 'settle') return
@@ -252,9 +282,7 @@ export class Monitor {
 
   private read(parts: FrameParts): PeerFrame | null {
     if (this.last.parts === parts) return this.last.frame
-    const [head] = parts
-    const frame =
-      head !== undefined && (this.rollback.isActive || isChecked(head)) ? decodePeerFrame(Buffer.concat(parts)) : null
+    const frame = this.rollback.isActive || isChecked(parts) ? decodePeerFrame(Buffer.concat(parts)) : null
     this.last = { parts, frame }
     return frame
   }
@@ -279,8 +307,9 @@ export class Monitor {
   }
 }
 
-/** Whether a frame contains a message that checkers look at. */
-function isChecked(head: Uint8Array): boolean {
-  const text = Buffer.from(head.buffer, head.byteOffset, head.length)
-  return CHECKED.some((type) => text.includes(type, 0, 'latin1'))
+/** Whether a frame contains something that checkers look at. */
+function isChecked(parts: FrameParts): boolean {
+  const texts = parts.map((part) => Buffer.from(part.buffer, part.byteOffset, part.length))
+  const [head] = texts
+  return CHECKED.some((type) => head?.includes(type, 0, 'latin1')) || texts.some((text) => text.includes('"vouch"'))
 }

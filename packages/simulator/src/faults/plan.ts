@@ -58,6 +58,8 @@ export interface Plan {
   readonly lastingFaults: LastingFaultsPlan | null
   /** Null if the run has no gray phase. */
   readonly gray: GrayPlan | null
+  /** Null if all priests have the same timeouts. Otherwise the run has a phase of depositions. */
+  readonly patient: PatientPlan | null
   /** A second god that founds at the same time; null if there is one god. */
   readonly rival: RivalPlan | null
   /**
@@ -256,6 +258,12 @@ export interface GrayPlan {
   readonly valueAfterMs: number
 }
 
+/** One priest whose timeouts are much longer than those of the others, since it expects a longer round trip. */
+export interface PatientPlan {
+  readonly priest: string
+  readonly roundTripMs: number
+}
+
 /** A second god, which is to found a parliament of these priests. */
 export interface RivalPlan {
   readonly names: readonly string[]
@@ -351,6 +359,11 @@ const LINK_BYTES_PER_MS = [250, 1_000_000] as const
 /** Over a narrower link, clients would give up their large writes before any priest has got them. */
 const CLIENT_BYTES_PER_MS_MIN = 10_000
 const GRAY_SHARE = 1 / 6
+const PATIENT_SHARE = 1 / 4
+/** Its timeouts are four to seven times as long. The upper end is the most that a priest accepts. */
+const PATIENT_ROUND_TRIP_MS = [1_200, 2_000] as const
+/** With this latency, a president's rounds of reads are slow enough to overlap. */
+const OVERLAP_LATENCY_MS = 6
 /** From the slowest link that is supported, 512 kbit/s. */
 const NARROW_BYTES_PER_MS = [64, 4_000] as const
 /** By which factor low limits are below those of the product. */
@@ -386,7 +399,8 @@ export function drawPlan(seed: number): Plan {
   const chance = new Chance(`${seed}`).split('plan')
   const usual = drawUsual(seed, chance)
   const sized = { ...usual, ...drawLargeValues(usual, chance) }
-  const plan = { ...sized, ...drawGray(sized, chance.split('gray')) }
+  const gray = { ...sized, ...drawGray(sized, chance.split('gray')) }
+  const plan = { ...gray, ...drawPatient(gray, chance.split('patience')) }
   const special = {
     ...plan,
     ...drawDistance(plan, chance),
@@ -441,6 +455,7 @@ function drawUsual(seed: number, chance: Chance): Plan {
     messengers: drawMessengers(chance.split('messengers')),
     lastingFaults: null,
     gray: null,
+    patient: null,
     rival: null,
     godCalls: null,
     ...drawFaults(chance.split('faults')),
@@ -597,7 +612,7 @@ function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<P
 }
 
 /** All limits of the product divided by the same number, so that a few bytes have the effect of 1 MiB. */
-function drawLimits({ alpha, largeValues, gray }: Plan, of: Chance): Partial<Plan> {
+function drawLimits({ alpha, largeValues, gray, patient }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.limits)
   // With a large α a new president has to propose thousands of olive-day decrees, and low limits let only a few pass at
   // a time.
@@ -616,8 +631,9 @@ function drawLimits({ alpha, largeValues, gray }: Plan, of: Chance): Partial<Pla
       requestLimits: {
         waitingMax: chance.integer(1, 50),
         waitingBytesMax: Math.round(chance.logBetween(200, 10_000)),
-        // Some retries then come too late, and wait for their deadlines. The gray phase would take that for a pause.
-        answersKeptMs: gray === null ? chance.logBetween(1_500, 6_000) : undefined,
+        // Some retries then come too late, and wait for their deadlines. The gray phase would take that for a pause, and
+        // an election that needs a patient priest takes longer than that.
+        answersKeptMs: gray === null && patient === null ? chance.logBetween(1_500, 6_000) : undefined,
       },
     },
   }
@@ -769,6 +785,15 @@ function drawGray({ priests, rival }: Plan, chance: Chance): Partial<Plan> {
       valueBytes: chance.happens(0.5) ? Math.floor(chance.logBetween(...VALUE_BYTES)) : 0,
       valueAfterMs: chance.logBetween(1, 3_000),
     },
+  }
+}
+
+/** The bounds of the gray phase are those of equal timeouts, and large values would make each deposition slow. */
+function drawPatient({ priests, links, rival, gray, largeValues }: Plan, chance: Chance): Partial<Plan> {
+  if (!chance.happens(PATIENT_SHARE) || priests.length === 1 || (rival ?? gray ?? largeValues) !== null) return {}
+  return {
+    patient: { priest: chance.pick(priests).name, roundTripMs: chance.integer(...PATIENT_ROUND_TRIP_MS) },
+    links: { ...links, latencyMs: Math.max(links.latencyMs, chance.happens(0.75) ? OVERLAP_LATENCY_MS : 0) },
   }
 }
 

@@ -11,6 +11,8 @@ const NAME = 'consumer'
 /** Each batch reads and writes this key, as a sum would be. */
 const SUM = 'sum'
 const KEYS = { prefix: ORDERS }
+/** How likely a program ends at a batch that goes on with the decree of the last one. */
+const END_WITHIN_SHARE = 0.75
 
 type OnGap = NonNullable<ConsumeOptions['onGap']>
 
@@ -68,6 +70,7 @@ export class Consumers {
 
   private async onGap(program: Program, chance: Chance, call: Call, ...[{ decree, entries }, lock]: Parameters<OnGap>) {
     program.note(`${call.tag} has a gap up to decree ${decree}`)
+    program.reaches('a consumer has a gap')
     if (program.scene.hasWholeHistory) program.wrong(call, 'it has a gap, and no history has one')
     const state = new Map(entries.map(({ key, value }) => [key, value]))
     program.check(call, (replay) => (replay.hadState(decree, KEYS, state) ? null : 'onGap got a wrong state'))
@@ -118,7 +121,7 @@ class Instance {
   constructor(program: Program, chance: Chance) {
     this.program = program
     this.chance = chance
-    this.maxBatch = chance.happens(0.25) ? chance.integer(2, 20) : undefined
+    this.maxBatch = chance.happens(0.6) ? Math.round(chance.logBetween(2, 10)) : undefined
     const catches = program.draws('catches everything', chance)
     this.atError = catches ? chance.pick(['swallows it', 'swallows it', 'wraps it'] as const) : 'passes it on'
     this.copies = program.draws('writes too much', chance) ? chance.pick([2, 5, 10, 30]) : 0
@@ -128,6 +131,12 @@ class Instance {
   async handle(call: Call, changes: readonly KeyChange[], tx: Tx, lock: HeldLock): Promise<void> {
     const { program, chance } = this
     const attempt = new Attempt(`${call.tag}-${++this.batches}`, lock)
+    const [first] = changes
+    const beginsWithin = (replay: Replay) =>
+      replay.changesOf(KEYS).find(({ version }) => version === first?.version)?.key !== first?.key
+    program.reaches('a decree is split between batches of consume', beginsWithin)
+    if (this.batches === 1) program.reaches('a consumer resumes within a split decree', beginsWithin)
+    const goesOn = this.batch.at(-1)?.version === first?.version
     this.batch = changes
     program.note(`${attempt.value} handles ${changes.length} changes from decree ${changes[0]?.version}`)
     program.check(call, (replay) => objectionToBatch(replay, changes) ?? attempt.objection(replay))
@@ -143,6 +152,8 @@ class Instance {
         attempt.put(tx, markOf(change))
       })
     }
+    // A decree is split only for a moment, so ends at random times would seldom leave the rest to a successor.
+    if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
     await program.stumble(chance, lock.signal)
     attempt.mayPass = !lock.signal.aborted
   }

@@ -7,6 +7,8 @@ import { writeOnce } from './writing.js'
 /** The lock for which programs stand. */
 export const OFFICE = 'office'
 export const NODES = 'nodes/'
+/** So many that each kind of write soon meets a lock that is gone. */
+const LATE_WRITES = 3
 
 /** The work of `lead` that runs at present. */
 export type Terms = Map<HeldLock, Program>
@@ -59,8 +61,9 @@ async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks
     if (isDeaf) await program.wait(chance.logBetween(1, 2_000))
     await write()
   })
-  // A write that nobody awaits may be sent after the release.
-  if (isDeaf) void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write()))
+  // Writes that nobody awaits may be sent after the release.
+  for (let late = 0; isDeaf && late < LATE_WRITES; late++)
+    void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write()))
 }
 
 /** Tells the checker of locks for how long a program counts on them. */

@@ -1,24 +1,35 @@
 import { CLOCK_RATES, GOD, type Plan } from '../faults/plan.js'
 import { Chance } from '../world/chance.js'
-import { JOBS, type ProgramsPlan, type ServicePlan } from './services.js'
+import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.js'
 
-/** So many seeds have a run with programs. It takes about as long as the first run of a seed. */
-const SHARE = 1 / 7
+/** So many seeds have a run with programs. It takes about half as long as the first run of a seed. */
+const SHARE = 1 / 5
 const LONG_TTL_MS = 12_000
+/** In so many of the runs that cut their ledgers, the history is shorter than a program's absence. */
+const SHORT_HISTORY_SHARE = 3 / 4
+const SHORT_HISTORY = {
+  alpha: 2,
+  pageBytes: 16 * 1024,
+  snapshots: { snapshotIntervals: { decrees: 8, bytes: 2_000 }, history: 1 },
+} as const
+const ABSENCE_MS = [2_500, 5_000] as const
 
 export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).split('has programs').happens(SHARE)
 
 /** The machines and faults of a plan, with the built-in store of this release and programs as its only clients. */
 export function planOfPrograms(plan: Plan): Plan {
   const chance = new Chance(`${plan.seed}`).split('plan of programs')
-  const rarer = chance.logBetween(1, 15)
-  const programs = drawPrograms(plan, chance)
+  const hasShortHistory = plan.snapshots !== null && chance.split('history').happens(SHORT_HISTORY_SHARE)
+  // Many decrees must pass for a history to be cut, so those runs have few faults.
+  const rarer = chance.logBetween(hasShortHistory ? 10 : 1, 15)
+  const programs = drawPrograms(plan, chance, hasShortHistory)
   const { afterMs = 0, forMs = 0 } = programs.outage ?? {}
   return {
     ...plan,
     programs,
     // Each new seat costs α olive-days, which would take most of the time.
     alpha: Math.min(plan.alpha, 64),
+    ...(hasShortHistory && SHORT_HISTORY),
     citizens: [],
     leases: { locks: 0, holders: [] },
     writers: [],
@@ -29,6 +40,7 @@ export function planOfPrograms(plan: Plan): Plan {
     rollChanges: null,
     lastingFaults: null,
     gray: null,
+    patient: null,
     rival: null,
     godCalls: null,
     godLeavesMs: null,
@@ -39,14 +51,16 @@ export function planOfPrograms(plan: Plan): Plan {
     faults: Object.fromEntries(Object.entries(plan.faults).map(([fault, everyMs]) => [fault, everyMs * rarer])),
     faultsFrom: 'founding',
     safetyMs:
-      forMs > 0 && chance.happens(0.5) ? afterMs + forMs : Math.max(afterMs + forMs, chance.between(4_000, 9_000)),
+      forMs > 0 && chance.happens(0.5)
+        ? afterMs + forMs
+        : Math.max(afterMs + forMs, chance.between(hasShortHistory ? 7_000 : 4_000, 9_000)),
   }
 }
 
-function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance): ProgramsPlan {
+function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance, hasShortHistory: boolean): ProgramsPlan {
   // A write may be forwarded, so it takes three round trips. The manual asks for a TTL of ten writes.
   const writeMs = 6 * (links.latencyMs + links.jitterMs) + 3 * Math.max(...priests.map(({ disk }) => disk.syncMs))
-  const hasOutage = chance.happens(0.3)
+  const hasOutage = chance.happens(0.3) && !hasShortHistory
   // Only a long TTL shows whether somebody has waited for a lease to run out. Most are short, since runs wait for them.
   const wishedTtlMs = hasOutage && chance.happens(0.4) ? LONG_TTL_MS : chance.logBetween(1_000, 5_000)
   const ttlMs = Math.round(Math.max(10 * writeMs, wishedTtlMs))
@@ -64,13 +78,14 @@ function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance): Prog
       freezeEveryMs: of.happens(0.4) ? of.logBetween(1_000, 10_000) : null,
       freezeMs: [ttlMs / 4, 2 * ttlMs],
       cutEveryMs: of.happens(0.4) ? of.logBetween(300, 5_000) : null,
+      cutMs: [10, 2 * ttlMs],
       jobs: jobs.filter((job) => (i === 0 && job === 'write') || of.happens(0.7)),
       flaws: {
         'is slow': share() / 2,
         throws: share() / 3,
         'catches everything': share(),
         'writes too much': share(),
-        'ignores its signal': share(),
+        'ignores its signal': of.pick([0, 0.3, 1]),
       },
       thinkMs: of.logBetween(100, 1_500),
       deadlineMs: Math.round(Math.max(10 * writeMs, of.logBetween(500, 10_000))),
@@ -79,10 +94,19 @@ function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance): Prog
     }
   })
   return {
-    services,
+    services: hasShortHistory ? services.map(withAbsence) : services,
     ttlMs,
-    aheadMs: chance.happens(0.3) ? chance.between(0, 6_000) : 0,
+    aheadMs: chance.happens(0.3) && !hasShortHistory ? chance.between(0, 6_000) : 0,
     shortOfRoom: snapshots !== null && chance.happens(0.25) ? chance.pick(names) : null,
     outage: hasOutage ? { afterMs: chance.between(500, 4_000), forMs: chance.between(0.7, 1.5) * ttlMs } : null,
   }
+}
+
+/** The first service writes without a break, and the second one is cut off until its mirror's changes are gone. */
+function withAbsence(service: ServicePlan, index: number): ServicePlan {
+  const steady = { ...service, freezeEveryMs: null, cutEveryMs: null, lifeMs: 600_000, thinkMs: 150 }
+  if (index === 0) return { ...steady, flaws: { ...service.flaws, 'is slow': 0 } }
+  if (index > 1) return service
+  const jobs: readonly Job[] = ['mirror', ...service.jobs.filter((job) => job === 'consume')]
+  return { ...steady, jobs, flaws: { ...service.flaws, throws: 0 }, cutEveryMs: 2_000, cutMs: ABSENCE_MS }
 }

@@ -1,5 +1,6 @@
 import type { CallOptions, Citizen, LastingOptions } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
+import type { RareCase } from '../rare-cases.js'
 import type { Chance } from '../world/chance.js'
 import type { World } from '../world/hosts.js'
 import type { SimulatedProcess } from '../world/process.js'
@@ -17,6 +18,8 @@ export class Scene {
   told = 0
   /** How many calls have begun. */
   calls = 0
+  /** The prefixes that `putAll` has written and nobody has begun to delete, the oldest first. */
+  readonly prefixes: string[] = []
   /** Each returns what is wrong, or null. They are asked when the run is over. */
   readonly checks: ((replay: Replay) => string | null)[] = []
 
@@ -114,6 +117,8 @@ export class Program extends SimulatedProgram<ServicePlan> {
   isEnding = false
   /** It is killed or its citizen is closed, so it can give nothing back any more. */
   isGone = false
+  /** Has it ended now, unless the faults are over. Its successor is started as after any other end. */
+  endEarly: () => void = () => {}
   private readonly shutdown = new AbortController()
   private onSettled = () => {}
 
@@ -219,6 +224,15 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.scene.checks.push((replay) => {
       const why = objection(replay)
       return why === null ? null : `${call}: ${why}`
+    })
+  }
+
+  /** Notes a rare case. @param isShown is asked when the run is over */
+  reaches(name: RareCase, isShown: (replay: Replay) => boolean = () => true): void {
+    const { reached } = this.world
+    this.scene.checks.push((replay) => {
+      if (!reached.has(name) && isShown(replay)) reached.add(name)
+      return null
     })
   }
 

@@ -66,18 +66,20 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     const goals = service.jobs.flatMap((job) => this.startJob(job, program, chance.split(job), service) ?? [])
     this.started.push(program)
     this.running.set(service, { program, goals })
-    world.scheduler.after(chance.waitMs(service.lifeMs), () => {
-      if (scene.isCalm) return
+    const end = () => {
+      if (scene.isCalm || this.running.get(service)?.program !== program) return
       this.running.delete(service)
       program.end(chance.pick(ENDS))
       world.scheduler.after(chance.waitMs(service.awayMs), () => scene.isCalm || this.start(service))
-    })
+    }
+    world.scheduler.after(chance.waitMs(service.lifeMs), end)
+    program.endEarly = end
   }
 
   /** Stalls the connections of a program. If only the answers stall, its writes pass without its knowing. */
   private cutNowAndThen(program: Program, chance: Chance): void {
     const { scheduler, links, trace } = this.world
-    const { name, cutEveryMs } = program.plan
+    const { name, cutEveryMs, cutMs } = program.plan
     if (cutEveryMs === null) return
     scheduler.after(chance.waitMs(cutEveryMs), () => {
       if (this.scene.isCalm || program.isGone) return
@@ -85,7 +87,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
       trace.log(scheduler.now, '*', `${name} is ${isBothWays ? 'isolated' : 'unable to receive'}`)
       const repair = links.isolate(name, isBothWays)
       this.repairs.push(repair)
-      scheduler.after(chance.logBetween(10, 2 * this.scene.ttlMs), () => {
+      scheduler.after(chance.logBetween(...cutMs), () => {
         if (this.scene.isCalm) return
         // What has stalled is lost with its connection, or arrives late.
         if (chance.happens(0.5)) for (const host of this.hosts) links.hub.reset(name, host.hostname)

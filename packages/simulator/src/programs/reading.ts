@@ -7,7 +7,7 @@ import { CELLS, drawCell, ORDERS } from './writing.js'
 
 /** The job that keeps a mirror. Each state that it shows must be that of its decree, and at last the present one. */
 export function mirror(program: Program, chance: Chance): Goal {
-  const keys = { prefix: chance.pick([CELLS, ORDERS]) }
+  const keys = { prefix: chance.happens(0.25) ? CELLS : ORDERS }
   let latest: Mirror | null = null
   const follow = async (call: Call) => {
     const map = program.citizen.mirror(keys, program.limits(chance))
@@ -18,6 +18,12 @@ export function mirror(program: Program, chance: Chance): Goal {
       const [{ decree }, shown] = [map, new Map(map)]
       program.note(`${call.tag} shows ${shown.size} keys as of decree ${decree}`)
       if (decree < before) program.wrong(call, `it shows decree ${decree}, after it has shown decree ${before}`)
+      const [from, hasDeletion] = [before, changes.some(({ value }) => value === null)]
+      // Only a new state brings the changes of several decrees at once.
+      if (hasDeletion)
+        program.reaches('a mirror starts over after a deletion', (replay) =>
+          replay.changesOf(keys).some(({ version }) => version > from && version < decree),
+        )
       before = decree
       for (const { key, value, previous } of changes) {
         if ((byChanges.get(key) ?? null) !== previous) program.wrong(call, `${key} was not ${previous} before`)

@@ -21,8 +21,9 @@ export interface ServicePlan {
   /** The mean time between two freezes of its process, null for never, and how long one takes. */
   readonly freezeEveryMs: number | null
   readonly freezeMs: readonly [low: number, high: number]
-  /** The mean time between two faults of its own connections; null for never. */
+  /** The mean time between two faults of its own connections, null for never, and how long one lasts. */
   readonly cutEveryMs: number | null
+  readonly cutMs: readonly [low: number, high: number]
   /** What it does, all at the same time and with one citizen. */
   readonly jobs: readonly Job[]
   /** How likely each of its functions has a flaw. */

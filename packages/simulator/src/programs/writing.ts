@@ -1,4 +1,5 @@
 import type { HeldLock, HeldLocks, WriteOptions } from '@paxon/citizen'
+import { ParliamentError } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
 import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.js'
 import { type Call, OwnError, type Program } from './program.js'
@@ -79,11 +80,17 @@ const atomically: Write = (program, chance, options, lock) => {
   const [put, deleted] = [drawCell(chance), chance.happens(0.2) ? drawCell(chance) : null]
   const onlyReads = chance.happens(0.2)
   // A transaction takes 128 reads and writes.
-  const orders = program.draws('writes too much', chance) && chance.happens(0.1) ? 130 : chance.integer(0, 2)
+  const orders = program.draws('writes too much', chance) && chance.happens(0.1) ? 130 : chance.integer(0, 4)
   const catches = program.draws('catches everything', chance)
   const attempts: Attempt[] = []
   return program.call<string>('atomically', (call) => {
     program.mustSettle(call)
+    program.reaches('atomically runs its function again', () => attempts.length > 1)
+    if (!onlyReads)
+      program.reaches(
+        'a fence refuses atomically',
+        () => call.error instanceof ParliamentError && call.error.code === 'LEASE_ENDED',
+      )
     program.check(call, (replay) => {
       const last = attempts.at(-1)
       if (call.outcome === 'done' && call.result !== last?.value) return 'that is not what its last run returned'
@@ -116,7 +123,7 @@ export async function tolerating(catches: boolean, step: () => unknown): Promise
   }
 }
 
-/** Writes the keys of a prefix that nobody else uses, and may delete them again. */
+/** Writes the keys of a new prefix, and may delete an earlier one, whose keys mirrors have had time to see. */
 const bulk: Write = async (program, chance, options, lock) => {
   const size = Math.round(chance.logBetween(1, 30))
   const prefixOf = ({ tag }: Call) => `${ORDERS}${tag}/`
@@ -137,8 +144,10 @@ const bulk: Write = async (program, chance, options, lock) => {
       options,
     )
   })
-  if (chance.happens(0.4) || program.isEnding) return
-  const prefix = prefixOf(written)
+  const { prefixes } = program.scene
+  const prefix = chance.happens(0.2) || program.isEnding ? undefined : prefixes.shift()
+  prefixes.push(prefixOf(written))
+  if (prefix === undefined) return
   await program.call<{ readonly decree: number; readonly deleted: number }>(`deletePrefix ${prefix}`, (call) => {
     program.check(call, (replay) => {
       const deletions = replay.changesOf({ prefix }).filter(({ value }) => value === null)

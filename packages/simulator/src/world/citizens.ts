@@ -94,6 +94,18 @@ export class SimulatedCitizen {
     })
   }
 
+  /** Makes one linearizable read that is not part of the plan. */
+  get(key: string, deadlineMs: number): void {
+    this.call({ kind: 'get', key, level: 'linearizable' }, deadlineMs)
+  }
+
+  /** Asks for another president, and does not mind if it is refused. */
+  askToPreside(name: string, deadlineMs: number): void {
+    this.citizen.preside(name, { deadlineMs }).catch((error: unknown) => {
+      if (!(error instanceof ParliamentError)) throw error
+    })
+  }
+
   private connect(): Citizen {
     const chance = this.chance.split(`life ${this.instances}`)
     const secret = clientSecretOf(this.world.plan)

@@ -17,6 +17,7 @@ export const planOfDeploys = (plan: Plan): Plan => ({
   leases: null,
   lawError: null,
   rollChanges: null,
+  patient: null,
   rival: null,
   godCalls: null,
   godLeavesMs: null,

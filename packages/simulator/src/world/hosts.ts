@@ -21,6 +21,7 @@ import { damagePage, damageSnapshot, LedgerCondition } from '../faults/ledger-da
 import type { Messengers } from '../faults/message-faults.js'
 import { type DiskPlan, ENTRY_SECRET, type Plan, type PriestPlan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
+import { type RareCase, rareCaseIn } from '../rare-cases.js'
 import type { Chance } from './chance.js'
 import { type LargeValues, reportingKeyValueLaw, SimulatedLaw } from './law.js'
 import type { Links } from './link-delays.js'
@@ -41,6 +42,7 @@ export interface World {
   readonly histories: HistoryChecker
   readonly verdict: Verdict
   readonly trace: Trace
+  readonly reached: Set<RareCase>
   readonly messagebooks: Messagebooks
   readonly largeValues: LargeValues
   /** For tests that plant a fault between a priest and its disk. */
@@ -195,6 +197,7 @@ export class PriestHost {
       ...plan.snapshots,
       latestLevel: this.latestLevel,
       lastResort: this.plan.lastResort,
+      roundTripMs: plan.patient?.priest === this.name ? plan.patient.roundTripMs : undefined,
       log: this.log,
       ...this.world.messagebooks.optionsOf(this.name, () => this.hasStoppedInWrite(process, network)),
       resume: true,
@@ -699,10 +702,12 @@ export class DiskLatency {
 }
 
 /** A log whose lines go into the log of the run. */
-function traceLog({ scheduler, trace, histories }: World, who: string): Log {
+function traceLog({ scheduler, trace, histories, reached }: World, who: string): Log {
   const log = (fields: Readonly<Record<string, unknown>>, text: string) => {
     trace.log(scheduler.now, who, text)
     histories.logged(who, fields)
+    const rare = rareCaseIn(fields)
+    if (rare !== null) reached.add(rare)
   }
   return { debug: log, info: log, warn: log, error: log }
 }

@@ -1,0 +1,52 @@
+/**
+ * Cases that few runs meet. A bug in the treatment of one shows only there, so `simulate` says how many seeds have
+ * reached each. They are recognized by frames, logs, answers and decrees: the product knows nothing of them.
+ */
+export const RARE_CASES = [
+  'a new president takes over decrees',
+  'a LastVote has several pages',
+  'a read at a deposed president',
+  'a vouch for a deposed president',
+  'a deposed president is reconnected while reads wait',
+  'a change of the roll is cancelled',
+  'a removed president hands over',
+  'a ledger ends in a torn write',
+  'a ledger has lost decrees and goes on',
+  'a running priest doubts its ledger',
+  'a priest is readmitted',
+  'a priest receives a snapshot',
+  'a law is rebuilt',
+  'a write with an unknown outcome has passed',
+  'a decree is split between batches of consume',
+  'a consumer resumes within a split decree',
+  'a consumer has a gap',
+  'a mirror starts over after a deletion',
+  'atomically runs its function again',
+  'a fence refuses atomically',
+] as const
+export type RareCase = (typeof RARE_CASES)[number]
+
+/** The case that a line of a priest's log shows, if any. docs/reference/LOGS.md has the fields. */
+export function rareCaseIn({ event, why, case: found }: Readonly<Record<string, unknown>>): RareCase | null {
+  switch (event) {
+    case 'takes over':
+      return 'a new president takes over decrees'
+    case 'roll change cancelled':
+      return 'a change of the roll is cancelled'
+    case 'resigned':
+      return why === 'it was removed from the roll' ? 'a removed president hands over' : null
+    case 'entered':
+      if (found === 'torn') return 'a ledger ends in a torn write'
+      return found === 'damaged, restated' ? 'a ledger has lost decrees and goes on' : null
+    case 'in doubt':
+      return 'a running priest doubts its ledger'
+    case 'readmitted':
+      return 'a priest is readmitted'
+    case 'snapshot received':
+      return 'a priest receives a snapshot'
+    case 'law rebuilt':
+      return 'a law is rebuilt'
+    default:
+      return null
+  }
+}
