@@ -368,6 +368,7 @@ const OVERLAP_LATENCY_MS = 6
 const NARROW_BYTES_PER_MS = [64, 4_000] as const
 /** By which factor low limits are below those of the product. */
 const LIMITS_DIVISOR = [500, 16_000] as const
+const SMALL_PAGES_SHARE = 1 / 3
 const LOW_LIMITS_ALPHA_MAX = 64
 const CUT_ALPHA_MAX = 64
 const LAW_ERROR_FROM_MAX = 60
@@ -404,6 +405,7 @@ export function drawPlan(seed: number): Plan {
   const special = {
     ...plan,
     ...drawDistance(plan, chance),
+    ...drawSmallPages(plan, chance.split('small pages')),
     ...drawLimits(plan, chance),
     ...drawLawError(plan, chance),
     ...drawSnapshots(plan, chance),
@@ -609,6 +611,12 @@ function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<P
   const apartMs = 2 * Math.max(...priests.map(({ name }) => distanceMs[name] ?? 0))
   const roundTripMs = 2 * (apartMs + links.latencyMs + links.jitterMs)
   return { links: { ...links, distanceMs, spikeMs: Math.min(links.spikeMs, TIMING.electionMs - roundTripMs) } }
+}
+
+/** Pages of a single decree. With all limits low, too few decrees are under way for a LastVote to need several pages. */
+function drawSmallPages({ alpha, largeValues, gray }: Plan, chance: Chance): Partial<Plan> {
+  if (!chance.happens(SMALL_PAGES_SHARE) || (largeValues ?? gray) !== null || alpha > LOW_LIMITS_ALPHA_MAX) return {}
+  return { limits: { bounds: { pageBytes: 1 }, requestLimits: {} } }
 }
 
 /** All limits of the product divided by the same number, so that a few bytes have the effect of 1 MiB. */
