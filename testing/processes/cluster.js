@@ -1,13 +1,13 @@
 // @ts-check
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen, ParliamentError } from 'paxon/client'
 import { DEADLINE_MS, eventually } from '../eventually.js'
 import { liveAWhile } from './ageing.js'
-import { freePorts, haveEnded, runsWith, signal } from './machine.js'
-import { Process } from './process.js'
+import { freePorts, haveEnded, processesIn, runsWith, signal } from './machine.js'
+import { linesOf, Process } from './process.js'
 import { programOf, THIS_BUILD } from './releases.js'
 
 /**
@@ -54,6 +54,11 @@ const RESTART_MS = 100
 
 /** A parliament of real processes, for tests, `chaos/` and `bench/`. */
 export class Cluster {
+  /**
+   * Runs short commands of this build without a process for each. A test file that imports command-server.ts has it.
+   * @type {((request: import('./process.js').ShortCommand) => Promise<import('./process.js').Ended>) | null}
+   */
+  static runShort = null
   /** The priests that were started and not retired. @type {readonly Priest[]} */
   priests = []
   #options
@@ -113,9 +118,7 @@ export class Cluster {
     this.#flags = flags
     if (!existsSync(this.charter)) await this.init()
     for (const name of this.#hosts.keys()) this.startPriest(name)
-    const found = this.spawn('found', ...this.target, '--deadline', `${START_MS}ms`)
-    if ((await found.end(2 * START_MS)) !== 0) throw new Error(`${found}\n${this.#report()}`)
-    return found.said[0]
+    return await this.#succeed(['found', '--deadline', `${START_MS}ms`], 2 * START_MS)
   }
 
   /** @param {readonly string[]} flags @returns {Promise<Json>} */
@@ -242,10 +245,14 @@ export class Cluster {
   /** Kills what is still running, and removes the files. */
   async remove() {
     await this.stop('SIGKILL')
-    const folder = this.#options.dir ?? this.folder
-    // A test may have run `up` on another island in this folder, such as a restored one. Its priests outlive their god.
-    for (const { pid, dir } of priestsOfIslandsIn(folder)) if (runsWith(pid, dir)) signal(pid, 'SIGKILL')
-    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+    // What it has started may have started more: the priests of another island, or the command of a lock.
+    if (this.#options.dir === undefined && this.#processes.length > 0)
+      await eventually(`the end of all in ${this.folder}`, () => {
+        const left = processesIn(this.folder)
+        for (const pid of left) signal(pid, 'SIGKILL')
+        return left.length === 0
+      })
+    rmSync(this.#options.dir ?? this.folder, { recursive: true, force: true, maxRetries: 5 })
   }
 
   #livingPids() {
@@ -337,24 +344,34 @@ export class Cluster {
 
   /** Runs `parliament WORDS --json` for this parliament, to its end. @param {readonly string[]} words */
   async run(...words) {
-    const command = await this.#finish(words)
-    return { code: command.child.exitCode, said: command.said }
+    const { code, stdout } = await this.#finish(words, this.#deadlineMs)
+    return { code, said: linesOf(stdout) }
   }
 
   /** As `run`, but it must succeed. @param {readonly string[]} words @returns {Promise<Json>} its first line */
-  async json(...words) {
-    const command = await this.#finish(words)
-    if (command.child.exitCode !== 0) throw new Error(`${command}`)
-    return command.said[0] ?? {}
+  json(...words) {
+    return this.#succeed(words, this.#deadlineMs)
   }
 
-  /** @param {readonly string[]} words */
-  async #finish(words) {
-    const command = this.spawn(...words, ...this.target)
-    await command.end(this.#deadlineMs).catch(async ({ message }) => {
-      throw new Error(`${message}\n${JSON.stringify(await this.statuses())}\n${this.#report()}`)
-    })
-    return command
+  /** @param {readonly string[]} words @param {number} deadlineMs */
+  async #succeed(words, deadlineMs) {
+    const { code, stdout, stderr } = await this.#finish(words, deadlineMs)
+    if (code !== 0) throw new Error(`${words.join(' ')} ended with ${code}:\n${stdout}${stderr}\n${this.#report()}`)
+    return linesOf(stdout)[0] ?? {}
+  }
+
+  /** @param {readonly string[]} words @param {number} deadlineMs */
+  async #finish(words, deadlineMs) {
+    const isPlain = this.release === THIS_BUILD && !this.#options.command && !this.#options.spawn
+    try {
+      if (isPlain && Cluster.runShort !== null)
+        return await Cluster.runShort({ args: [...words, ...this.target, '--json'], cwd: process.cwd(), deadlineMs })
+      const command = this.spawn(...words, ...this.target)
+      await command.end(deadlineMs)
+      return await command.ended
+    } catch (error) {
+      throw new Error(`${error}\n${JSON.stringify(await this.statuses())}\n${this.#report()}`)
+    }
   }
 
   #commandOf(release = this.release) {
@@ -461,21 +478,6 @@ export async function statusOf(citizen) {
     if (error instanceof ParliamentError) return null
     throw error
   }
-}
-
-/** @param {string} folder @returns {{ pid: number, dir: string }[]} what the islands in this folder have recorded */
-function priestsOfIslandsIn(folder) {
-  return (existsSync(folder) ? readdirSync(folder) : []).flatMap((name) => {
-    const dir = join(folder, name)
-    try {
-      /** @type {{ priests: Priest[] }} */
-      const { priests } = JSON.parse(readFileSync(join(dir, 'island.json'), 'utf8'))
-      return priests.filter(({ pid }) => pid > 0).map(({ pid }) => ({ pid, dir }))
-    } catch {
-      // This is no island, or a test has damaged its file.
-      return []
-    }
-  })
 }
 
 /** @template T @param {T | undefined} value @param {string} what @returns {T} */

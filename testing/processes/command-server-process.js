@@ -1,8 +1,11 @@
 // Runs command lines one after another in one process, see command-server.ts. Each request is a line of JSON on stdin,
-// and each answer a line on file descriptor 3. What commands print goes to stdout and stderr, as always.
+// encoded as a URI, and each answer a line on file descriptor 3. What commands print goes to stdout and stderr.
 import { writeSync } from 'node:fs'
 import { createInterface } from 'node:readline'
-import { run } from '../../dist/run.js'
+import { useCompileCache } from '../../packages/parliament/dist/compile-cache.js'
+
+useCompileCache()
+const { run } = await import('../../dist/run.js')
 
 const ANSWER_FD = 3
 const own = process.env
@@ -13,7 +16,7 @@ const answer = (code, hasExited) => writeSync(ANSWER_FD, `${JSON.stringify({ cod
 // A command may end the process.
 process.on('exit', (code) => isRunning && answer(code, true))
 for await (const line of createInterface({ input: process.stdin })) {
-  const { args, cwd, env } = JSON.parse(line)
+  const { args, cwd, env } = JSON.parse(decodeURI(line))
   process.env = { ...own, ...env }
   process.chdir(cwd)
   isRunning = true

@@ -5,18 +5,13 @@ import { join, resolve } from 'node:path'
 import { createInterface, type Interface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { soon } from '../eventually.js'
-import { type Ended, type Json, jsonOf, ownEnvironment } from './process.js'
+import { Cluster } from './cluster.js'
+import { type Ended, type Json, linesOf, ownEnvironment, type ShortCommand } from './process.js'
 import { programOf } from './releases.js'
 
 const SERVER = resolve(__dirname, 'command-server-process.js')
 /** The `parliament` command of this build. A test that imports it fails if the build is older than the sources. */
 export const PROGRAM = programOf()
-
-export interface Request {
-  readonly args: readonly string[]
-  readonly cwd: string
-  readonly env?: Readonly<Record<string, string>>
-}
 
 interface Server {
   readonly child: ChildProcess
@@ -36,8 +31,9 @@ class CommandServer {
   private last: Promise<unknown> = Promise.resolve()
   private isOver = false
 
-  run(request: Request): Promise<Ended> {
-    const ended = this.last.then(() => soon(`the end of parliament ${request.args.join(' ')}`, this.answer(request)))
+  run(request: ShortCommand): Promise<Ended> {
+    const what = `the end of parliament ${request.args.join(' ')}`
+    const ended = this.last.then(() => soon(what, this.answer(request), request.deadlineMs))
     this.last = ended.then(
       () => (this.isOver ? this.stop() : undefined),
       () => this.stop(),
@@ -61,11 +57,12 @@ class CommandServer {
     rmSync(folder, { recursive: true, force: true })
   }
 
-  private async answer({ args, cwd, env = {} }: Request): Promise<Ended> {
+  private async answer({ args, cwd, env = {} }: ShortCommand): Promise<Ended> {
     this.server ??= start()
     const { child, answers, folder, read } = this.server
     const line = new Promise<string>((answered) => answers.once('line', answered))
-    child.stdin?.write(`${JSON.stringify({ args, cwd, env })}\n`)
+    // Since Node 24 a line also ends at U+2028 and U+2029, which JSON does not escape.
+    child.stdin?.write(`${encodeURI(JSON.stringify({ args, cwd, env }))}\n`)
     const { code, hasExited } = JSON.parse(await line) as { code: number; hasExited: boolean }
     const newText = (stream: 'stdout' | 'stderr') => {
       const bytes = readFileSync(join(folder, stream))
@@ -97,13 +94,13 @@ const server = new CommandServer()
 afterAll(() => server.end())
 
 /** Runs a short command to its end. */
-export const runShort = (request: Request): Promise<Ended> => server.run(request)
+export const runShort = (request: ShortCommand): Promise<Ended> => server.run(request)
+Cluster.runShort = runShort
 
 /** The same with `--json`. */
 export async function run(...args: readonly string[]): Promise<{ code: number | null; said: readonly Json[] }> {
   const { code, stdout } = await runShort({ args: [...args, '--json'], cwd: process.cwd() })
-  const lines = stdout.split('\n').filter((line) => line !== '')
-  return { code, said: lines.map(jsonOf) }
+  return { code, said: linesOf(stdout) }
 }
 
 /** What `parliament ledger` prints for the folder of a priest: a head, and one line a decree. */

@@ -1,6 +1,6 @@
 // @ts-check
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, readlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { delimiter, join } from 'node:path'
 import { eventually } from '../eventually.js'
@@ -14,8 +14,14 @@ export function signal(pid, name) {
   }
 }
 
-/** @param {number} pid */
-export const isAlive = (pid) => signal(pid, 0)
+/** A zombie does not count, since some systems take seconds to remove one whose parent has died. @param {number} pid */
+export function isAlive(pid) {
+  try {
+    return !/^State:\s+Z.*^Threads:\s+1$/ms.test(readFileSync(`/proc/${pid}/status`, 'latin1'))
+  } catch {
+    return signal(pid, 0)
+  }
+}
 
 /**
  * Whether a process lives and has this text among its arguments, since the system may have given its id to another one.
@@ -27,6 +33,25 @@ export function runsWith(pid, text) {
     return readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(text)
   } catch {
     return !existsSync('/proc/self/cmdline') && isAlive(pid)
+  }
+}
+
+/**
+ * The other processes that work in this folder or name it in their command line. A zombie does neither. It finds none
+ * without /proc.
+ * @param {string} folder
+ */
+export function processesIn(folder) {
+  const pids = existsSync('/proc/self/cmdline') ? readdirSync('/proc').map(Number) : []
+  return pids.filter((pid) => pid > 0 && pid !== process.pid && (runsWith(pid, folder) || worksIn(pid, folder)))
+}
+
+/** @param {number} pid @param {string} folder */
+function worksIn(pid, folder) {
+  try {
+    return readlinkSync(`/proc/${pid}/cwd`).startsWith(folder)
+  } catch {
+    return false
   }
 }
 

@@ -13,6 +13,11 @@ import { signal } from './machine.js'
  * @typedef {string | ((line: Json) => boolean)} Wanted the `event` of a line, or a test of the line
  * @typedef {import('node:child_process').SpawnOptions & { input?: string, log?: string }} ProcessOptions `input`: all
  *   of stdin, which otherwise stays open; `log`: a file to which the output is appended too
+ * @typedef {object} ShortCommand a command line for command-server.ts
+ * @property {readonly string[]} args
+ * @property {string} cwd
+ * @property {Readonly<Record<string, string>>} [env]
+ * @property {number} [deadlineMs]
  */
 
 /** The time that a process has to leave before it is killed. */
@@ -141,8 +146,11 @@ export class Process {
 /** @param {Wanted} wanted @returns {(line: Json) => boolean} */
 const testOf = (wanted) => (typeof wanted === 'string' ? ({ event }) => event === wanted : wanted)
 
+/** The lines of a whole output, as in {@link Process.said}. @param {string} text */
+export const linesOf = (text) => text.split('\n').flatMap((line) => (line === '' ? [] : [jsonOf(line)]))
+
 /** @param {string} line @returns {Json} */
-export function jsonOf(line) {
+function jsonOf(line) {
   try {
     return /^[[{]/.test(line) ? JSON.parse(line) : { text: line }
   } catch {

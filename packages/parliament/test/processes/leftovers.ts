@@ -1,7 +1,8 @@
-import { readdirSync, readFileSync, readlinkSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
+import { processesIn } from '../../../../testing/processes/machine.js'
 
 /** What commands have left behind in a folder: processes, ports and locks, found in /proc. */
 export interface Leftovers {
@@ -15,7 +16,7 @@ export const NOTHING: Leftovers = { pids: [], ports: [], locks: [] }
 export async function leftovers(folder: string, urls: readonly string[] = []): Promise<Leftovers> {
   const ports: number[] = []
   for (const port of urls.map((url) => Number(new URL(url).port))) if (!(await isFree(port))) ports.push(port)
-  return { pids: processesOf(folder), ports, locks: heldLocks(folder) }
+  return { pids: processesIn(folder), ports, locks: heldLocks(folder) }
 }
 
 /** Waits until nothing is left, since a process may end a moment after its last output. */
@@ -28,22 +29,6 @@ export async function nothingIsLeft(folder: string, urls: readonly string[] = []
     })
   } catch {
     expect(last).toEqual(NOTHING)
-  }
-}
-
-/** Processes that have the folder as working directory or in their command line. A zombie has neither. */
-function processesOf(folder: string): number[] {
-  return readdirSync('/proc')
-    .map(Number)
-    .filter((pid) => pid > 0 && pid !== process.pid)
-    .filter((pid) => read(`/proc/${pid}/cmdline`).includes(folder) || cwdOf(pid).startsWith(folder))
-}
-
-function cwdOf(pid: number): string {
-  try {
-    return readlinkSync(`/proc/${pid}/cwd`)
-  } catch {
-    return ''
   }
 }
 

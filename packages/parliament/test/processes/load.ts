@@ -1,17 +1,21 @@
+import { setTimeout as pause } from 'node:timers/promises'
 import type { Citizen } from '@paxon/citizen'
 import { soon } from '../../../../testing/eventually.js'
 
-/** A citizen that puts one value after another. */
+/** A citizen that puts one value after another. While nobody waits for that, it leaves the processors to others. */
 export class Load {
   /** Rejects with the first error. */
   readonly ended: Promise<void>
   private readonly citizen: Citizen
+  private readonly pauseMs: number
   private acknowledged = 0
+  private goal = 0
   private isOver = false
   private wake: () => void = () => {}
 
-  constructor(citizen: Citizen) {
+  constructor(citizen: Citizen, pauseMs = 25) {
     this.citizen = citizen
+    this.pauseMs = pauseMs
     this.ended = this.goOn()
     // `more` and `stop` report the error.
     this.ended.catch(() => {})
@@ -19,9 +23,9 @@ export class Load {
 
   /** Waits until so many more decrees have passed. */
   async more(count: number): Promise<void> {
-    const goal = this.acknowledged + count
+    this.goal = this.acknowledged + count
     const reached = async () => {
-      while (this.acknowledged < goal) {
+      while (this.acknowledged < this.goal) {
         await new Promise<void>((wake) => {
           this.wake = wake
         })
@@ -41,6 +45,7 @@ export class Load {
       await this.citizen.put(`key-${n % 10}`, `value-${n}`)
       this.acknowledged += 1
       this.wake()
+      if (this.acknowledged >= this.goal && this.pauseMs > 0) await pause(this.pauseMs)
     }
   }
 }
