@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 import { programOf } from '../../../../testing/processes/releases.js'
+import { LAST } from './released.js'
 
 /** What the other tests rely on, and would not notice if the harness failed to do it. */
 
@@ -9,13 +10,13 @@ let cluster: Cluster
 afterEach(() => cluster.remove())
 
 test('each priest runs its release, also after a kill, and the data outlive a stop', async () => {
-  cluster = new Cluster({ hosts: [{ release: '0.6.0' }, {}], restart: true })
+  cluster = new Cluster({ hosts: [{ release: LAST.release }, {}], restart: true })
   await cluster.start()
   await cluster.citizen().put('colour', 'green')
   const killed = await cluster.signal('alpha', 'SIGKILL')
   await cluster.becomes('alpha', 'is back', ({ pid }) => pid !== killed)
   const programs = cluster.names.map((name) => cluster.processOf(name).child.spawnargs[1])
-  expect(programs).toEqual([expect.stringContaining('0.6.0-packages'), programOf()])
+  expect(programs).toEqual([expect.stringContaining(`${LAST.release}-packages`), programOf()])
   expect(await cluster.stop()).toBe(0)
   await cluster.start()
   expect(await cluster.json('get', 'colour')).toMatchObject({ value: 'green' })

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { eventually } from '../../../../testing/eventually.js'
 import { unpack } from '../../../../testing/processes/releases.js'
+import { SINCE_BACKUPS } from './released.js'
 import { Terminal } from './terminal.js'
 
 /** `history`, `export` and `import --if-absent`. */
@@ -45,23 +46,10 @@ test('the blocks of the manual print what it shows', async () => {
 test.each([
   ['2527c30-islands', 'key-value'],
   ['1718b970-data', 'level-2'],
-  ['1718b970-data', 'level-3'],
-  ['1718b970-data', 'level-3.backup'],
-  ['86f9fde1-data', 'level-4'],
-  ['86f9fde1-data', 'level-4.backup'],
-  ['0.4.0-data', 'level-5'],
-  ['0.4.0-data', 'level-5.backup'],
-  ['0.4.0-data', 'served'],
-  ['0.5.0-data', 'level-6'],
-  ['0.5.0-data', 'level-6.backup'],
-  ['0.5.0-data', 'served'],
-  ['0.6.0-data', 'level-7'],
-  ['0.6.0-data', 'level-7.backup'],
-  ['0.6.0-data', 'served'],
-  ['0.7.0-data', 'level-8'],
-  ['0.7.0-data', 'level-8.backup'],
-  ['0.8.0-data', 'level-8'],
-  ['0.8.0-data', 'level-8.backup'],
+  ...SINCE_BACKUPS.flatMap(({ release, level }) =>
+    ['', '.backup'].map((end) => [`${release}-data`, `level-${level}${end}`]),
+  ),
+  ...['0.4.0', '0.5.0', '0.6.0'].map((release) => [`${release}-data`, 'served']),
 ])('%s: %s is read', async (archive, name) => {
   unpack(`${archive}.tar.gz`, terminal.folder)
   const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))

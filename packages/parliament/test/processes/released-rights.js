@@ -1,4 +1,4 @@
-// What the client library of a release may do with limited rights, see rights.test.ts:
+// What the client library of a release may do with limited rights, see limited-rights.ts:
 // node released-rights.js MODULE SECRET URL
 // Prints the outcome of each call as JSON. The secret may read cfg/ and write billing/.
 const [module, secret, at] = process.argv.slice(2)

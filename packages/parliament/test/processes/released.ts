@@ -1,8 +1,33 @@
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { LATEST_LEVEL } from '@paxon/law'
 import type { Cluster } from '../../../../testing/processes/cluster.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { clientFileOf } from '../../../../testing/processes/releases.js'
+
+export interface Release {
+  /** Its name in chaos/released. */
+  readonly release: string
+  /** Its highest feature level. */
+  readonly level: number
+}
+
+/** The releases since `serve`. A new one needs only a row here, and the tests of stored data and upgrades take it. */
+export const RELEASES: readonly Release[] = [
+  { release: '0.4.0', level: 5 },
+  { release: '0.5.0', level: 6 },
+  { release: '0.6.0', level: 7 },
+  { release: '0.7.0', level: 8 },
+  { release: '0.8.0', level: 8 },
+]
+export const SINCE_BACKUPS: readonly Release[] = [
+  { release: '1718b970', level: 3 },
+  { release: '86f9fde1', level: 4 },
+  ...RELEASES,
+]
+export const LAST = RELEASES.at(-1) as Release
+/** The last release whose level an upgrade to this build raises. */
+export const LAST_OF_LOWER_LEVEL = RELEASES.findLast(({ level }) => level < LATEST_LEVEL) as Release
 
 /** Citizens of one release in a process of their own, which read and write until they or the cluster are stopped. */
 export class CitizenProcess {

@@ -1,12 +1,9 @@
-import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
-import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
-import { clientFileOf, THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { outcomesOf, RIGHTS, tried } from './limited-rights.js'
 import { Load } from './load.js'
 import { Terminal } from './terminal.js'
 
@@ -16,7 +13,6 @@ const [OLD, NEW, BILLING] = ['old', 'new', 'billing'].map((name) => `open-sesame
   string,
 ]
 const NAMES = ['alpha', 'beta', 'gamma']
-const RIGHTS = { billing: { secretFiles: ['billing.secret'], read: ['cfg/'], write: ['billing/'] } }
 
 let terminal: Terminal
 let citizens: Citizen[]
@@ -116,30 +112,26 @@ test('the secret is changed under load, one process after the other, and no call
   expect(ends.map(({ stdout }) => stdout).join()).not.toContain('sesame')
 })
 
-/** For a key that it may write, one that it may read, and another one. */
-function outcomesOf(write: string, read: string): Record<string, string[]> {
-  const [ok, noWrite, noRead] = ['allowed', `${write} none`, `${read} none`]
-  const each = (names: string, outcomes: string[]) => names.split(',').map((name) => [name, outcomes])
-  return Object.fromEntries([
-    ...each('put,cas,delete,propose,transact,lock', [ok, noWrite, noWrite]),
-    ...each('inquire,get linearizable,get decree,get local,get at-least,lockStatus,page', [ok, ok, noRead]),
-    ...each('update', [ok, noWrite, noRead]),
-    ...each('watch', [ok, ok, noWrite]),
-    ...each('watch after', [ok, noWrite]),
-    ...each('limitMemory,backup', [noWrite, noWrite, noWrite]),
-    ...each('status', [ok, ok, ok]),
-  ])
-}
-
-test('a service gets rights while up runs, uses them with the library of each release, and loses them', async () => {
+test('a service gets rights while up runs, uses them at the president and at a follower, and loses them', async () => {
   write('secret', OLD)
   write('billing.secret', BILLING)
   write('rights.json', '{}')
   const files = ['--secret-file', 'secret', '--rights', 'rights.json']
-  const up = terminal.start(['up', '--port', '0', '--messagebook', '--snapshot-every', '40', ...files, '--json'])
+  const up = terminal.start([
+    'up',
+    '--priests',
+    '2',
+    '--port',
+    '0',
+    '--messagebook',
+    '--snapshot-every',
+    '40',
+    ...files,
+    '--json',
+  ])
   const { god, priests } = JSON.parse(await up.line('ready')) as { god: string; priests: { url: string }[] }
   const urls = priests.map(({ url }) => url)
-  const logs = () => NAMES.map((name) => readFileSync(terminal.path('island', name, 'log.jsonl'), 'utf8'))
+  const logs = () => ['alpha', 'beta'].map((name) => readFileSync(terminal.path('island', name, 'log.jsonl'), 'utf8'))
   const allLog = (event: string) => eventually(event, () => (logs().every((log) => log.includes(event)) ? true : null))
   write('rights.json', JSON.stringify(RIGHTS))
   await allLog('"files changed"')
@@ -155,20 +147,7 @@ test('a service gets rights while up runs, uses them with the library of each re
     expect([ended.code === 0, ended.stdout + ended.stderr]).toEqual([false, expect.stringContaining(code)])
   }
 
-  const tried = async (release: string, url: string) => {
-    const words = [join(__dirname, 'released-rights.js'), pathToFileURL(clientFileOf(release)).href, BILLING, url]
-    return JSON.parse((await promisify(execFile)(process.execPath, words, { timeout: 60_000 })).stdout)
-  }
-  const older = outcomesOf('BAD_REQUEST', 'REFUSED_BY_LAW')
-  const { by } = await citizenOf(urls, OLD).get('any')
-  const president = NAMES.indexOf(by)
-  for (const url of [urls[president] ?? '', urls[(president + 1) % urls.length] ?? '']) {
-    const first = await tried('2527c30', url)
-    expect(Object.keys(first)).toEqual(expect.arrayContaining(['put', 'propose', 'get local', 'status']))
-    expect(older).toMatchObject(first)
-    expect(await tried('1718b970', url)).toEqual(older)
-    expect(await tried(THIS_BUILD, url)).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
-  }
+  for (const url of urls) expect(await tried(THIS_BUILD, BILLING, url)).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
 
   const billing = citizenOf(urls, BILLING)
   const watch = billing.watch({ prefix: 'cfg/' })

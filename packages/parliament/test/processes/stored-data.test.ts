@@ -1,4 +1,4 @@
-import { readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
@@ -6,6 +6,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { freePort } from '../../../../testing/processes/machine.js'
 import { unpack } from '../../../../testing/processes/releases.js'
+import { RELEASES, SINCE_BACKUPS } from './released.js'
 
 /** What releases have stored opens whole: ledgers of the formats from 2 on, snapshots, backups, and a charter. */
 
@@ -15,6 +16,8 @@ interface Stored {
   readonly tokens: Readonly<Record<string, number>>
   readonly prefixes?: readonly { readonly prefix: string; readonly limitBytes: number }[]
 }
+
+const STORED = resolve(__dirname, '../../../../chaos/released')
 
 let island: Cluster
 let folder: string
@@ -50,44 +53,36 @@ async function expectWhole(name: string): Promise<void> {
   }
 }
 
-test.each([
-  [2, '1718b970'],
-  [3, '1718b970'],
-  [4, '86f9fde1'],
-  [5, '0.4.0'],
-  [6, '0.5.0'],
-  [7, '0.6.0'],
-  [8, '0.7.0'],
-  [8, '0.8.0'],
-])('an island of level %d that %s has stored is audited, and goes on', async (level, release) => {
-  unpack(`${release}-data.tar.gz`, folder)
-  renameSync(join(folder, `level-${level}`), island.dir)
-  const ledger = readLedger(new NodeDisk(), join(island.dir, 'alpha'))
-  const isCut = (ledger?.keptFrom ?? 1) > 1 && ledger?.snapshots.length !== 0
-  expect([ledger?.durableState.founding?.format, isCut]).toEqual([level, level >= 3])
-  expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
-  await expectWhole(`level-${level}`)
+test('each release whose data are recorded has its row', () => {
+  const recorded = readdirSync(STORED).flatMap((file) => /^(.*)-data\.tar\.gz$/.exec(file)?.[1] ?? [])
+  expect(recorded.sort()).toEqual(SINCE_BACKUPS.map(({ release }) => release).sort())
 })
 
-test.each([
-  ['1718b970', 'level-3.backup', 1],
-  ['86f9fde1', 'level-4.backup', 2],
-  ['0.4.0', 'level-5.backup', 2],
-  ['0.5.0', 'level-6.backup', 2],
-  ['0.6.0', 'level-7.backup', 2],
-  ['0.7.0', 'level-8.backup', 2],
-  ['0.8.0', 'level-8.backup', 2],
-])('a backup of %s is restored', async (release, file, holders) => {
+test.each([{ release: '1718b970', level: 2 }, ...SINCE_BACKUPS])(
+  'an island of level $level that $release has stored is audited, and goes on',
+  async ({ release, level }) => {
+    unpack(`${release}-data.tar.gz`, folder)
+    renameSync(join(folder, `level-${level}`), island.dir)
+    const ledger = readLedger(new NodeDisk(), join(island.dir, 'alpha'))
+    const isCut = (ledger?.keptFrom ?? 1) > 1 && ledger?.snapshots.length !== 0
+    expect([ledger?.durableState.founding?.format, isCut]).toEqual([level, level >= 3])
+    expect(await run('audit', island.dir)).toMatchObject({ code: 0, said: [{ ok: true }] })
+    await expectWhole(`level-${level}`)
+  },
+)
+
+test.each(SINCE_BACKUPS)('a backup of $release is restored', async ({ release, level }) => {
+  const [file, holders] = [`level-${level}.backup`, level === 3 ? 1 : 2]
   unpack(`${release}-data.tar.gz`, folder)
-  expect(await run('restore', join(folder, file), '--dir', island.dir)).toMatchObject({
+  expect(await run('restore', join(folder, file), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
     code: 0,
     said: [{ leases: { count: { holders, keys: 1 } } }],
   })
   await expectWhole(file)
 })
 
-const SINCE_LEVEL_5 = ['0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0']
-const lawIn = (file: string) => ['--law', resolve(__dirname, '../../../../chaos/released', file)]
+const SINCE_LEVEL_5 = RELEASES.map(({ release }) => release)
+const lawIn = (file: string) => ['--law', join(STORED, file)]
 
 test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state', async (release) => {
   unpack(`${release}-data.tar.gz`, folder)
@@ -101,7 +96,10 @@ test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state'
 async function expectBalances(release: string, name: string, law: string): Promise<void> {
   unpack(`${release}-data.tar.gz`, folder)
   if (!name.endsWith('.backup')) renameSync(join(folder, name), island.dir)
-  else expect(await run('restore', join(folder, name), '--dir', island.dir)).toMatchObject({ code: 0 })
+  else
+    expect(await run('restore', join(folder, name), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
+      code: 0,
+    })
   await island.start(...lawIn(law))
   expect((await run('ask', 'balances', '--dir', island.dir)).said).toEqual([{ result: expected(name) }])
 }

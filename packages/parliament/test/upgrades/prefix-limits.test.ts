@@ -7,7 +7,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run, runShort } from '../../../../testing/processes/command-server.js'
 import { haveEnded } from '../../../../testing/processes/machine.js'
 import { clientFileOf, THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { CitizenProcess } from './released.js'
+import { CitizenProcess } from '../processes/released.js'
 
 /** A parliament of the last release without limits of prefixes is upgraded under load, and then takes one. */
 

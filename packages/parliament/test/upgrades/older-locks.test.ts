@@ -2,7 +2,7 @@ import { pathToFileURL } from 'node:url'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
 import { clientFileOf } from '../../../../testing/processes/releases.js'
-import { Terminal } from './terminal.js'
+import { Terminal } from '../processes/terminal.js'
 
 /** The library of the second release meets locks that are shared and freed. */
 

@@ -1,0 +1,139 @@
+import { cpSync, renameSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Citizen } from '@paxon/citizen'
+import { LATEST_LEVEL } from '@paxon/law'
+import { eventually } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
+import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
+import { CitizenProcess, type Release } from './released.js'
+
+export const NAMES = ['alpha', 'beta', 'gamma'] as const
+/** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
+export const ROUNDS = 8
+
+/** The tests of an island that a release has stored. It is upgraded one priest at a time, while citizens use it. */
+export function testUpgrade({ release, level }: Release, mode: Cluster['mode'] = 'serve'): void {
+  let island: Cluster
+  let citizens: readonly CitizenProcess[] = []
+  let hasConsumed: ReturnType<typeof consume>
+  const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS / 2)))
+  const expectAgreement = async () => {
+    for (const each of citizens) each.order('hold')
+    expect(await agree(island)).toEqual([level, level, level])
+    for (const each of citizens) each.order('work')
+  }
+  beforeAll(async () => {
+    island = new Cluster({ mode, release })
+    await startStored(island, `level-${level}`, ...(mode === 'up' ? ['--no-restart'] : []))
+    await island.all('have the stored ledgers, which are cut', ({ keptFrom = 1 }) => keptFrom > 1)
+  })
+  afterAll(() => island.remove())
+
+  // Both releases carry out the stored decrees again, so equal digests show that they answer each of them alike.
+  test('has priests of both releases under load, which have the same digests', async () => {
+    citizens = [release, THIS_BUILD].map((each, at) => new CitizenProcess(island, each, `of ${at}`))
+    hasConsumed = consume(island)
+    for (const priest of ['beta', 'gamma']) {
+      await work()
+      await restart(island, priest, THIS_BUILD)
+    }
+    await work()
+    await expectAgreement()
+  })
+
+  test('reads the history at priests from 0.7 on, and refuses it at older ones', async () => {
+    const reach = (name: string) => island.citizen(name).history({ key: 'counter' }).reach()
+    if (level >= 8) expect((await reach('alpha')).to).toBeGreaterThan(0)
+    else
+      await expect(reach('alpha')).rejects.toMatchObject({
+        code: 'BAD_REQUEST',
+        message: expect.stringContaining('0.7'),
+      })
+    expect((await reach('beta')).to).toBeGreaterThan(0)
+  })
+
+  // Only 0.7.0 answers with a history, which must not pass for the past.
+  if (release === '0.7.0')
+    test('reads the past at an upgraded priest, and gets an error at an older one', async () => {
+      const { decree } = await island.citizen('beta').put('earlier', 'old')
+      await island.citizen('beta').put('earlier', 'new')
+      const first = (citizen: Citizen) => citizen.past({ key: 'earlier' }, { before: decree + 1 }).next()
+      expect((await first(island.citizen('beta'))).value).toMatchObject({ value: 'old' })
+      await expect(first(island.citizen('alpha'))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+    })
+
+  test('takes a priest back to that release, which has the same digests too', async () => {
+    await restart(island, 'beta', release)
+    await work()
+    await expectAgreement()
+  })
+
+  test('has the latest level and every acknowledged write once all are upgraded', async () => {
+    for (const priest of ['alpha', 'beta']) await restart(island, priest, THIS_BUILD)
+    await untilRaised(island)
+    await work()
+    const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
+    await agree(island)
+    expect((await run('inquire', 'counter', ...island.target)).said[0]?.value).toBe(`${counted}`)
+    await hasConsumed(counted)
+  })
+}
+
+/** Starts one of the islands that the release of this cluster has stored. The others are in its folder `stored`. */
+export async function startStored(island: Cluster, stored: string, ...flags: string[]): Promise<void> {
+  const unpacked = join(island.folder, 'stored')
+  unpack(`${island.release}-${island.release === '2527c30' ? 'islands' : 'data'}.tar.gz`, unpacked)
+  if (island.mode === 'up') renameSync(join(unpacked, stored), island.dir)
+  else for (const name of NAMES) cpSync(join(unpacked, stored, name), island.folderOf(name), { recursive: true })
+  await island.start(...flags)
+}
+
+/**
+ * Ends a priest and waits until it is back.
+ * @param release its release from now on; without one, god starts it with its own
+ */
+export async function restart(island: Cluster, name: string, release?: string): Promise<void> {
+  await island.stopPriest(name)
+  const flags = island.mode === 'up' ? ['--god', island.ready.god] : []
+  if (release !== undefined) island.startPriest(name, { release, flags })
+  await island.becomes(name, 'is back', ({ president, lag }) => president !== null && lag === 0)
+}
+
+/** All priests have the same decrees and answers, as of the same decree. @returns the level that each names */
+export async function agree(island: Cluster): Promise<(number | undefined)[]> {
+  const all = await island.all('are at the same decree', ({ applied }, other) => applied === other.applied)
+  expect(all.map(({ law }) => law)).toEqual(all.map(() => all[0]?.law))
+  return all.map(({ level }) => level)
+}
+
+export async function untilRaised(island: Cluster): Promise<void> {
+  for (const name of NAMES) await island.becomes(name, 'has the level', ({ level }) => level === LATEST_LEVEL)
+}
+
+/**
+ * Watches the counter of the citizens. A released priest may send the state in place of changes that it has not kept,
+ * but no count may come twice, or be left out without that.
+ * @returns a function that waits until this count has arrived, and ends the watch
+ */
+export function consume(island: Cluster): (counted: number) => Promise<void> {
+  const citizen = island.citizen()
+  const [wrong, seen] = [[] as unknown[], { count: 0, changes: 0 }]
+  const watch = async () => {
+    for await (const event of citizen.watch({ key: 'counter' })) {
+      if (event.kind === 'seen') continue
+      const count = Number((event.kind === 'state' ? event.entries : event.changes)[0]?.value ?? 0)
+      if (event.kind === 'state' ? count < seen.count : count !== seen.count + 1) wrong.push([seen.count, event])
+      if (event.kind === 'change') seen.changes += 1
+      seen.count = count
+    }
+  }
+  watch().catch((error) => wrong.push(error))
+  return async (counted) => {
+    await eventually('the last count', () => seen.count >= counted || wrong.length > 0 || null).finally(() =>
+      citizen.close(),
+    )
+    expect({ wrong, count: seen.count }).toEqual({ wrong: [], count: counted })
+    expect(seen.changes).toBeGreaterThan(ROUNDS)
+  }
+}
