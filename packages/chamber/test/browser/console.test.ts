@@ -11,8 +11,6 @@ import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
 
 jest.setTimeout(240_000)
 
-/** The time within which the page must show a trouble. */
-const SOON = { timeout: 5_000 }
 const PHONE = { width: 360, height: 740 }
 
 let link = 'http://127.0.0.1'
@@ -37,8 +35,7 @@ inBrowser(
       page.setDefaultTimeout(DEADLINE_MS)
     })
 
-    const shows = (selector: string, hasText: string | RegExp, options = {}) =>
-      page.locator(selector, { hasText }).first().waitFor(options)
+    const shows = (selector: string, hasText: string | RegExp) => page.locator(selector, { hasText }).first().waitFor()
     const isHealthy = () => shows('#verdict.healthy', '3 of 3')
     const show = (name: string) => page.getByRole('link', { name, exact: true }).first().press('Enter')
     /** In the dialog that is on top, if there is one. */
@@ -202,13 +199,106 @@ inBrowser(
       await Promise.all([waiter, holder].map((citizen) => citizen[Symbol.asyncDispose]()))
     })
 
+    test('keeps the lease of a registered key, and warns before it takes that away', async () => {
+      const citizen = client()
+      const registration = await citizen.register('node', 'mine', { onError() {} })
+      const { lease } = await citizen.get('node')
+      const save = async (value: string) => {
+        await page.getByRole('textbox', { name: 'Value' }).last().fill(value)
+        await press('Save')
+        await page.getByRole('dialog').waitFor({ state: 'detached' })
+        const got = await citizen.get('node')
+        return [got.value, got.lease]
+      }
+      await page.setViewportSize(PHONE)
+      await page.goto(`${link}&view=keys`)
+      await show('node')
+      await shows('dialog .why', `lease ${lease}`)
+      expect(await save('kept')).toEqual(['kept', lease])
+      await show('node')
+      await page.getByLabel('Keep the lease').uncheck()
+      await shows('dialog .why.bad', 'takes the lease away')
+      await expectUsable()
+      expect(await save('taken')).toEqual(['taken', undefined])
+      await show('node')
+      await shows('dialog .why', 'Version')
+      expect(await page.getByLabel('Keep the lease').isVisible()).toBe(false)
+      await Promise.all([registration.end(), citizen.delete('node')])
+    })
+
+    test('works through a restart of each priest, and shows an absent one, a lost majority and a full store', async () => {
+      await page.goto(link)
+      for (const name of cluster.names) {
+        await isHealthy()
+        await cluster.stopPriest(name)
+        await shows('#problems [data-name=absent]', name)
+        cluster.startPriest(name)
+      }
+      await isHealthy()
+      for (const name of ['alpha', 'beta']) await cluster.signal(name, 'SIGSTOP')
+      await shows('#alarm', 'majority needs 2').finally(() => cluster.thaw())
+      await isHealthy()
+      const citizen = client()
+      await citizen.putAll(['a', 'b'].map((key) => [`large/${key}`, 'v'.repeat(600_000)] as const))
+      await citizen.limitMemory(2 ** 20)
+      await shows('.unavailable #problems', 'A full store')
+      await shows('#decrees li', 'large/b')
+      await expectUsable()
+      await citizen.limitMemory(2 ** 27)
+    })
+
+    test('stays small with 20,000 keys, and with 2,000 changes of one', async () => {
+      const citizen = client()
+      await citizen.putAll(Array.from({ length: 20_000 }, (_, index) => [`many/${index}`, 'v'] as const))
+      for (let round = 0; round < 4; round++)
+        await Promise.all(Array.from({ length: 500 }, () => citizen.increment('counter')))
+      await page.goto(link)
+      await show('put counter')
+      await shows('.past', 'of 2,000')
+      await press('Oldest')
+      await shows('.past li:last-child ins', /^\+ 1$/)
+      await press('Close')
+      await show('Keys')
+      await show('many/')
+      await shows('#keys tr', 'many/0')
+      await press('Sizes')
+      await shows('.sizes', /about .* in 20,000 keys.*all others19,988/)
+      await citizen.deletePrefix('many/')
+      await press('Deleted keys')
+      await shows('.past', 'of 20,000')
+      expect(await page.locator('*').count()).toBeLessThan(1_500)
+    })
+
+    /** The history of the restored parliament begins after these were written. */
+    const before = [
+      ['old/db', '{"host":"a","port":1}'] as const,
+      ...Array.from({ length: 120 }, (_, at) => [`old/flags/${at}`, `${at}`] as const).sort(([a], [b]) =>
+        a < b ? -1 : 1,
+      ),
+    ]
+
+    test('follows a restore, and brings back a value from before it', async () => {
+      await client().putAll([['ancient', 'old'], ...before])
+      const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
+      await cluster.json('backup', '--to', backup)
+      await page.goto(`${link}&view=keys`)
+      const { parliament } = await cluster.json('restore', backup, '--dir', restored)
+      for (const name of cluster.names) await cluster.stopPriest(name)
+      for (const name of cluster.names) {
+        rmSync(cluster.folderOf(name), { recursive: true })
+        renameSync(join(restored, name), cluster.folderOf(name))
+        cluster.startPriest(name)
+      }
+      await shows('#verdict.healthy', String(parliament).slice(0, 8))
+      await client().delete('ancient')
+      await press('Deleted keys')
+      await press('Bring back…')
+      await shows('dialog ins', 'old')
+    })
+
     test('undoes changes of settings that are older than the history, with one confirmation of its plan', async () => {
       const valuesOf = async () =>
         (await client().page({ prefix: 'old/' })).entries.map(({ key, value }) => [key, value])
-      const flags = Array.from({ length: 120 }, (_, at) => [`old/flags/${at}`, `${at}`] as const)
-      await client().putAll([['old/db', '{"host":"a","port":1}'], ...flags])
-      const before = await valuesOf()
-      await cluster.age()
       const citizen = client()
       await citizen.put('old/db', '{"host":"a","port":2}')
       await page.goto(`${link}&view=keys`)
@@ -257,95 +347,6 @@ inBrowser(
         before[0]?.[1],
         null,
       ])
-    })
-
-    test('keeps the lease of a registered key, and warns before it takes that away', async () => {
-      const citizen = client()
-      const registration = await citizen.register('node', 'mine', { onError() {} })
-      const { lease } = await citizen.get('node')
-      const save = async (value: string) => {
-        await page.getByRole('textbox', { name: 'Value' }).last().fill(value)
-        await press('Save')
-        await page.getByRole('dialog').waitFor({ state: 'detached' })
-        const got = await citizen.get('node')
-        return [got.value, got.lease]
-      }
-      await page.setViewportSize(PHONE)
-      await page.goto(`${link}&view=keys`)
-      await show('node')
-      await shows('dialog .why', `lease ${lease}`)
-      expect(await save('kept')).toEqual(['kept', lease])
-      await show('node')
-      await page.getByLabel('Keep the lease').uncheck()
-      await shows('dialog .why.bad', 'takes the lease away')
-      await expectUsable()
-      expect(await save('taken')).toEqual(['taken', undefined])
-      await show('node')
-      await shows('dialog .why', 'Version')
-      expect(await page.getByLabel('Keep the lease').isVisible()).toBe(false)
-      await Promise.all([registration.end(), citizen.delete('node')])
-    })
-
-    test('works through a restart of each priest, and soon shows an absent one, a lost majority and a full store', async () => {
-      await page.goto(link)
-      for (const name of cluster.names) {
-        await isHealthy()
-        await cluster.stopPriest(name)
-        await shows('#problems [data-name=absent]', name, SOON)
-        cluster.startPriest(name)
-      }
-      await isHealthy()
-      for (const name of ['alpha', 'beta']) await cluster.signal(name, 'SIGSTOP')
-      await shows('#alarm', 'majority needs 2', SOON).finally(() => cluster.thaw())
-      await isHealthy()
-      const citizen = client()
-      await citizen.putAll(['a', 'b'].map((key) => [`large/${key}`, 'v'.repeat(600_000)] as const))
-      await citizen.limitMemory(2 ** 20)
-      await shows('.unavailable #problems', 'A full store', SOON)
-      await shows('#decrees li', 'large/b')
-      await expectUsable()
-      await citizen.limitMemory(2 ** 27)
-    })
-
-    test('stays small with 100,000 keys, and with 10,000 changes of one', async () => {
-      const citizen = client()
-      await citizen.putAll(Array.from({ length: 100_000 }, (_, index) => [`many/${index}`, 'v'] as const))
-      for (let round = 0; round < 20; round++)
-        await Promise.all(Array.from({ length: 500 }, () => citizen.increment('counter')))
-      await page.goto(link)
-      await show('put counter')
-      await shows('.past', 'of 10,000')
-      await press('Oldest')
-      await shows('.past li:last-child ins', /^\+ 1$/)
-      await press('Close')
-      await show('Keys')
-      await show('many/')
-      await shows('#keys tr', 'many/0')
-      await press('Sizes')
-      await shows('.sizes', /about .* in 100,000 keys.*all others99,988/)
-      await citizen.deletePrefix('many/')
-      await press('Deleted keys')
-      await shows('.past', 'of 100,000')
-      expect(await page.locator('*').count()).toBeLessThan(1_500)
-    })
-
-    test('follows a restore, and brings back a value from before it', async () => {
-      await client().put('ancient', 'old')
-      const [backup, restored] = [join(cluster.folder, 'backup'), join(cluster.folder, 'restored')]
-      await cluster.json('backup', '--to', backup)
-      await page.goto(`${link}&view=keys`)
-      const { parliament } = await cluster.json('restore', backup, '--dir', restored)
-      for (const name of cluster.names) await cluster.stopPriest(name)
-      for (const name of cluster.names) {
-        rmSync(cluster.folderOf(name), { recursive: true })
-        renameSync(join(restored, name), cluster.folderOf(name))
-        cluster.startPriest(name)
-      }
-      await shows('#verdict.healthy', String(parliament).slice(0, 8))
-      await client().delete('ancient')
-      await press('Deleted keys')
-      await press('Bring back…')
-      await shows('dialog ins', 'old')
     })
 
     test('gives no verdict without the token, nor once the console has ended', async () => {

@@ -315,7 +315,7 @@ inBrowser('the live page', isHere, (newPage) => {
     const file = join(mkdtempSync(join(tmpdir(), 'parliament-secret-')), 'secret')
     writeFileSync(file, secret)
     try {
-      await guarded.start('--secret-file', file, '--messagebook')
+      await guarded.start('--priests', '1', '--secret-file', file, '--messagebook')
       await page.goto(String(guarded.up.said[0]?.chamber))
       const tell = async (text: string) => {
         await page.getByLabel('Secret').fill(text)

@@ -1,88 +1,17 @@
-import { join } from 'node:path'
-import { setTimeout as pause } from 'node:timers/promises'
-import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import type { Process } from '../../../../testing/processes/process.js'
+import { lastThroughTroubles } from './lasting-calls.js'
 
-const OUTAGE_MS = 60_000
 const cluster = new Cluster()
 afterAll(() => cluster.remove())
 
-test('five instances lead, register and consume through kills, freezes and an outage of a minute', async () => {
-  await cluster.start()
-  const citizen = cluster.citizen(undefined, { deadlineMs: 30_000 })
-  const instances = new Map<string, Process>()
-  function start(me: string) {
-    const options = JSON.stringify({ at: cluster.urls, ...cluster.access, failFast: me < 'd' })
-    instances.set(
-      me,
-      cluster.launch([
-        'nice',
-        process.execPath,
-        join(__dirname, '../../../../testing/processes/service-instance.js'),
-        me,
-        options,
-      ]),
-    )
-  }
-  const comes = (what: string, is: () => Promise<boolean>) => eventually(what, async () => (await is()) || null, 60_000)
-  let orders = 0
-  /** Waits until a later leader than that of this token writes. */
-  async function leaderAfter(token: number) {
-    await citizen.putAll(Array.from({ length: 100 }, () => [`orders/${orders++}`, '']))
-    const look = async () => {
-      const [holder] = (await citizen.lockStatus('leader')).holders
-      const isAtWork =
-        holder !== undefined && holder.token > token && (await citizen.get('term')).value === `${holder.token}`
-      return isAtWork ? { ...holder, instance: instances.get(holder.value) as Process } : null
-    }
-    return await eventually('a new leader', look, 60_000)
-  }
-  const allAreListed = () =>
-    comes('the list of services', async () => {
-      const { entries } = await citizen.page({ prefix: 'services/' })
-      return `${entries.map(({ value }) => value)}` === `${[...instances.values()].map(({ pid }) => pid)}`
-    })
+/** Its timers go on running, for longer than its leases last, and it warns. */
+async function bearsOutage(instance: Process): Promise<void> {
+  const goal = instance.count('"tick"') + 40
+  const hasBorne = () => instance.count('"tick"') >= goal && instance.stderr.includes('PAXON_RETRYING')
+  await instance.until('more ticks and a warning', () => hasBorne() || undefined, 60_000)
+}
 
-  for (const me of 'abcde') start(me)
-  await allAreListed()
-  await comes('the cursor', async () => (await citizen.get('counter')).value !== null)
-  const frozen = await leaderAfter(0)
-  frozen.instance.kill('SIGSTOP')
-  await cluster.signal(await cluster.president(), 'SIGSTOP')
-  const killed = await leaderAfter(frozen.token)
-  cluster.thaw()
-  frozen.instance.kill('SIGCONT')
-  await frozen.instance.says('fenced')
-  const president = await cluster.president()
-  await Promise.all([killed.instance.stop('SIGKILL'), cluster.stopPriest(president, 'SIGKILL')])
-  start(killed.value)
-  const last = await leaderAfter(killed.token)
-  await allAreListed()
-
-  const absent = [president, await cluster.president(president)]
-  for (const name of absent) await cluster.stopPriest(name, 'SIGKILL')
-  const begunAt = Date.now()
-  await pause(OUTAGE_MS)
-  for (const { said } of instances.values()) {
-    const ticks = [...said.map(({ at }) => Number(at)).filter((at) => at > begunAt), Date.now()]
-    expect(Math.max(...ticks.map((at, i) => at - (ticks[i - 1] ?? begunAt)))).toBeLessThan(4_000)
-  }
-  for (const name of absent) cluster.startPriest(name)
-  const gone = await leaderAfter(last.token)
-  await gone.instance.stop('SIGKILL')
-  instances.delete(gone.value)
-  await leaderAfter(gone.token)
-  await allAreListed()
-  await comes('the count', async () => (await citizen.get('count')).value === `${orders}`)
-
-  const terms: number[] = []
-  for await (const { value } of citizen.history({ key: 'term' })) terms.push(Number(value))
-  expect(terms).toEqual(terms.toSorted((a, b) => a - b))
-  expect(new Set(terms).size).toBeGreaterThanOrEqual(5)
-  expect(instances.size).toBe(4)
-  for (const { hasEnded, stderr } of instances.values()) {
-    const others = stderr.split('\n').filter((line) => !/\[PAXON_RETRYING\]|--trace-warnings|^$/.test(line))
-    expect([hasEnded, others, stderr]).toEqual([false, [], expect.stringContaining('PAXON_RETRYING')])
-  }
+test('three instances lead, register and consume through kills, freezes and an outage', async () => {
+  await lastThroughTroubles(cluster, 'bcd', async (instances) => void (await Promise.all(instances.map(bearsOutage))))
 }, 300_000)

@@ -1,12 +1,11 @@
 import { spawn } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { type AddressInfo, createServer } from 'node:net'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { diskOf, FOUNDING, founded, sound } from '../../../../testing/archive/island.js'
 import { eventually } from '../../../../testing/eventually.js'
 import { openMutePriest } from './mute-priest.js'
-import { Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.js'
 
 /**
  * What commands read from stdin, and what they print: on a terminal, into pipes, and where nobody reads or there is no
@@ -30,8 +29,6 @@ function writeLog(text: string): void {
 describe('on a terminal', () => {
   const ESCAPE = '\u001b['
   const COLOURS = new RegExp(`${ESCAPE.replace('[', '\\[')}\\d+m`, 'g')
-  /** Runs a command on a pseudo terminal, with `script` of util-linux, which every Debian has. */
-  const onTerminal = (words: string) => `exec script --quiet --return --command "'$0' '$1' ${words}" /dev/null`
 
   /** `logs -` makes a log readable wherever it prints to. */
   async function shown(pipe: string, env: { readonly NO_COLOR: string }): Promise<string> {
@@ -63,43 +60,6 @@ describe('on a terminal', () => {
     expect(await watching.line(`${ESCAPE}J${ESCAPE}H`)).toMatch(heading)
     watching.kill('SIGTERM')
     expect((await watching.ended).stdout).toContain(`${line}${ESCAPE}K`)
-  })
-
-  test('a command says early that nobody answers, or that there is no majority, and goes on trying', async () => {
-    const asking = terminal.start([], { shell: onTerminal('get x --at ws://127.0.0.1:1 --deadline 10m') })
-    expect(await asking.line('ws://127.0.0.1:1')).toContain('600 s')
-    asking.kill('SIGTERM')
-
-    const up = terminal.start(['up', '--priests', '2', '--port', '0', '--json'])
-    await up.line('ready')
-    await terminal.json(['absent', 'beta'])
-    const writing = terminal.start([], { shell: onTerminal('put x 3 --deadline 10m --json') })
-    // A watch needs no majority, and has no deadline once it is served.
-    const watching = terminal.start([], { shell: onTerminal('watch x') })
-    expect(await watching.line('absent')).toContain('x')
-    expect(await writing.line('alpha')).toContain('president')
-    await pause(3_000)
-    watching.kill('SIGTERM')
-    // It may say so while it waits for a majority to confirm its first state.
-    expect((await watching.ended).stdout).not.toMatch(/absent.*president/s)
-    await terminal.json(['present', 'beta'])
-    expect(await writing.line('decree')).toContain('version')
-  })
-
-  test('a command that waits for a lock does not say that nobody answers, although frozen priests come first', async () => {
-    const priest = await terminal.raiseOnePriest()
-    const frozen = [createServer(), createServer()]
-    try {
-      for (const server of frozen) await new Promise<void>((done) => server.listen(0, '127.0.0.1', done))
-      const urls = frozen.map((server) => `ws://127.0.0.1:${(server.address() as AddressInfo).port}`)
-      const at = [...urls, priest.url].map((url) => `--at ${url}`).join(' ')
-      const holding = terminal.start(['lock', 'l', '--', 'sh', '-c', 'echo held; sleep 60'])
-      await holding.line('held')
-      const waiting = terminal.run([], { shell: onTerminal(`lock l ${at} --wait 5s -- true`) })
-      expect(await waiting).toMatchObject({ code: 5, stdout: expect.not.stringContaining('no priest') })
-    } finally {
-      for (const server of frozen) server.close()
-    }
   })
 
   test("a priest's log is readable, and without a terminal it is printed as it is", async () => {
