@@ -9,7 +9,7 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { Terminal } from './terminal.js'
 
-/** The history under `serve`, when disks are replaced and priests are away. */
+/** The history under `serve`, when priests are away and disks are replaced. The first test ages the parliament. */
 
 jest.setTimeout(180_000)
 
@@ -17,23 +17,26 @@ const terminal = Terminal.forEachTest()
 const PARCELS = ['paid', 'shipped', null]
 let cluster: Cluster
 let shop: Citizen
-beforeEach(async () => {
+beforeAll(async () => {
   cluster = new Cluster({ deadlineMs: 60_000, spawn: { env: { ...process.env, PARLIAMENT_HISTORY: '4MiB' } } })
   await cluster.start()
   shop = cluster.citizen(undefined, { deadlineMs: 60_000 })
 })
-afterEach(() => cluster.remove())
+afterAll(() => cluster.remove())
 
 const backUp = async () => {
   for await (const _ of shop.backup());
 }
 
-/** Writes other keys until these priests have cut their ledgers beyond a decree. */
-async function age(names: readonly string[], beyond = 1): Promise<void> {
+const deleteOften = (count: number) => Promise.all(Array.from({ length: count }, () => shop.delete('other')))
+
+/** Writes other keys until these priests have cut their ledgers beyond a decree that is at most 100 ahead. */
+async function age(names: readonly string[], beyond: number): Promise<void> {
+  // A ledger is cut by whole pages, and keeps its last 8,192 decrees. So that decree must not share a page with these.
+  await deleteOften(100)
   for (let round = 0; round < 20; round++) {
     for (let i = 0; i < 6; i++) await shop.put('other', 'x'.repeat(500_000))
-    for (let i = 0; i < (round === 0 ? 17 : 1); i++)
-      await Promise.all(Array.from({ length: 500 }, () => shop.delete('other')))
+    for (let i = 0; i < (round === 0 ? 17 : 1); i++) await deleteOften(500)
     await backUp()
     if ((await cluster.statuses([...names])).every((status) => (status?.keptFrom ?? 0) > beyond)) return
   }
@@ -79,35 +82,6 @@ async function start(name: string, ...flags: string[]): Promise<void> {
   await cluster.becomes(name, 'a voter', ({ state, applied }) => state === 'legislator' && applied >= decree)
 }
 
-test('a consumer gets every change at each priest and over HTTP, after all disks were replaced in turn', async () => {
-  await age(cluster.names)
-  const after = await sendParcel()
-  await shop.put('consumer', after)
-  await cluster.json('backup', '--to', join(cluster.diskOf('alpha'), 'now.backup'))
-  for (const name of cluster.names) {
-    await cluster.stopPriest(name)
-    rmSync(cluster.diskOf(name), { recursive: true })
-    await start(name)
-  }
-  for (const name of cluster.names) {
-    expect(await consumed(cluster.citizen(name).watch({ key: 'parcel' }, { after }))).toEqual(PARCELS)
-    expect(await consumed(overHttp(name, after))).toEqual(PARCELS)
-  }
-  const [handled, done] = [new Set<unknown>(), new AbortController()]
-  await shop.consume(
-    'consumer',
-    { key: 'parcel' },
-    (changes) => {
-      for (const { value } of changes) handled.add(value)
-      if (handled.has(null)) done.abort()
-    },
-    { signal: done.signal },
-  )
-  expect([...handled]).toEqual(PARCELS)
-  expect((await cluster.run('history', 'parcel')).said.map(({ value }) => value)).toEqual(PARCELS)
-  expect(await consumed(overHttp('alpha', 0))).toEqual(['state'])
-})
-
 test('a priest that was off for long keeps its archive, and its door gets the missing changes from the others', async () => {
   await cluster.stopPriest('gamma')
   await start('gamma', '--history', 'all')
@@ -134,4 +108,32 @@ test('a priest that was off for long keeps its archive, and its door gets the mi
   const before = (number: number) => ['export', folder, 'parcel', '--before', `${number}`]
   expect(await terminal.json(before(decree + 1))).toMatchObject([{ value: 'early' }])
   expect(await terminal.run(before(decree + 100))).toMatchObject({ code: 2, stdout: '' })
+})
+
+test('a consumer gets every change at each priest and over HTTP, after all disks were replaced in turn', async () => {
+  const after = await sendParcel()
+  await shop.put('consumer', after)
+  await cluster.json('backup', '--to', join(cluster.diskOf('alpha'), 'now.backup'))
+  for (const name of cluster.names) {
+    await cluster.stopPriest(name)
+    rmSync(cluster.diskOf(name), { recursive: true })
+    await start(name)
+  }
+  for (const name of cluster.names) {
+    expect(await consumed(cluster.citizen(name).watch({ key: 'parcel' }, { after }))).toEqual(PARCELS)
+    expect(await consumed(overHttp(name, after))).toEqual(PARCELS)
+  }
+  const [handled, done] = [new Set<unknown>(), new AbortController()]
+  await shop.consume(
+    'consumer',
+    { key: 'parcel' },
+    (changes) => {
+      for (const { value } of changes) handled.add(value)
+      if (handled.has(null)) done.abort()
+    },
+    { signal: done.signal },
+  )
+  expect([...handled]).toEqual(PARCELS)
+  expect((await cluster.run('history', 'parcel', '--after', after)).said.map(({ value }) => value)).toEqual(PARCELS)
+  expect(await consumed(overHttp('alpha', 0))).toEqual(['state'])
 })
