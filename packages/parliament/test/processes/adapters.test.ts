@@ -22,7 +22,7 @@ beforeAll(async () => {
   citizen = island.citizen()
 })
 afterAll(async () => {
-  for (const host of hosts) host.kill()
+  await Promise.all(hosts.map((host) => host.kill('SIGKILL') && once(host, 'exit')))
   await OpenFeature.close()
   citizen?.close()
   await island.remove()

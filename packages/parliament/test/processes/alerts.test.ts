@@ -10,10 +10,11 @@ import type { Host, HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 import { samplesOf } from '../../../../testing/scrape.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
 import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 /**
- * Each alert is tested with its cause. Real priests suffer it for minutes of simulated time, and promtool runs the
+ * Each alert is tested with its cause. Real priests suffer it in simulated time, and promtool runs the
  * rules as they are shipped over what they were scraped for.
  */
 
@@ -21,6 +22,8 @@ const NAMES = ['alpha', 'beta', 'gamma']
 const RULES = join(MONITORING, 'alerts.yml')
 const SCRAPE_S = 15
 const SCRAPES = 12
+/** After so many scrapes all has followed from a cause that is not repeated, and further ones would be the same. */
+const SETTLED_SCRAPES = 3
 
 interface Scene {
   readonly island: Island
@@ -35,7 +38,7 @@ interface Cause {
   /** All alerts that fire in the end. */
   readonly fires: readonly string[]
   readonly options?: () => HostOptions
-  /** For how many more scrapes all stays as it was at the last one. */
+  /** How many more scrapes the alert needs, in which all stays as it was. */
   readonly staysFor?: number
   readonly once?: (scene: Scene) => unknown
   /** Between two scrapes. */
@@ -70,7 +73,10 @@ const CAUSES: readonly Cause[] = [
   {
     what: 'the limit of the store is as large as the heap',
     fires: ['PaxonMemoryTooSmall'],
-    once: ({ island, citizen }) => settled(island, citizen.limitMemory(2 ** 32)),
+    once: async ({ island, citizen }) => {
+      await settled(island, citizen.limitMemory(2 ** 32))
+      expectWarnings('PAXON_MEMORY_LIMIT')
+    },
   },
   {
     what: 'a priest cannot use its files',
@@ -193,7 +199,7 @@ async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ 
   const scene = { island, president, follower, citizen: citizenOf(island, NAMES) }
   const scrapes = [await scrapeAll(island)]
   await once?.(scene)
-  for (let scrape = 0; scrape < SCRAPES; scrape++) {
+  for (let scrape = 0; scrape < (again ? SCRAPES : SETTLED_SCRAPES); scrape++) {
     const end = island.clock.now() + SCRAPE_S * 1_000
     await again?.(scene, scrape)
     while (island.clock.now() < end) {
@@ -202,7 +208,7 @@ async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ 
     }
     scrapes.push(await scrapeAll(island))
   }
-  scrapes.push(...Array(staysFor).fill(scrapes.at(-1)))
+  scrapes.push(...Array(1 + SCRAPES + staysFor - scrapes.length).fill(scrapes.at(-1)))
   const all = new Set(scrapes.flatMap((samples) => [...samples.keys()]))
   return [...all].map((series) => ({ series, values: scrapes.map((at) => at.get(series) ?? 'stale').join(' ') }))
 }

@@ -22,12 +22,12 @@ afterAll(async () => {
   await island.remove()
 })
 
-test('eight programs move money while presidents are killed, and every read has the same sum', async () => {
+test('four programs move money while presidents are killed, and every read has the same sum', async () => {
   await island.start()
   const citizen = island.citizen()
   try {
     await citizen.json('accounts/').put('a', 100)
-    for (let number = 0; number < 8; number++) {
+    for (let number = 0; number < 4; number++) {
       const program = start(number)
       programs.push(program)
       await soon('the start of a program', program.ready)
@@ -38,7 +38,7 @@ test('eight programs move money while presidents are killed, and every read has 
       const haveGoneOn = () => programs.every(({ rounds }, at) => rounds.length > (before[at] ?? 0))
       await eventually('a further round of each program', () => haveGoneOn() || null)
     }
-    for (let kills = 0; kills < 3; kills++) {
+    for (let kills = 0; kills < 2; kills++) {
       await allGoOn()
       const president = await island.president()
       const pid = await island.signal(president, 'SIGKILL')

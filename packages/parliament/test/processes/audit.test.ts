@@ -92,7 +92,7 @@ test('a ledger that was changed by hand is a violation: exit code 1', async () =
 test('a messagebook that was renamed goes on in a new file, and an audit finds no violation in that', async () => {
   const rotated = new Cluster({ mode: 'up' })
   try {
-    await rotated.start('--messagebook')
+    await rotated.start('--priests', '1', '--messagebook')
     await rotated.run('decree', 'put', 'x', '1')
     const book = join(rotated.dir, await rotated.president(), 'messagebook.jsonl')
     renameSync(book, `${book}.1`)

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { writeUrl } from '@paxon/wire'
 import { Authority } from '../../../../testing/messenger/authority.js'
-import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
 
 jest.setTimeout(60_000)
 
@@ -30,10 +30,9 @@ test.each([
 ])('chamber, with a god that %s', async (_, facts, flags, code, text) => {
   const god = createServer((_request, response) => response.end(facts ? JSON.stringify(facts) : 'not found'))
   await once(god.listen(0, '127.0.0.1'), 'listening')
-  const words = [PROGRAM, 'chamber', '--god', `ws://127.0.0.1:${(god.address() as AddressInfo).port}`, ...flags]
-  const ended = await new Promise<{ code: unknown; output: string }>((resolve) =>
-    execFile(process.execPath, words, (error, out, err) => resolve({ code: error?.code ?? 0, output: out + err })),
-  )
+  const args = ['chamber', '--god', `ws://127.0.0.1:${(god.address() as AddressInfo).port}`, ...flags]
+  const { stdout, stderr, ...end } = await runShort({ args, cwd: folder })
+  const ended = { ...end, output: stdout + stderr }
   god.close()
   expect(ended).toEqual({ code, output: expect.stringContaining(text) })
   expect(ended.output.includes(SECRET)).toBe(text.includes(SECRET))

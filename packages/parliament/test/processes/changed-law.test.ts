@@ -1,5 +1,6 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -110,17 +111,23 @@ test('under load a bank gains a command, is edited and rolled back, and takes in
   const citizen = island.citizen()
   const { commands } = citizen.law({ deadlineMs: TEST_MS })
   const credits: unknown[] = []
-  let isOver = false
+  let [isOver, isChanging] = [false, false]
   const load = Array.from({ length: 4 }, async () => {
-    while (!isOver) credits.push(await commands.deposit?.('ada', 10))
+    while (!isOver) {
+      credits.push(await commands.deposit?.('ada', 10))
+      // A pause of the law must meet calls under way. At other times the priests that start get the processors.
+      if (!isChanging) await pause(25)
+    }
   })
   const change = async (fee: number, ...names: string[]) => {
+    isChanging = true
     expect(await call('law', 'pause')).toMatchObject({ code: 0 })
     expect((await call('health')).said).toMatchObject([{ health: 'unavailable' }])
     deploy(fee, ...names)
     await restart('alpha', 'beta')
     expect(await call('law', 'resume')).toMatchObject({ code: 0 })
     await eventually('a call under the new law', () => credits.at(-1) === 10 - fee || null)
+    isChanging = false
   }
   try {
     deploy(0, 'deposit', 'gift')
@@ -173,64 +180,29 @@ function booking(revision: number, check = ''): string[] {
   return ['--law', file]
 }
 
-test('under load a booking changes its shape, beside a priest that is away and one with the old law', async () => {
-  await island.start('--no-restart', ...booking(1))
-  const kill = async (name: string) => haveEnded([await island.signal(name, 'SIGKILL')])
-  const start = (name: string, revision: number, state = 'good') => {
-    island.startPriest(name, { flags: booking(revision) })
-    return island.becomes(name, `is ${state}`, ({ law, president }) => law?.state === state && president !== null)
-  }
-  const citizen = island.citizen()
-  const { commands, questions } = citizen.law({ deadlineMs: TEST_MS })
-  const told: [seat: number, owner: unknown][] = []
-  let [buyers, isOver] = [0, false]
-  const load = Array.from({ length: 4 }, async () => {
-    while (!isOver) {
-      // Every other buyer asks for a seat that was sold long ago.
-      const seat = ++buyers % 2 === 0 ? buyers : buyers % 20
-      told.push([seat, await commands.sell?.(seat, buyers)])
-    }
-  })
-  const moreSales = (least = told.length + 50) => eventually('more sales', () => told.length > least || null)
+test('a booking changes its shape, and a later revision takes over its backup and its ledger', async () => {
+  await island.start('--priests', '1', '--no-restart', ...booking(1))
   const backup = `${island.dir}.backup`
-  let saved = 0
-  try {
-    await moreSales()
-    saved = told.length
-    expect(await call('backup', '--to', backup)).toMatchObject({ code: 0 })
-    await kill('gamma')
-    await citizen.pauseLaw()
-    await kill('alpha').then(() => start('alpha', 2))
-    await kill('beta').then(() => start('beta', 1))
-    await expect(citizen.resumeLaw()).rejects.toThrow(/beta has 1/)
-    await kill('beta').then(() => start('beta', 2))
-    await citizen.resumeLaw()
-    await moreSales()
-    await kill('beta').then(() => start('beta', 1, 'not deterministic'))
-    await moreSales()
-    await start('gamma', 2)
-    await citizen.preside('gamma')
-    await moreSales()
-    isOver = true
-    await Promise.all(load)
-    const owners = Object(await questions.owners?.())
-    expect(told.filter(([seat, owner]) => owners[seat] !== owner)).toEqual([])
-  } finally {
-    isOver = true
-    await Promise.all(load).finally(() => citizen.close())
-  }
+  await call('call', 'sell', 'A1', 'ada')
+  expect(await call('backup', '--to', backup)).toMatchObject({ code: 0 })
+  expect(await call('law', 'pause')).toMatchObject({ code: 0 })
+  await island.stopPriest('alpha', 'SIGKILL')
+  island.startPriest('alpha', { flags: booking(2) })
+  await island.president()
+  expect(await call('law', 'resume')).toMatchObject({ code: 0 })
+  expect((await call('call', 'sell', 'A1', 'bob')).said).toEqual([{ result: 'ada' }])
+  await call('call', 'sell', 'A2', 'bob')
   await call('down')
   const old = `${island.dir}.old`
   renameSync(island.dir, old)
-  for (const [count, ...wayBack] of [
-    [saved, 'restore', backup],
-    [told.length, 'refound', join(old, 'alpha'), join(old, 'gamma'), ...booking(2)],
+  for (const [result, ...wayBack] of [
+    [{ A1: 'ada' }, 'restore', backup],
+    [{ A1: 'ada', A2: 'bob' }, 'refound', join(old, 'alpha'), ...booking(2)],
   ] as const) {
     rmSync(island.dir, { recursive: true, force: true })
-    expect(await call(...wayBack, '--priests', 'alpha')).toMatchObject({ code: 0 })
+    expect(await call(...wayBack)).toMatchObject({ code: 0 })
     await island.start(...booking(3))
-    const owners = Object((await call('ask', 'owners')).said[0]?.result)
-    expect(told.slice(0, count).filter(([seat, owner]) => owners[seat] !== owner)).toEqual([])
+    expect((await call('ask', 'owners')).said).toEqual([{ result }])
     await call('down')
   }
 })

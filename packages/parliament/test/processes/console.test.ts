@@ -8,6 +8,7 @@ import { CITIZEN_VERSIONS, decodeReplies, encodeRequests, SUBPROTOCOL } from '@p
 import WebSocket from 'ws'
 import { TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
+import { run } from '../../../../testing/processes/command-server.js'
 
 jest.setTimeout(TEST_MS)
 
@@ -87,11 +88,8 @@ test('it relays with the rights of its URL, tells no secret, and ends at Ctrl-C'
 })
 
 test('it does not start with a wrong secret, a priest that it cannot verify, or a port that it cannot have', async () => {
-  const errorOf = async (...flags: string[]) => {
-    const running = cluster.spawn('console', '--at', cluster.urlOf('alpha'), ...flags)
-    await running.end()
-    return running.said[0]?.error
-  }
+  const errorOf = async (...flags: string[]) =>
+    (await run('console', '--at', cluster.urlOf('alpha'), ...flags)).said[0]?.error
   const [secret, wrong] = [join(cluster.charter, 'secret'), join(cluster.folder, 'wrong')]
   writeFileSync(wrong, `0${readFileSync(secret, 'utf8')}`)
   expect(await errorOf('--secret-file', wrong, '--tls-ca', join(cluster.charter, 'ca.crt'))).toMatchObject({

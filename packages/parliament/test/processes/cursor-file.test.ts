@@ -2,12 +2,12 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { programOf } from '../../../../testing/processes/releases.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 
 const cluster = new Cluster({ count: 1 })
 const file = join(cluster.folder, 'cursor')
 const watch = (...words: string[]) =>
-  cluster.launch([process.execPath, programOf(), 'watch', 'a', '--cursor-file', file, ...cluster.target, ...words])
+  cluster.launch([process.execPath, PROGRAM, 'watch', 'a', '--cursor-file', file, ...cluster.target, ...words])
 const stored = (decree: number) =>
   eventually('the cursor', () => readFileSync(file, 'utf8').endsWith(`.${decree}\n`) || null)
 

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { setTimeout as pause } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import type { Bank } from '../../../../testing/law/bank.js'
@@ -97,7 +98,7 @@ test('it keeps its sum through killed presidents, snapshots, a new priest and a 
   for (const name of ACCOUNTS) await commands.deposit(name, 100).then(() => add(name, 100))
   let [calls, isOver] = [0, false]
   const moving = ACCOUNTS.map(async (from) => {
-    while (!isOver) {
+    for (; !isOver; await pause(25)) {
       const [to, amount] = [`account ${++calls % 7}`, 1 + (calls % 60)]
       try {
         await commands.transfer(from, to, amount)

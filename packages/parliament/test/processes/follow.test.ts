@@ -1,8 +1,6 @@
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { TEST_MS } from '../../../../testing/eventually.js'
-import { Cluster } from '../../../../testing/processes/cluster.js'
-import { haveEnded } from '../../../../testing/processes/machine.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)
@@ -10,13 +8,19 @@ jest.setTimeout(TEST_MS)
 const lineOf = (n: number) => `${JSON.stringify({ level: 30, time: n, priest: 'alpha', msg: 'x'.repeat(80), n })}\n`
 const linesOf = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => lineOf(from + i)).join('')
 
-test('logs -f NAME prints each line once, including those that come while it prints the old ones', async () => {
-  const terminal = new Terminal()
-  const folder = terminal.path('island', 'alpha')
+const terminal = Terminal.forEachTest()
+
+/** Of its two priests only alpha has a folder. */
+function writeIsland(): void {
   const priests = ['alpha', 'beta'].map((name) => ({ name, url: null, pid: null }))
-  mkdirSync(folder, { recursive: true })
+  mkdirSync(terminal.path('island', 'alpha'), { recursive: true })
   const island = { parliament: null, god: 'ws://127.0.0.1:4700', pid: null, priests }
   writeFileSync(terminal.path('island', 'island.json'), JSON.stringify(island))
+}
+
+test('logs -f NAME prints each line once, including those that come while it prints the old ones', async () => {
+  writeIsland()
+  const folder = terminal.path('island', 'alpha')
   // Printing so many lines takes longer than the pause between two new ones.
   let last = 30_000
   writeFileSync(join(folder, 'log.1.jsonl'), linesOf(1, 10_000))
@@ -38,24 +42,15 @@ test('logs -f NAME prints each line once, including those that come while it pri
     expect(told).toEqual(Array.from({ length: last }, (_, i) => i + 1))
   } finally {
     clearInterval(writes)
-    await terminal.clear()
   }
 })
 
 test('logs -f follows all priests, even one that has no log yet', async () => {
-  const island = new Cluster({ mode: 'up' })
-  try {
-    const { god } = await island.start('--log-level', 'info', '--no-restart')
-    await island.president()
-    await haveEnded([await island.signal('beta', 'SIGKILL')])
-    const log = join(island.dir, 'beta', 'log.jsonl')
-    rmSync(log)
-    const follower = island.spawn('logs', '-f', '--dir', island.dir)
-    await follower.says(({ priest }) => priest === 'alpha')
-    expect(follower.said.find(({ priest, event }) => priest === 'beta' && event === 'entered')).toBeUndefined()
-    island.startPriest('beta', { flags: ['--god', god, '--log-file', log] })
-    await follower.says(({ priest, event }) => priest === 'beta' && event === 'entered')
-  } finally {
-    await island.remove()
-  }
+  writeIsland()
+  writeFileSync(terminal.path('island/alpha/log.jsonl'), lineOf(1))
+  const follower = terminal.start(['logs', '-f', '--json'])
+  await follower.says(({ n }) => n === 1)
+  mkdirSync(terminal.path('island/beta'))
+  writeFileSync(terminal.path('island/beta/log.jsonl'), lineOf(2).replace('alpha', 'beta'))
+  expect(await follower.says(({ priest }) => priest === 'beta')).toMatchObject({ n: 2 })
 })

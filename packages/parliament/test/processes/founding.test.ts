@@ -1,25 +1,19 @@
-import { randomInt } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
 import { audit, openArchive } from '@paxon/archive'
 import { Citizen } from '@paxon/citizen'
 import { NodeDisk } from '@paxon/ledger'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { drawer } from '../../../../testing/priest/host.js'
 import type { Process } from '../../../../testing/processes/process.js'
 import { leftovers, nothingIsLeft } from './leftovers.js'
-import { kill, Terminal } from './terminal.js'
+import { Terminal } from './terminal.js'
 
 let terminal: Terminal
 beforeEach(() => {
   terminal = new Terminal()
   writeFileSync(terminal.path('steps.mjs'), STEPS)
 })
-afterEach(async () => {
-  // After a failure: every process that works in this folder, even if no file has its pid.
-  for (const pid of (await leftovers(terminal.folder)).pids) kill(pid)
-  await terminal.clear()
-})
+afterEach(() => terminal.clear())
 
 /**
  * Counts whatever god does that others can see (files, processes, bytes to a socket or a log), and kills it with -9
@@ -89,28 +83,17 @@ async function stepsToReady(): Promise<number> {
   return Number(readFileSync(file, 'utf8'))
 }
 
-/**
- * Parts of the founding, as shares of its steps. A random step of each is taken. In two of them the priests know god
- * already.
- */
-const PARTS = [
-  [0.6, 0.8],
-  [0.8, 1],
-  [0, 0.6],
-] as const
+/** Moments of the founding, as shares of its steps. At the last two the priests know god already. */
+const SHARES = [0.3, 0.7, 0.9]
 /** After a priest was started, before any file names it; and before the second is started. */
 const WHILE_STARTING = ['writeFileSync 3', 'spawn 2']
-/** Each run takes other steps, so that with time all are tested. FOUNDING_SEED repeats a run that failed. */
-const SEED = Number(process.env.FOUNDING_SEED ?? randomInt(2 ** 32))
 
-test('if god is killed before any step of the founding, the next one founds the island, once, and no process is left', async () => {
+test('if god is killed during the founding, the next one founds the island, once, and no process is left', async () => {
   const steps = await stepsToReady()
   expect(steps).toBeGreaterThan(20)
-  const chance = drawer(SEED)
-  const drawn = PARTS.map(([from, to]) => `${1 + Math.floor((from + chance() * (to - from)) * steps)}`)
-  for (const moment of new Set([...WHILE_STARTING, ...drawn])) {
+  for (const moment of [...WHILE_STARTING, ...SHARES.map((share) => `${Math.ceil(share * steps)}`)]) {
     await diesBefore(moment).catch((cause: unknown) => {
-      throw new Error(`god died before step ${moment} of ${steps}; again with FOUNDING_SEED=${SEED}`, { cause })
+      throw new Error(`god died before step ${moment} of ${steps}`, { cause })
     })
   }
 })

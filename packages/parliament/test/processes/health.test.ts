@@ -33,7 +33,7 @@ test('health tells a whole parliament, one with a seat absent, and one without a
 
   const withoutOne = { exit: 7, health: 'degraded', present: 2, problems: [{ problem: 'absent', priest: one }] }
   await island.signal(one, 'SIGSTOP')
-  expect(await health('--deadline', '10s')).toMatchObject(withoutOne)
+  expect(await health('--deadline', '5s')).toMatchObject(withoutOne)
   island.thaw()
   await haveEnded([await island.signal(one, 'SIGKILL')])
   expect(await health(...PATIENT)).toMatchObject({ ...withoutOne, text: expect.stringContaining(one) })

@@ -1,4 +1,3 @@
-import { randomBytes } from 'node:crypto'
 import { connect } from 'node:net'
 import { encodeGodMessage, encodeHello, encodePeerFrame, encodeRequests, type GodMessage } from '@paxon/wire'
 import fc from 'fast-check'
@@ -58,7 +57,7 @@ const binary = (payload: Uint8Array) => framed(2, payload)
 const head = (door: string, protocol = 'parliament.v1') =>
   Buffer.from(
     `GET /${door} HTTP/1.1\r\nHost: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n` +
-      `Sec-WebSocket-Key: ${randomBytes(16).toString('base64')}\r\nSec-WebSocket-Protocol: ${protocol}\r\n\r\n`,
+      `Sec-WebSocket-Key: ${Buffer.alloc(16).toString('base64')}\r\nSec-WebSocket-Protocol: ${protocol}\r\n\r\n`,
   )
 
 interface Kind {
@@ -87,7 +86,7 @@ const KINDS: readonly Kind[] = [
   { what: 'another subprotocol', bytes: (door) => head(door, 'chat'), answer: /^HTTP\/1\.1 400/ },
   { what: 'half of a handshake', bytes: (door) => head(door).subarray(0, 120), answer: null },
   { what: 'no such door', bytes: () => head('back'), answer: /^HTTP\/1\.1 404/ },
-  { what: 'no HTTP', bytes: () => randomBytes(200), answer: null },
+  { what: 'no HTTP', bytes: () => Buffer.from(Array.from({ length: 200 }, () => 256 * chance())), answer: null },
   ...Array.from({ length: 5 }, () => ({
     what: 'frames that nobody should send',
     bytes: (door: DoorName) =>

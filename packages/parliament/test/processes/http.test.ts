@@ -57,7 +57,7 @@ testWith('curl', 'each example of docs/reference/HTTP.md prints what the page sa
 })
 
 testWith('curl', 'the token that `parliament token` prints lets curl in', async () => {
-  await raiseWithSecret()
+  await raiseWithSecret('--priests', '1')
   await expectAsPromised(EXAMPLES.find(needsSecret) ?? 'false')
   expect(await fetch(`${urls()[0]}/v1/keys/colour`)).toMatchObject({ status: 401 })
   expect(await run('token')).toMatchObject({ code: 2, said: [{ error: { code: 'USAGE' } }] })

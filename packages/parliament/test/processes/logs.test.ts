@@ -126,7 +126,7 @@ test('the log has each step of a decree at level debug, and no keys or values at
 })
 
 test('two citizens log their writes and take the lock in turn, and say so when the parliament is gone', async () => {
-  await island.start('--no-restart')
+  await island.start('--priests', '1', '--no-restart')
   const terminal = new Terminal()
   try {
     const flags = ['citizen', '--dir', island.dir, '--every', '50ms', '--deadline', '1s']

@@ -65,7 +65,7 @@ test('its state is restored from a backup, and founded again from the ledgers th
   citizen.close()
   const file = join(island.folder, 'bank.backup')
   writeFileSync(file, Buffer.concat(parts))
-  expect(await run('restore', file, '--dir', restored.dir)).toMatchObject({ code: 0 })
+  expect(await run('restore', file, '--dir', restored.dir, '--priests', 'alpha')).toMatchObject({ code: 0 })
   await restored.start(...LAW)
   expect(await balance(restored.urlOf('alpha'))).toBe(before)
 
@@ -75,7 +75,7 @@ test('its state is restored from a backup, and founded again from the ledgers th
     code: 2,
     said: [{ error: { message: expect.stringMatching(/law bank.*--law/) } }],
   })
-  expect(await run('refound', folder, '--dir', refounded.dir, ...LAW)).toMatchObject({ code: 0 })
+  expect(await run('refound', folder, '--dir', refounded.dir, '--priests', 'alpha', ...LAW)).toMatchObject({ code: 0 })
   await refounded.start(...LAW)
   expect(await balance(refounded.urlOf('alpha'))).toBe(before)
 })

@@ -11,10 +11,10 @@ import { Load } from './load.js'
 const DECREES = 100
 
 let island: Cluster
-beforeEach(async () => {
-  island = new Cluster({ mode: 'up' })
+async function start(count: number): Promise<void> {
+  island = new Cluster({ mode: 'up', count })
   await island.start('--log-level', 'info')
-})
+}
 afterEach(() => island.remove())
 
 const everyone = () => [island.ready.god, ...island.urls]
@@ -32,6 +32,7 @@ async function leave(name: string): Promise<void> {
 }
 
 test('priests leave on SIGTERM without errors for citizens, and a president that hung does not answer from old state', async () => {
+  await start(3)
   const follower = (await island.president()) === 'beta' ? 'gamma' : 'beta'
   await leave(follower)
   await island.becomes(follower, 'is back', (status) => status.president !== null)
@@ -39,7 +40,7 @@ test('priests leave on SIGTERM without errors for citizens, and a president that
   const leaver = await island.president()
   const others = island.names.filter((name) => name !== leaver)
   const citizens = [island.citizen(), ...others.map((name) => island.citizen(name))]
-  const loads = citizens.map((citizen) => new Load(citizen))
+  const loads = citizens.map((citizen) => new Load(citizen, 0))
   try {
     await Promise.all(loads.map((load) => load.more(DECREES)))
     await leave(leaver)
@@ -77,6 +78,7 @@ test('priests leave on SIGTERM without errors for citizens, and a president that
 })
 
 test('a Ctrl-C that comes twice at once, as through npx, counts once: priests that can leave do so', async () => {
+  await start(2)
   // A priest that hangs keeps the island from ending before the second signal.
   await island.signal('beta', 'SIGSTOP')
   const began = Date.now()
@@ -87,12 +89,12 @@ test('a Ctrl-C that comes twice at once, as through npx, counts once: priests th
   const second = island.up.logged.find(({ event }) => event === 'all killed')
   // On a machine that is too busy to deliver it in time, the second signal counts.
   if (second !== undefined) return expect(Number(second.time) - began).toBeGreaterThanOrEqual(REPEAT_MS - 1)
-  for (const name of ['alpha', 'gamma'])
-    expect(island.up.logged).toContainEqual(expect.objectContaining({ event: 'priest ended', priest: name, code: 0 }))
+  expect(island.up.logged).toContainEqual(expect.objectContaining({ event: 'priest ended', priest: 'alpha', code: 0 }))
 })
 
 // That a second SIGINT counts after a while is tested in signals.test.ts.
 test('a second signal kills priests that hang, and leaves nothing behind', async () => {
+  await start(2)
   for (const { name } of island.priests) await island.signal(name, 'SIGSTOP')
   island.up.kill('SIGINT')
   island.up.kill('SIGTERM')

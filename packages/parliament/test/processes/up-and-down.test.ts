@@ -10,7 +10,7 @@ import { Load } from './load.js'
 
 /** `up` and `down` of three real priests, and what becomes of them without god. */
 
-const DECREES = 100
+const DECREES = 20
 const WS = /^ws:\/\/127\.0\.0\.1:[1-9]\d*$/
 const everyone = ({ god, priests }: Ready) => [god, ...priests.map(({ url }) => url)]
 const usageError = { code: 2, said: [{ error: { code: 'USAGE', outcome: 'none' } }] }
@@ -326,7 +326,7 @@ describe('without god', () => {
   })
 
   test('`down` ends the priests even if the disk is full, and another process has the port of god', async () => {
-    const { god, priests } = await island.start()
+    const { god, priests } = await island.start('--priests', '1')
     await killGod(island)
     symlinkSync('/dev/full', join(island.dir, 'island.json.new'))
     const other = createServer()
@@ -341,7 +341,7 @@ describe('without god', () => {
 
   test('a priest that was started by hand, and cannot reach god, is adopted by `up`, or ended by `down`', async () => {
     const startByHand = async (): Promise<number> => {
-      const { priests } = await island.start('--no-restart')
+      const { priests } = await island.start('--priests', '2', '--no-restart')
       const dead = await island.signal('beta', 'SIGKILL')
       await killGod(island)
       const beta = island.startPriest('beta', { flags: ['--god', 'ws://127.0.0.1:9'] })

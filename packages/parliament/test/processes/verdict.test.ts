@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { programOf, THIS_BUILD } from '../../../../testing/processes/releases.js'
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
 
 /** What the commands tell an operator under `serve`. */
 
@@ -19,7 +19,7 @@ function clusterOf(...options: ConstructorParameters<typeof Cluster>): Cluster {
 }
 
 const printed = (words: readonly string[], input = '') =>
-  execFileSync(process.execPath, [programOf(THIS_BUILD), ...words], { encoding: 'utf8', input })
+  execFileSync(process.execPath, [PROGRAM, ...words], { encoding: 'utf8', input })
 
 test('the folder of an earlier trial is named by found, health and status, until the founders have seats', async () => {
   const [trial, cluster] = [clusterOf({ count: 1 }), clusterOf()]
