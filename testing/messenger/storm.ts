@@ -2,9 +2,9 @@ import type { DoorName, Network } from '../../packages/messenger/src/index.js'
 import type { HostileFrames } from '../wire/hostile-frames.js'
 
 /** So many frames show whether memory grows. Whatever is only allocated once has been after WARM_UP frames. */
-export const FRAMES = 100_000
+export const FRAMES = 50_000
 export const WARM_UP = 10_000
-export const GROWTH_MAX = 4 * 1024 * 1024
+export const GROWTH_MAX = 2 * 1024 * 1024
 const FRAMES_EACH = 4
 /** How many connections there are at once: fewer than may be open without a hello. */
 const AT_ONCE = 25

@@ -93,7 +93,7 @@ export class HostileFrames {
   }
 
   private nested(): Uint8Array {
-    // The deepest ones would take most of the time of 100,000 frames, so only one in twenty of these is.
+    // The deepest ones would take most of the time of a storm, so only one in twenty of these is.
     const depth = 1 + this.below(this.below(20) === 0 ? 3_000 : 60)
     return frameOf(
       this.pick(['[', '{"messages":', '{"x":[']).repeat(depth) + (this.below(2) === 0 ? '' : ']'.repeat(depth)),

@@ -38,7 +38,7 @@ async function attack(world: World, hello: Uint8Array, count: number): Promise<M
   return closed
 }
 
-test('after 100,000 bad frames from strangers god still answers, and uses no more memory than before', async () => {
+test('after 50,000 bad frames from strangers god still answers, and uses no more memory than before', async () => {
   const world = new World()
   const downs = jest.fn(() => Promise.resolve())
   world.down = downs

@@ -37,6 +37,7 @@ class Writer {
     if (this.id !== null) {
       const [reply] = this.citizen.repliesTo(this.id)
       if (reply === undefined) return
+      this.citizen.replies.length = 0
       this.id = null
       // A session executes a petition once, so one with an unknown outcome can be sent again unchanged.
       if (reply.type === 'answer') this.acknowledged = this.seq

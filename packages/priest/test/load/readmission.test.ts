@@ -9,12 +9,10 @@ function busy(island: Island, host: Host): { readonly go: () => void; readonly a
   const open = new Set<number>()
   let answered = 0
   const go = () => {
-    for (const id of open) {
-      const [reply] = citizen.repliesTo(id)
-      if (reply === undefined) continue
+    for (const reply of citizen.replies.splice(0)) {
+      if (!('id' in reply && open.delete(reply.id))) continue
       if (reply.type === 'answer') answered += 1
       else throw new Error(`a petition failed: ${JSON.stringify(reply)}`)
-      open.delete(id)
     }
     while (open.size < 8) open.add(citizen.ask({ type: 'session', left: 20_000 }))
   }

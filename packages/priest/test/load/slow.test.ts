@@ -28,6 +28,8 @@ async function gatheredBatch(island: Island, host: Host): Promise<number> {
 /** Sends petitions of so many bytes, and counts the answers. */
 class Stream {
   sent = 0
+  /** The replies that were looked at, first the welcome and the session, and the answers among the later ones. */
+  private readonly counted = { replies: 2, answers: 0 }
   private readonly citizen: TestCitizen
   private readonly session: number
   private readonly body: Uint8Array
@@ -44,7 +46,10 @@ class Stream {
   }
 
   get answered(): number {
-    return this.codes.filter((code) => code === 'answer').length
+    const { counted, citizen } = this
+    counted.answers += citizen.replies.slice(counted.replies).filter(({ type }) => type === 'answer').length
+    counted.replies = citizen.replies.length
+    return counted.answers
   }
 
   get codes(): string[] {

@@ -99,7 +99,7 @@ function isPeerFrame(frame: Uint8Array): boolean {
 }
 
 test.each(ATTACKS)(
-  'after 100,000 malicious frames at the door $door the priest still answers, and holds no more memory than before',
+  'after 50,000 malicious frames at the door $door the priest still answers, and holds no more memory than before',
   async (attacked) => {
     const { island, faults } = await lonely()
     await attack(island, attacked, WARM_UP)
