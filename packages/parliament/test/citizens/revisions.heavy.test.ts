@@ -115,8 +115,10 @@ describe('a revision', () => {
     await expect(done(questions.balance('ada'))).rejects.toMatchObject({ code: 'OVERLOADED' })
   })
 
-  test('is not deployed on the word of one ledger, which may be lost right after the pause', async () => {
-    const { island, citizen, done, restart, ready, balance, removeSnapshots } = await setUp()
+  /** Beta is away, and gamma presides. Alpha has saved the pause, and ends before it notes that the pause has passed. */
+  async function pauseKnownToGamma() {
+    const all = await setUp()
+    const { island, citizen, done } = all
     await done(citizen.preside('gamma'))
     await island.pass(500)
     const [alpha, gamma] = [island.host('alpha'), island.host('gamma')]
@@ -126,7 +128,6 @@ describe('a revision', () => {
     const paused = jest.fn()
     const pausing = citizen.pauseLaw().then(paused)
     await island.until(() => gamma.status.passed > passed)
-    // Alpha saves its snapshot first, and ends before it has noted that the pause has passed or the snapshot is agreed.
     const withVoteOnly = alpha.copy()
     gamma.disk.hang()
     await island.until(() => alpha.status.snapshot?.state === 'new')
@@ -139,6 +140,27 @@ describe('a revision', () => {
     expect(paused).not.toHaveBeenCalled()
     alpha.thaw()
     alpha.restore(withVoteOnly)
+    return { ...all, alpha, gamma, pausing }
+  }
+
+  test('finds a ledger to start from if the only one that has noted the pause tells a peer of it, and is lost', async () => {
+    const { island, citizen, done, restart, ready, balance, removeSnapshots, gamma, pausing } =
+      await pauseKnownToGamma()
+    const beta = island.host('beta')
+    restart(Bank, ['beta'])
+    await island.until(() => typeof beta.status.ownLaw?.halted === 'string')
+    gamma.kill()
+    gamma.wipe()
+    removeSnapshots('gamma')
+    restart(Bank, ['alpha', 'gamma'])
+    await ready()
+    await done(pausing)
+    await done(citizen.resumeLaw())
+    expect(await balance()).toBe(100)
+  })
+
+  test('is not deployed on the word of one ledger, which may be lost right after the pause', async () => {
+    const { citizen, done, restart, ready, balance, removeSnapshots, alpha, gamma, pausing } = await pauseKnownToGamma()
     restart(Bank, ['alpha'])
     await done(pausing)
     alpha.kill()

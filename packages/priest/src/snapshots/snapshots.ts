@@ -398,7 +398,8 @@ export class Snapshots {
       if (judgement === 'agreed') {
         // The record that its decrees have passed may not be written yet. If the priest were killed now, the next
         // opening would take the ledger for one that is behind its snapshot, and let all decrees before that go.
-        if (number > ledger.heldTo) continue
+        // A law that waits for this snapshot must accept that: if all are halted, no president tells what has passed.
+        if (number > ledger.heldTo && !(isOfBoundary && known.ownLaw?.boundaryToCross)) continue
         this.agreeing.add(number)
         this.disputed.delete(number)
         ledger.snapshots.agree(number)
