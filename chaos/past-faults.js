@@ -1,0 +1,206 @@
+/**
+ * Faults that the project once had. `./scripts/test-system past-faults` puts each one back, and sees that a test fails.
+ *
+ * @typedef {object} PastFault
+ * @property {string} name
+ * @property {string} fix the commit that removed it
+ * @property {'loses data' | 'wrong answer' | 'other'} harm a false success counts as a wrong answer
+ * @property {[file: string, text: string, replacement: string]} edit the text stands once in its file
+ * @property {[file: string, pattern: string]} test the pattern is for `jest -t`, and also matches the file's source
+ */
+
+/** @type {readonly PastFault[]} */
+export const PAST_FAULTS = [
+  // A new president took petitions for the old feature level, which were carried out at the new one.
+  {
+    name: 'raise-under-way',
+    fix: 'dcc5cf9d',
+    harm: 'wrong answer',
+    edit: ['packages/synod/src/membership/roll-decrees.ts', 'if (rolls.lawAt < inHand.boundTo) return true', ''],
+    test: ['packages/synod/test/membership/feature-level.test.ts', 'a raise that it is bound to'],
+  },
+  // Reads that were answered together all got the last answer, if the law reused its buffer.
+  {
+    name: 'reused-buffer',
+    fix: '1e4a2e58',
+    harm: 'wrong answer',
+    edit: ['packages/law/src/executor/law-executor.ts', 'bytes: this.copied(answer) }', 'bytes: answer }'],
+    test: ['packages/parliament/test/load/laws.test.ts', 'may each reuse one buffer'],
+  },
+  // A short frame could announce any number of olive-day decrees.
+  {
+    name: 'endless-frame',
+    fix: '43e139b4',
+    harm: 'other',
+    edit: ['packages/wire/src/frame.ts', 'this.decrees += decrees', 'this.decrees = decrees'],
+    test: ['packages/wire/test/limits.test.ts', 'all runs of a frame together'],
+  },
+  // When the page of a new birth was lost, old pages without the last promises counted again.
+  {
+    name: 'old-pages',
+    fix: '5a0a3acd',
+    harm: 'loses data',
+    edit: [
+      'packages/ledger/src/opening/opening-cases.ts',
+      'found.lastBirthAt > lastHeader.since ? PAGES_GONE : null',
+      'null',
+    ],
+    test: ['packages/ledger/test/seeds/damage.test.ts', 'the page of a new birth is lost'],
+  },
+  // A frame had more decrees than its receiver takes, so no ballot got any further.
+  {
+    name: 'unsplit-frame',
+    fix: 'f1bad4d3',
+    harm: 'other',
+    edit: ['packages/messenger/src/peers/send-queue.ts', 'this.decrees + (more?.decrees ?? 0) <= RUN_MAX &&', ''],
+    test: ['packages/messenger/test/peers/send-queue.heavy.test.ts', 'too many for one frame'],
+  },
+  // Each retry at a former president waited for its disk, which hung.
+  {
+    name: 'retry-at-hung-disk',
+    fix: 'ba8bfa68',
+    harm: 'other',
+    edit: [
+      'packages/priest/src/requests/writes.ts',
+      'earlier !== null && this.options.core.presides',
+      'earlier !== null',
+    ],
+    test: ['packages/priest/test/load/gray-failures.test.ts', 'goes to the next president after a wait'],
+  },
+  // A learner got no seat during a dispute that only its seat could end.
+  {
+    name: 'disputed-learner',
+    fix: 'efa8d4b8',
+    harm: 'other',
+    edit: ['packages/priest/src/law/verdict.ts', 'isReady || (mayRead && facts.wantsSeat)', 'isReady'],
+    test: ['packages/priest/test/law/verdict.test.ts', 'dispute learner'],
+  },
+  // The pause of a law was confirmed when only one ledger had its snapshot.
+  {
+    name: 'pause-on-one-ledger',
+    fix: 'c62600cb',
+    harm: 'loses data',
+    edit: ['packages/priest/src/snapshots/backup-sender.ts', 'offset === null && isPauseAtRisk()', 'false'],
+    test: ['packages/parliament/test/citizens/revisions.heavy.test.ts', 'on the word of one ledger'],
+  },
+  // A watch at a priest that lagged called an existing key absent.
+  {
+    name: 'stale-first-state',
+    fix: '0bd1aa6b',
+    harm: 'wrong answer',
+    edit: [
+      'packages/citizen/src/watches/first-state.ts',
+      "this.#decree >= this.#majority ? 'confirmed' : 'ask again'",
+      "'confirmed'",
+    ],
+    test: ['packages/parliament/test/citizens/first-state.heavy.test.ts', 'the first state has all that had passed'],
+  },
+  // `refound` took the new roll alone for a majority, although decrees of the old one were missing.
+  {
+    name: 'refound-new-roll',
+    fix: '0f9e3aa8',
+    harm: 'loses data',
+    edit: ['packages/god/src/backup/refound.ts', '[...deciding, ...executor.rolls]', 'executor.rolls'],
+    test: ['packages/god/test/backup/refound.heavy.test.ts', 'the new roll is no majority'],
+  },
+  // A conditional PUT or DELETE was carried out whatever its header said.
+  {
+    name: 'ignored-if-match',
+    fix: 'd19e4df8',
+    harm: 'loses data',
+    edit: ['packages/http/src/door.ts', 'preconditionOf(exchange, route.path === KEY_PATH)', 'null'],
+    test: ['packages/http/test/preconditions.heavy.test.ts', 'of writers that come together one wins'],
+  },
+  // The audit accepted a quorum that named one priest twice.
+  {
+    name: 'priest-counted-twice',
+    fix: '9b92bdc2',
+    harm: 'wrong answer',
+    edit: [
+      'packages/archive/src/audit/conditions.ts',
+      'roll.filter((seat) => isIn(quorum, seat))',
+      'quorum.filter((one) => roll.some((seat) => isIn([one], seat)))',
+    ],
+    test: ['packages/archive/test/audit/audit.test.ts', 'counts one priest twice'],
+  },
+  // Each stream over HTTP kept its last event in the heap.
+  {
+    name: 'kept-event',
+    fix: 'b2f1c557',
+    harm: 'other',
+    edit: [
+      'packages/http/src/watch-and-lock-streams.ts',
+      'const written = await events.next().then(write)',
+      'const next = await events.next()\nconst written = write(next)',
+    ],
+    test: ['packages/http/test/processes/streams.test.ts', 'does not keep its last event'],
+  },
+  // A pipe that broke left a part of a backup, and the exit code 0.
+  {
+    name: 'broken-backup-pipe',
+    fix: 'b19fb200',
+    harm: 'loses data',
+    edit: ['packages/parliament/src/commands/backup.ts', 'process.exitCode = EXIT.NOT_DONE', ''],
+    test: ['packages/parliament/test/processes/backup.test.ts', 'another parliament goes on from a backup'],
+  },
+  // A priest did not notice a restore that was copied over an earlier one, and served the old state.
+  {
+    name: 'restore-over-restore',
+    fix: '34dccf2d',
+    harm: 'loses data',
+    edit: [
+      'packages/parliament/src/serving/folder-checks.ts',
+      'new Set([parliamentOf(folder), ...ids].filter((id) => id !== null)).size > 1',
+      'ids.length > 0 && files.some((file) => Number.parseInt(file, 10) < RESTORED_FROM)',
+    ],
+    test: ['packages/parliament/test/processes/serve.test.ts', 'a restored ledger that lies too deep'],
+  },
+  // `adopt` succeeded with a mistyped folder, and the priest went on with its old data.
+  {
+    name: 'adopt-elsewhere',
+    fix: 'f5c43720',
+    harm: 'wrong answer',
+    edit: [
+      'packages/parliament/src/serving/adopt.ts',
+      'if (!fs.existsSync(dir))',
+      'fs.mkdirSync(dir, { recursive: true })\nif (!fs.existsSync(dir))',
+    ],
+    test: ['packages/parliament/test/processes/adopt.test.ts', 'it moves the old folder aside'],
+  },
+  // `import --sync` succeeded although a key of its file was going to expire.
+  {
+    name: 'expiring-deploy',
+    fix: '186ef02e',
+    harm: 'wrong answer',
+    edit: ['packages/parliament/src/importing/sync.ts', 'isRefused: lacking !== undefined', 'isRefused: false'],
+    test: ['packages/parliament/test/processes/sync-and-undo.test.ts', 'a key of its file is going to expire'],
+  },
+  // `lock` let go when its script had ended, and the job below that ran beside the next holder.
+  {
+    name: 'job-beside-holder',
+    fix: '27971b93',
+    harm: 'wrong answer',
+    edit: ['packages/parliament/src/running/command-runner.ts', 'await this.#following', ''],
+    test: ['packages/parliament/test/processes/commands-that-run.test.ts', 'the job gets it, is not killed'],
+  },
+  // An edit in the console silently made a key with a lease permanent.
+  {
+    name: 'console-drops-lease',
+    fix: '458b0e89',
+    harm: 'wrong answer',
+    edit: [
+      'packages/chamber/src/page/console/editor.ts',
+      'this.keepsLease.checked ? this.basis : { version: this.basis.version }',
+      '{ version: this.basis.version }',
+    ],
+    test: ['packages/chamber/test/browser/console.test.ts', 'keeps the lease of a registered key'],
+  },
+  // `restore.sh` replaced the data of a cluster to which its charter did not belong.
+  {
+    name: 'restore-other-cluster',
+    fix: 'e4bbd68b',
+    harm: 'loses data',
+    edit: ['deploy/kubernetes/restore.sh', 'each.equals(key))) ? 0 : 1)', 'each.equals(key))) ? 0 : 0)'],
+    test: ['checks/restore-script.heavy.test.ts', 'the charter of another cluster'],
+  },
+]
