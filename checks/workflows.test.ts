@@ -63,6 +63,10 @@ test.each([
   expect(await runStep(ROOT, 'Compare the tag with the version', [`GITHUB_REF_NAME=${tag}`])).toMatchObject({ code })
 })
 
+// The release runs with the latest Node 24. An older npm here can only try the step without a token.
+const canStage = spawnSync('npm', ['stage', '--help']).status === 0
+if (!canStage) console.warn('The first release is not tried, because this npm cannot stage a package.')
+
 test('the package names the repository of the run, and npm publish --dry-run takes it as it is', async () => {
   const [clone, job] = [sandbox.folder('clone'), sandbox.folder('job')]
   // npm would build again, which installed.test.ts tests.
@@ -75,9 +79,6 @@ test('the package names the repository of the run, and npm publish --dry-run tak
   const packed = JSON.parse((await sandbox.run(job, 'tar', '-xOzf', tarball, 'package/package.json')).stdout)
   expect(packed.repository).toEqual({ type: 'git', url: 'git+https://example.org/Owner/name.git' })
 
-  // The release runs with the latest Node 24. An older npm here can only try the step without a token.
-  const canStage = spawnSync('npm', ['stage', '--help']).status === 0
-  if (!canStage) console.warn('The first release is not tried, because this npm cannot stage a package.')
   for (const token of canStage ? ['', 'made-up'] : ['']) {
     const { code, stdout, stderr } = await runStep(job, 'Publish', [`NPM_TOKEN=${token}`], ' --dry-run')
     expect([code, stdout]).toEqual([0, `+ paxon@${manifest.version}${token === '' ? '' : ' (staged)'}\n`])
