@@ -7,10 +7,6 @@ jest.setTimeout(120_000)
 
 afterEach(() => jest.restoreAllMocks())
 
-test.each([2, 9, 13])('seed %i keeps every answer through deploys, edits and rollbacks', async (seed) => {
-  expect(await simulateDeploys({ seed })).toMatchObject({ ending: 'clean', why: null })
-})
-
 test.each([
   ['never halt their laws', () => jest.spyOn(AgreedPast.prototype, 'halt', 'get').mockReturnValue(null)],
   ['answer in a dispute', () => jest.spyOn(Confirmations.prototype, 'covers').mockReturnValue(true)],

@@ -36,12 +36,6 @@ afterEach(() => {
 })
 
 describe('a parliament from one seed', () => {
-  it.each([1, 4, 5])('is clean with seed %i', async (seed) => {
-    const outcome = await simulate({ seed })
-    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-    expect(outcome.decrees).toBeGreaterThan(3)
-  })
-
   it('behaves the same in each run, and differently with another seed', async () => {
     expect(await simulate(SHORT)).toEqual(short)
     expect((await simulate({ ...SHORT, seed: 6 })).trace).not.toBe(short.trace)

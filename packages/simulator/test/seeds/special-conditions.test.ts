@@ -1,37 +1,11 @@
 import type { Disk, SimulatedDisk } from '@paxon/ledger'
 import { TIMING } from '@paxon/synod'
-import { drawPlan, failureText, type Outcome, type Plan, simulate } from '../../src/index.js'
+import { drawPlan, type Plan, simulate } from '../../src/index.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
 
 const isFar = ({ links }: Plan): boolean => Object.keys(links.distanceMs).length > 0
-
-/** The first two seeds with such a plan. */
-const seedsOf = (isWanted: (plan: Plan) => boolean): number[] =>
-  Array.from({ length: 200 }, (_, seed) => seed)
-    .filter((seed) => isWanted(drawPlan(seed)))
-    .slice(0, 2)
-
-/** A seed often has several of these conditions, and each of its runs is the same. */
-const outcomes = new Map<number, Outcome>()
-
-describe.each<[string, (plan: Plan) => boolean]>([
-  ['large values', ({ largeValues }) => largeValues !== null],
-  ['priests that are far apart', isFar],
-  ['low limits, so that queues are often full', ({ limits }) => limits !== null],
-  ['programs that hold locks under leases', ({ leases }) => leases !== null],
-  ['programs that write keys that expire, and counters', ({ writers }) => writers.length > 0],
-  ['programs that limit prefixes', ({ limiters }) => limiters.length > 0],
-  ['programs that share, steal and free locks', ({ sharers }) => sharers.length > 0],
-  ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults !== null],
-])('a parliament with %s', (_, isWanted) => {
-  it.each(seedsOf(isWanted))('is clean with seed %i', async (seed) => {
-    const outcome = outcomes.get(seed) ?? (await simulate({ seed }))
-    outcomes.set(seed, outcome)
-    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-  })
-})
 
 test('priests that are far apart can answer within an election timeout even if one message is held up', () => {
   const far = Array.from({ length: 500 }, (_, seed) => drawPlan(seed)).filter(isFar)
@@ -43,21 +17,6 @@ test('priests that are far apart can answer within an election timeout even if o
   expect(Math.max(...longestMs)).toBeGreaterThan(TIMING.electionMs / 2)
 })
 
-test('a law that gave a wrong answer is rebuilt', async () => {
-  const lines: string[] = []
-  const changePlan = (plan: Plan): Plan => ({
-    ...plan,
-    rollChanges: null,
-    limiters: [],
-    faults: {},
-    lawError: { priest: 'beta', from: 5 },
-  })
-  const outcome = await simulate({ seed: 3, changePlan, onLine: (line) => lines.push(line) })
-  expect(lines.join('\n')).toMatch(/the law of beta gives a wrong answer to decree \d+/)
-  // The run is clean only if all laws have the same digest at the end, which that of beta can only get by a rebuild.
-  expect(outcome).toMatchObject({ ending: 'clean', why: null })
-})
-
 test('a parliament that passes no decree during lasting faults is found: planted, disks that always seem full', async () => {
   const full = (disk: SimulatedDisk): Disk =>
     new Proxy<Disk>(disk, {
@@ -67,7 +26,8 @@ test('a parliament that passes no decree during lasting faults is found: planted
         return typeof value === 'function' ? value.bind(disk) : value
       },
     })
-  const [seed = 0] = seedsOf(({ lastingFaults, rollChanges }) => lastingFaults !== null && rollChanges === null)
+  const plans = Array.from({ length: 200 }, (_, seed) => drawPlan(seed))
+  const seed = plans.findIndex(({ lastingFaults, rollChanges, patient }) => lastingFaults && !rollChanges && !patient)
   expect(await simulate({ seed, wrapDisk: full })).toMatchObject({
     ending: 'no progress',
     why: expect.stringMatching(/^no decree passed while \w+ is .* within 10000 ms/),

@@ -1,0 +1,45 @@
+import { PROGRAM } from '../../../../testing/processes/command-server.js'
+import { Process } from '../../../../testing/processes/process.js'
+import { drawPlan, type Plan } from '../../src/index.js'
+import { RARE_CASES } from '../../src/rare-cases.js'
+import { drawsDeploys } from '../../src/world/deploys.js'
+import { PROGRAMS, seedsOf, WHOLE } from './gate-seeds.js'
+
+/** The seeds take a few minutes of one processor. The command itself ends a seed that stands still. */
+const RUN_MS = 1_800_000
+jest.setTimeout(2 * RUN_MS)
+
+/** The built command is quicker than the sources under jest, and uses all processors. */
+async function reachedBy({ seed, seeds }: typeof WHOLE | typeof PROGRAMS, ...flags: string[]) {
+  const words = ['simulate', '--seed', `${seed}`, '--seeds', `${seeds}`, '--json', ...flags]
+  const command = new Process([process.execPath, PROGRAM, ...words])
+  const code = await command.end(RUN_MS)
+  if (code !== 0) throw new Error(`parliament ${words.join(' ')} has exited with ${code}:\n${command.stderr}`)
+  const summary = command.said.at(-1)
+  expect(summary).toMatchObject({ seeds, failed: [], undecided: 0 })
+  return summary?.reached as Record<string, number>
+}
+
+test("the gate's seeds are clean, and reach each rare case", async () => {
+  const counts = [await reachedBy(WHOLE), await reachedBy(PROGRAMS, '--programs')]
+  expect(RARE_CASES.filter((name) => !counts.some((reached) => (reached[name] ?? 0) > 0))).toEqual([])
+})
+
+test.each<[string, (plan: Plan) => unknown]>([
+  ['large values', ({ largeValues }) => largeValues],
+  ['priests that are far apart', ({ links }) => links.distanceMs.alpha],
+  ['low limits', ({ limits }) => limits?.requestLimits?.waitingMax],
+  ['slow processors', ({ priests }) => priests[0]?.processor],
+  ['older releases', ({ olderReleaseShare }) => olderReleaseShare],
+  ['programs that hold locks under leases', ({ leases }) => leases],
+  ['programs that write keys that expire, and counters', ({ writers }) => writers.length],
+  ['programs that limit prefixes', ({ limiters }) => limiters.length],
+  ['programs that share, steal and free locks', ({ sharers }) => sharers.length],
+  ['lasting faults of a minority', ({ lastingFaults }) => lastingFaults],
+  ['a gray phase', ({ gray }) => gray],
+  ['two gods that found the same roll', ({ rival, priests }) => rival && rival.names.length === priests.length],
+  ['two gods that found different rolls', ({ rival, priests }) => rival && rival.names.length < priests.length],
+  ['deploys of a law', ({ seed }) => drawsDeploys(seed)],
+])("several of the gate's seeds have %s", (_, has) => {
+  expect(seedsOf(WHOLE).map(drawPlan).filter(has).length).toBeGreaterThan(1)
+})
