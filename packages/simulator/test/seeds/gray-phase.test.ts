@@ -3,6 +3,7 @@ import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
 import type { GrayPlan } from '../../src/faults/plan.js'
 import { drawPlan, simulate } from '../../src/index.js'
+import { small } from './first-failure.js'
 
 jest.setTimeout(120_000)
 
@@ -15,8 +16,8 @@ const [{ seed } = { seed: 0 }] = plans.filter(
 const CALM = { faults: [], strikesPresident: true, slowSyncMs: 0, bytesPerMs: 100_000, valueBytes: 0, valueAfterMs: 1 }
 
 function runWith(gray: Partial<GrayPlan>) {
-  const changes = { faults: {}, safetyMs: 100, rollChanges: null, gray: { ...CALM, ...gray } }
-  return simulate({ seed, changePlan: (plan) => ({ ...plan, ...changes }) })
+  const changes = { faults: {}, safetyMs: 100, gray: { ...CALM, ...gray } }
+  return simulate({ seed, changePlan: (plan) => ({ ...small(plan), ...changes }) })
 }
 
 test.each<[string, Partial<GrayPlan>, () => void]>([

@@ -11,7 +11,7 @@ import { Sweeper } from '../../../priest/src/store/key-expiry-sweeper.js'
 import { LeaseKeeper } from '../../../priest/src/store/lease-keeper.js'
 import type { HolderPlan } from '../../src/faults/plan.js'
 import { drawPlan, type Plan, simulate } from '../../src/index.js'
-import { firstFailure } from './first-failure.js'
+import { firstFailure, small } from './first-failure.js'
 
 /** Several seeds may have to run until one shows the bug. */
 jest.setTimeout(120_000)
@@ -21,18 +21,7 @@ afterEach(() => jest.restoreAllMocks())
 /** Only these faults, and neither a second god nor lasting faults. */
 const only =
   (faults: Plan['faults']) =>
-  (plan: Plan): Plan => ({
-    ...plan,
-    faults,
-    faultsFrom: 'founding',
-    lastingFaults: null,
-    gray: null,
-    rollChanges: null,
-    limiters: [],
-    rival: null,
-    godCalls: null,
-    safetyMs: 3_000,
-  })
+  (plan: Plan): Plan => ({ ...small(plan), faults, faultsFrom: 'founding', safetyMs: 3_000 })
 
 /** A disk that reports the end of each sync too early. */
 const hasty = (disk: SimulatedDisk): Disk =>
@@ -86,20 +75,42 @@ describe('a planted bug is found:', () => {
       const weak = asked.type === 'inquiry' ? { ...asked, level: 'local' as const } : asked
       submit.call(this, { ...request, message: weak })
     })
-    const { ending, why } = await firstFailure({ changePlan: only({ isolation: 600 }) })
+    // A stale read shows only if other clients write meanwhile.
+    const changePlan = (plan: Plan): Plan => ({ ...only({ isolation: 600 })(plan), citizens: plan.citizens })
+    const { ending, why } = await firstFailure({ changePlan })
     expect(ending).toBe('wrong')
     expect(why).toContain('is not linearizable')
   })
 
   const withWriters = Array.from({ length: 100 }, (_, i) => i).find((seed) => drawPlan(seed).writers.length > 1) ?? 0
 
+  /** Keys that expire, and few other decrees, since each write makes the president sweep. */
+  const writingEvery =
+    (thinkMs: number) =>
+    ({ seed }: Plan): Plan => {
+      const { writers, leases, ...plan } = only({})(drawPlan(withWriters))
+      return {
+        ...plan,
+        seed,
+        priests: plan.priests.slice(0, 1),
+        citizens: plan.citizens.slice(0, 1).map((one) => ({ ...one, at: ['alpha'], thinkMs: 3_600_000 })),
+        lawError: null,
+        olderReleaseShare: 0,
+        leases: leases && {
+          ...leases,
+          holders: leases.holders.map((one) => ({ ...one, at: ['alpha'], thinkMs: 3_600_000 })),
+        },
+        sharers: [],
+        writers: writers.map((one) => ({ ...one, at: ['alpha'], thinkMs, freezeEveryMs: null })),
+      }
+    }
+
   it('the clock of the keys runs too fast', async () => {
     const { sweep } = KeyValueLaw.prototype
     jest.spyOn(KeyValueLaw.prototype, 'sweep').mockImplementation(function (this: KeyValueLaw, number, time, isFirst) {
-      return sweep.call(this, number, 2 * time, isFirst)
+      return sweep.call(this, number, time + 300, isFirst)
     })
-    const busy = (plan: Plan) => ({ ...only({})(plan), writers: plan.writers.map((one) => ({ ...one, thinkMs: 40 })) })
-    const { why } = await firstFailure({ changePlan: ({ seed }) => ({ ...busy(drawPlan(withWriters)), seed }) })
+    const { why } = await firstFailure({ changePlan: writingEvery(40) })
     expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
   })
 
@@ -114,7 +125,7 @@ describe('a planted bug is found:', () => {
     ) {
       return apply.call(this, decree, number, this.sweptAt, asker)
     })
-    const { why } = await firstFailure({ changePlan: ({ seed }) => ({ ...only({})(drawPlan(withWriters)), seed }) })
+    const { why } = await firstFailure({ changePlan: writingEvery(400) })
     expect(why).toMatch(/sweeps t\/\S+ [\d.]+ ms after it was written for/)
   })
 
@@ -123,6 +134,7 @@ describe('a planted bug is found:', () => {
       ...only({ wipe: 1_500 })(drawPlan(withWriters)),
       seed,
       alpha: 2,
+      sharers: [],
       olderReleaseShare: 0,
       mayLoseMajority: false,
       pageBytes: 32 * 1024,
@@ -199,7 +211,16 @@ describe('a planted bug is found:', () => {
     jest.spyOn(LeaseKeeper.prototype, 'renew').mockReturnValue(true)
     const isWithLeases = (seed: number) => drawPlan(seed).leases !== null
     const seed = Array.from({ length: 100 }, (_, i) => i).find(isWithLeases) ?? 0
-    const { ending, why } = await simulate({ seed, changePlan: (plan) => ({ ...plan, faults: {} }) })
+    // With so many locks none gets a second holder, which would be the first complaint.
+    const { ending, why } = await simulate({
+      seed,
+      changePlan: (plan) => ({
+        ...small(plan),
+        faults: {},
+        sharers: [],
+        leases: plan.leases && { locks: 1_000, holders: plan.leases.holders },
+      }),
+    })
     expect(ending).toBe('wrong')
     expect(why).toContain('which was renewed in time')
   })
@@ -233,7 +254,7 @@ const onlyLosses =
     ...only(faults)(plan),
     lastingFaults: plan.lastingFaults,
     priests: plan.priests.slice(0, 3),
-    citizens: plan.citizens.map((citizen) => ({ ...citizen, at: [plan.priests[0]?.name ?? ''] })),
+    citizens: small(plan).citizens.map((citizen) => ({ ...citizen, at: [plan.priests[0]?.name ?? ''] })),
     godLeavesMs: null,
     mayLoseMajority: false,
   })
@@ -241,7 +262,7 @@ const onlyLosses =
 describe('a planted bug in the treatment of lost ledgers is found:', () => {
   it('a priest votes after its ledger was wiped, without a seat', async () => {
     jest.spyOn(OwnSeat.prototype, 'learnerReason', 'get').mockReturnValue(null)
-    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ wipe: 600, kill: 600 }) }, 12, 'no progress')
+    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ wipe: 600, kill: 600 }) }, 60, 'no progress')
     expect(ending).toBe('wrong')
     expect(why).toMatch(/sent a (LastVote|Voted|NextBallot) without having a seat/)
   })
@@ -266,7 +287,7 @@ describe('a planted bug in the treatment of lost ledgers is found:', () => {
         now,
       )
     })
-    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ 'put back': 500, kill: 400 }) }, 24)
+    const { ending, why } = await firstFailure({ changePlan: onlyLosses({ 'put back': 500, kill: 400 }) })
     expect(ending).toBe('wrong')
     expect(why).toContain('though a peer had told it that its ledger was rolled back')
   })

@@ -1,6 +1,6 @@
 import type { Verdict } from '../../../ledger/src/opening/torn-write.js'
 import type { Plan } from '../../src/index.js'
-import { firstFailure } from './first-failure.js'
+import { firstFailure, small } from './first-failure.js'
 
 /** The bug: whatever cannot be read after the last good batch is cut off, even if its seal shows that it was synced. */
 jest.mock('../../../ledger/src/opening/torn-write.js', () => {
@@ -19,15 +19,13 @@ jest.setTimeout(120_000)
 
 it('a planted bug is found: a priest treats damage to synced records like a write that was cut short', async () => {
   const changePlan = (plan: Plan): Plan => ({
-    ...plan,
+    ...small(plan),
     faults: { damage: 200, kill: 500 },
     faultsFrom: 'founding',
     mayLoseMajority: true,
-    rival: null,
-    godCalls: null,
     safetyMs: 3_000,
   })
-  const { ending, why } = await firstFailure({ changePlan }, 24)
+  const { ending, why } = await firstFailure({ changePlan })
   expect(ending).toBe('wrong')
   // Either something that the priest told others is missing, or even its vote for the founding is, and it doubts its
   // ledger.

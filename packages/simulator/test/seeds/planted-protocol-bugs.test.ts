@@ -1,15 +1,14 @@
 import { type Effects, LegislatorCore } from '@paxon/synod'
 import { type Plan, simulate } from '../../src/index.js'
 import { Verdict } from '../../src/outcome.js'
+import { small } from './first-failure.js'
 
 /** Kills and isolated hosts cause many elections, and each new president has to find what earlier ones have begun. */
 const withElections = (plan: Plan): Plan => ({
-  ...plan,
+  ...small(plan),
   faults: { kill: 300, isolation: 600 },
   faultsFrom: 'founding',
-  rollChanges: null,
-  rival: null,
-  godCalls: null,
+  leases: null,
   safetyMs: 3_000,
 })
 

@@ -16,6 +16,8 @@ const withManyChanges = (plan: Plan, addresses = { visitors: 0, reusesAddresses:
   faults: {},
   citizens: plan.citizens.slice(0, 1),
   leases: null,
+  gray: null,
+  patient: null,
   olderReleaseShare: 0,
   safetyMs: 0,
   rollChanges: plan.rollChanges && {

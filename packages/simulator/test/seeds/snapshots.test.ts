@@ -7,6 +7,7 @@ import { SnapshotChecker } from '../../src/checkers/snapshots.js'
 import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
 import { Verdict } from '../../src/outcome.js'
 import { SimulatedLaw } from '../../src/world/law.js'
+import { small } from './first-failure.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
@@ -17,9 +18,8 @@ const SNAPSHOTS = { snapshotIntervals: { decrees: 5, bytes: 2_000 }, history: 1 
 const cutOften = (more: Partial<Plan>) => ({
   seed: 3,
   changePlan: (plan: Plan): Plan => ({
-    ...plan,
-    rollChanges: null,
-    limiters: [],
+    ...small(plan),
+    leases: null,
     alpha: 2,
     snapshots: SNAPSHOTS,
     faults: {},

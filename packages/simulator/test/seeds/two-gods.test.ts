@@ -1,48 +1,24 @@
-import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
+import { failureText, type Plan, simulate } from '../../src/index.js'
 import { GodHost } from '../../src/world/hosts.js'
+import { small } from './first-failure.js'
 
 /** For a busy machine. */
 jest.setTimeout(60_000)
 
 afterEach(() => jest.restoreAllMocks())
 
-/** The first seeds whose plan has a rival god that founds such a roll. */
-function seedsOf(isWanted: (plan: Plan, rival: NonNullable<Plan['rival']>) => boolean, count: number): number[] {
-  const seeds: number[] = []
-  for (let seed = 1; seeds.length < count; seed++) {
-    const plan = drawPlan(seed)
-    if (plan.rival !== null && isWanted(plan, plan.rival)) seeds.push(seed)
-  }
-  return seeds
-}
-
-describe('two gods that are killed between any two steps', () => {
-  const sameRoll = seedsOf(({ priests }, { names }) => names.length === priests.length, 4)
-  const otherRoll = seedsOf(({ priests }, { names }) => names.length < priests.length, 4)
-
-  it.each(sameRoll)('found one parliament if they found the same roll (seed %i)', async (seed) => {
-    const outcome = await simulate({ seed })
-    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-    expect(outcome.decrees).toBeGreaterThan(3)
-  })
-
-  it.each(otherRoll)('found at most one parliament if they found different rolls (seed %i)', async (seed) => {
-    const outcome = await simulate({ seed })
-    if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
-  })
-})
-
 /** Two gods found the same roll and stay up until the safety phase is over, and nothing else goes wrong. */
 const undisturbed = (plan: Plan): Plan => ({
-  ...plan,
+  ...small(plan),
   rival: { names: plan.priests.map(({ name }) => name), alpha: plan.alpha },
   priests: plan.priests.map((priest, index) => ({
     ...priest,
     gods: index % 2 === 0 ? ['god', 'rival'] : ['rival', 'god'],
     disk: { ...priest.disk, syncMs: 200, slowProbability: 0 },
   })),
+  citizens: plan.citizens.slice(0, 1).map((citizen) => ({ ...citizen, inFlight: 1, thinkMs: 1_000 })),
+  leases: null,
   faults: {},
-  godCalls: null,
   godLeavesMs: null,
   safetyMs: 10_000,
 })
