@@ -1,7 +1,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { getPriority } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { drawPlan } from './faults/plan.js'
+import { drawPlan } from './faults/draw-plan.js'
 import type { Outcome } from './outcome.js'
 import { planOfPrograms } from './programs/plan.js'
 
