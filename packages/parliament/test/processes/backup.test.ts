@@ -24,6 +24,9 @@ const restored = new Cluster({ mode: 'up' })
 const refounded = new Cluster({ mode: 'up' })
 const again = new Cluster({ mode: 'up' })
 const file = join(island.folder, 'island.backup')
+const LIMIT = { prefix: 'col', limitBytes: 2 ** 20 }
+const limitsOf = async (cluster: Cluster) =>
+  (await cluster.becomes(await cluster.president(), 'has a store', ({ store }) => store !== undefined)).store?.prefixes
 afterAll(async () => {
   for (const each of [island, restored, refounded, again]) await each.remove()
 })
@@ -66,6 +69,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
   const at = priests.map(({ url }) => url)
   const citizens = [new Citizen({ at }), new Citizen({ at, followRestore: true })] as const
   for (const citizen of citizens) await citizen.put('met', 'yes')
+  await citizens[0].limitPrefix(LIMIT.prefix, LIMIT.limitBytes)
   const watch = citizens[1].watch({ key: 'colour' })
   const entry = { key: 'colour', value: 'blue', version: put.said[0]?.decree }
   expect(await told(watch)).toMatchObject({ kind: 'state', entries: [entry] })
@@ -96,6 +100,7 @@ test('another parliament goes on from a backup, and clients are told or follow',
   const [stays, follows] = citizens
   await expect(stays.get('colour', { deadlineMs: 2_000 })).rejects.toMatchObject({ code: 'WRONG_PARLIAMENT' })
   expect(await follows.get('colour')).toMatchObject({ value: 'blue', version: put.said[0]?.decree })
+  expect(await limitsOf(restored)).toMatchObject([LIMIT])
   expect((await follows.get('large')).value).toBe(large)
   expect(await told(watch)).toMatchObject({ kind: 'state', entries: [entry] })
   expect((await follows.put('colour', 'green')).version).toBeGreaterThan((Date.UTC(2026) / 1_000) * 2 ** 21)
@@ -118,6 +123,7 @@ test('ledgers of which no majority is left found another parliament, which goes 
   takePorts(refounded.dir, restored)
   await refounded.start()
   expect((await run('inquire', 'colour', '--dir', refounded.dir)).said).toMatchObject([{ value: 'green' }])
+  expect(await limitsOf(refounded)).toMatchObject([LIMIT])
 })
 
 test("all that priests, god, restore and refound have written is its owner's alone", () => {
