@@ -180,7 +180,9 @@ describe.each([
     terminal.start([name, 'same', ...at, '--', ...program], options)
 
   test('has the same environment and descriptors as without it, and no child', async () => {
-    const program = `1 while wait != -1; opendir D, "/proc/self/fd"; @open = sort grep /\\d/, readdir D;
+    // Once conda-forge's Node has loaded `node:dns`, it leaves /dev/urandom open in every child.
+    const program = `1 while wait != -1; opendir D, "/proc/self/fd";
+      @open = sort grep { /\\d/ && readlink("/proc/self/fd/$_") ne "/dev/urandom" } readdir D;
       open F, ">&=4"; print F join(" ", "seen", @open, map { "$_=$ENV{$_}" } sort keys %ENV), "\\n"`
     const setting = 'env -i a.b=1 INPUT_MY-ARG=2 grace=mine PATH=/usr/bin:/bin'
     // A pipe where Node's own ones are, a second name for it, a file, and a high number.
