@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen, ParliamentError } from 'paxon/client'
 import { DEADLINE_MS, eventually } from '../eventually.js'
 import { liveAWhile } from './ageing.js'
-import { freePorts, haveEnded, processesIn, runsWith, signal } from './machine.js'
+import { freePorts, haveEnded, isOwn, processesIn, runsWith, signal } from './machine.js'
 import { linesOf, Process } from './process.js'
 import { programOf, THIS_BUILD } from './releases.js'
 
@@ -248,7 +248,7 @@ export class Cluster {
     // What it has started may have started more: the priests of another island, or the command of a lock.
     if (this.#options.dir === undefined && this.#processes.length > 0)
       await eventually(`the end of all in ${this.folder}`, () => {
-        const left = processesIn(this.folder)
+        const left = processesIn(this.folder).filter(isOwn)
         for (const pid of left) signal(pid, 'SIGKILL')
         return left.length === 0
       })

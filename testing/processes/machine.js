@@ -46,6 +46,18 @@ export function processesIn(folder) {
   return pids.filter((pid) => pid > 0 && pid !== process.pid && (runsWith(pid, folder) || worksIn(pid, folder)))
 }
 
+/** What this process starts gets this variable, and passes it on. */
+export const OWNER = { STARTED_BY_TEST: `${process.pid}` }
+
+/** Whether a process descends from this one, also if its parent has died. @param {number} pid */
+export function isOwn(pid) {
+  try {
+    return readFileSync(`/proc/${pid}/environ`, 'latin1').split('\0').includes(`STARTED_BY_TEST=${process.pid}`)
+  } catch {
+    return false
+  }
+}
+
 /** @param {number} pid @param {string} folder */
 function worksIn(pid, folder) {
   try {

@@ -4,7 +4,7 @@ import { EventEmitter, once } from 'node:events'
 import { appendFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { DEADLINE_MS, soon } from '../eventually.js'
-import { signal } from './machine.js'
+import { OWNER, signal } from './machine.js'
 
 /**
  * @typedef {Readonly<Record<string, unknown>>} Json
@@ -159,5 +159,7 @@ function jsonOf(line) {
 }
 
 /** The environment without settings for `parliament`, which may name another one. @returns {NodeJS.ProcessEnv} */
-export const ownEnvironment = () =>
-  Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PARLIAMENT_')))
+export const ownEnvironment = () => ({
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PARLIAMENT_'))),
+  ...OWNER,
+})
