@@ -39,7 +39,8 @@ export const systemClock: Clock = {
   after(ms, call) {
     const time = realTime()
     const due = time.performance.now() + ms
-    let timer = time.setTimeout(fire, Math.min(ms, TIMEOUT_MS_MAX))
+    // Node warns of a negative delay, which is what remains of a deadline that has just passed.
+    let timer = time.setTimeout(fire, Math.min(Math.max(0, ms), TIMEOUT_MS_MAX))
     let cancelCall = () => {}
     // Node counts whole milliseconds and may fire up to one too early, which `after` does not allow.
     function fire(): void {

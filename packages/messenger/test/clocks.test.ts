@@ -3,6 +3,7 @@ import { type AddressInfo, connect, createServer } from 'node:net'
 import fc from 'fast-check'
 import { inTime } from '../../../testing/messenger/port.js'
 import { limitExchange, ManualClock, systemClock } from '../src/index.js'
+import { realTime } from '../src/real-time.js'
 
 describe('the system clock', () => {
   const fired = (ms: number) =>
@@ -28,6 +29,15 @@ describe('the system clock', () => {
     await fired(10)
     takeBack()
     expect(called).toBe(false)
+  })
+
+  test('a time that is already over gives setTimeout no negative delay, of which Node 24 warns', async () => {
+    const setTimer = jest.spyOn(realTime(), 'setTimeout')
+    const called = new Promise<void>((resolve) => systemClock.after(-0.5, resolve))
+    const delays = setTimer.mock.calls.map(([, ms]) => ms)
+    setTimer.mockRestore()
+    expect(delays).toEqual([0])
+    await called
   })
 
   test('a cancelled timer does not fire', async () => {

@@ -33,7 +33,7 @@ function lastOrder(): Promise<Order> {
     const setTimer = () => {
       clearTimeout(timer)
       // If this process stood still itself, newer orders are waiting. They are read before an immediate runs.
-      if (order.endAt !== null) timer = setTimeout(() => setImmediate(actIfDue), order.endAt - machineMs())
+      if (order.endAt !== null) timer = setTimeout(() => setImmediate(actIfDue), Math.max(0, order.endAt - machineMs()))
     }
     createInterface({ input: process.stdin })
       .on('line', (line) => {
