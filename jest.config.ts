@@ -45,6 +45,8 @@ const config: Config = {
   // A worker keeps something of each file that it has run. That makes its garbage collections slow, which the tests of
   // memory ask for again and again.
   workerIdleMemoryLimit: '600MB',
+  // A worker with a large heap can take longer to end than jest's half second. One that a test keeps alive still shows.
+  workerGracefulExitTimeout: 10_000,
   // No test waits by the clock: this is for one that hangs. Property tests are work, which a busy machine does slowly.
   testTimeout: 30_000,
   // `./scripts/test` runs the first, `./scripts/test-suite NAME` one of the others. `npx jest PATH`
