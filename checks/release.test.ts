@@ -64,8 +64,11 @@ test('CHANGELOG.md has a section for each version in its table, and this version
 
 test('the table in CHANGELOG.md has the feature level and the formats of this build', () => {
   const range = ([lowest, highest]: readonly number[]) => (lowest === highest ? lowest : `${lowest} to ${highest}`)
-  const cells = [version, LATEST_LEVEL, range([1, LATEST_LEVEL]), range(CITIZEN_VERSIONS), range(VERSIONS)]
-  expect(read('CHANGELOG.md')).toContain(`\n| ${cells.join(' | ')} |`)
+  const changelog = read('CHANGELOG.md')
+  // Between releases, formats that no version has yet stand in a row of their own.
+  const row = changelog.includes('\n| unreleased |') ? 'unreleased' : version
+  const cells = [row, LATEST_LEVEL, range([1, LATEST_LEVEL]), range(CITIZEN_VERSIONS), range(VERSIONS)]
+  expect(changelog).toContain(`\n| ${cells.join(' | ')} |`)
 })
 
 test('the manual, to which messages point, is packed', () => {

@@ -13,10 +13,11 @@
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
  * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be
  *   attached to their JSON, and the chain of a ledger builds on its checksums.
+ * - 9: no release has this level yet, so its forms may still change.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
-export const LATEST_LEVEL = 8
+export const LATEST_LEVEL = 9
 /** From this level on a decree can set the memory limit of the key-value law. */
 export const MEMORY_LIMIT_LEVEL = 2
 /** From this level on the key-value law has transactions. */
