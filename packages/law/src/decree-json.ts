@@ -1,4 +1,5 @@
 import { base64, decodeUtf8 } from './encoding.js'
+import type { AccountRights } from './executor/accounts.js'
 import {
   type BallotNumber,
   decodeEnvelope,
@@ -37,6 +38,13 @@ export type BodyJson =
       readonly commands: readonly string[] | null
       readonly revision?: number
     }
+  | {
+      readonly op: 'account'
+      readonly after: number
+      readonly name: string
+      /** Null for a removal. Salts are only counted, so that a printed ledger shows none. */
+      readonly terms: (AccountRights & { readonly salts: number }) | null
+    }
   | { readonly op: 'raise'; readonly level: number }
   | { readonly op: 'save' }
   | { readonly op: 'farewell' }
@@ -60,6 +68,8 @@ export type DecreeJson =
       readonly time: number | null
       /** The entry of the rights that asked for it; none for the shared secret. */
       readonly owner?: string
+      /** Where that is an account, its version. */
+      readonly stamp?: number
       readonly body: BodyJson
     }
   | Base64
@@ -73,7 +83,8 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
   const { session, seq, acked } = envelope.kind === 'decree' ? envelope : { session: null, seq: null, acked: null }
   const time = 'time' in envelope ? envelope.time : null
   const owned = 'owner' in envelope ? { owner: envelope.owner } : {}
-  return { session, seq, acked, time, ...owned, body: bodyJson(envelope, law) }
+  const stamped = 'stamp' in envelope ? { stamp: envelope.stamp } : {}
+  return { session, seq, acked, time, ...owned, ...stamped, body: bodyJson(envelope, law) }
 }
 
 /** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
@@ -115,6 +126,10 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
         commands: envelope.commands,
         ...(envelope.revision && { revision: envelope.revision }),
       }
+    case 'account': {
+      const { after, name, terms } = envelope
+      return { op: 'account', after, name, terms: terms && { ...terms, salts: terms.salts.length } }
+    }
     case 'raise':
       return { op: 'raise', level: envelope.level }
     case 'save':
@@ -182,6 +197,10 @@ const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { o
     shown: { mode: 'string' },
     text: ({ mode, commands }) =>
       `the law is ${mode}${commands?.length ? ` with the commands ${JSON.stringify(commands)}` : ''}`,
+  },
+  account: {
+    shown: { name: 'string' },
+    text: ({ name, terms }) => (terms ? `account ${name} ${JSON.stringify(terms)}` : `remove the account ${name}`),
   },
   raise: { shown: { level: 'number' }, text: ({ level }) => `raise the feature level to ${level}` },
   save: { shown: {}, text: () => 'save a snapshot' },

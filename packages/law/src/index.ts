@@ -37,6 +37,7 @@ export {
 export { hasPromises, isOfFinishedCall, type State } from './defined/state.js'
 export { countJsonFields, isCostlyJson, writeDecimal } from './encoding.js'
 export { exactJson, InexactJson, pathText } from './exact-json.js'
+export * from './executor/accounts.js'
 export { type DateNote, isDate, readDate } from './executor/date.js'
 export {
   type BallotNumber,
@@ -77,6 +78,7 @@ export {
 export { SnapshotKeys } from './executor/snapshot-keys.js'
 export type { AmendEnvelope } from './executor/terms.js'
 export {
+  ACCOUNTS_LEVEL,
   ATTACHED_LEVEL,
   DATES_LEVEL,
   EXPIRY_LEVEL,

@@ -97,6 +97,14 @@ export interface DialOptions {
   readonly authorities?: readonly string[] | undefined
 }
 
+/** What a door knows of the secret of an entry or an account. */
+export interface ProvedSecret {
+  /** Of the account; undefined for an entry. */
+  readonly version: number | undefined
+  /** Whether there is a newer secret now. */
+  readonly isOlder: boolean
+}
+
 /** One endpoint of a listener: it receives all connections that dial its path, such as `/peer`. */
 export interface Door {
   readonly maxFrameBytes: number
@@ -108,10 +116,15 @@ export interface Door {
   admits?(address: string): boolean
   onConnection(connection: Connection): void
   /**
-   * Gets the connections that have proved the secret of an entry of the rights. Such a secret does not open a door that
-   * lacks this.
+   * Gets the connections that have proved the secret of an entry of the rights or of an account. Such a secret does not
+   * open a door that lacks this.
    */
-  onNamedConnection?(connection: Connection, name: string): void
+  onNamedConnection?(connection: Connection, name: string, secret: ProvedSecret): void
+  /**
+   * Asked before a proof is refused, since the secret may be that of a new account. The proof is then tried again.
+   * @param done gets whether all secrets that existed at this call are known now
+   */
+  catchUp?(done: (isCaughtUp: boolean) => void): void
   /** A connection has ended and no longer counts. Its own `onClose` is called right after. */
   onEnded?(connection: Connection): void
 }

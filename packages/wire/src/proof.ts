@@ -49,6 +49,10 @@ export function decodeProofMessage(frame: Uint8Array): ProofMessage {
  */
 export const doorKeyText = (door: string): Uint8Array => utf8(`${SUBPROTOCOL} key of door ${door}`)
 
+/** The HMAC of this text by the main secret is a secret of that account. No door has such a text. */
+export const accountSecretText = (name: string, salt: string): Uint8Array =>
+  utf8(`${SUBPROTOCOL} secret of account\n${name}\n${salt}`)
+
 /**
  * The HMAC of this text by the door's key is the proof. No part can contain a line break, so different facts give
  * different texts.

@@ -109,7 +109,8 @@ export class PassedDecrees {
     const envelope = decodeEnvelope(decree)
     if (ruling.kind === 'session' && envelope?.kind === 'session')
       this.useSession(ruling.id ?? number, { owner: envelope.owner, acked: 0, petitions: new Map() })
-    if (envelope?.kind === 'decree') this.checkPetition(number, envelope, ruling.kind === 'ended')
+    if (envelope?.kind === 'decree' && ruling.kind !== 'stale')
+      this.checkPetition(number, envelope, ruling.kind === 'ended')
   }
 
   private useSession(id: number, session: Session): void {

@@ -1,6 +1,7 @@
 import { decodeUtf8, encodeUtf8, INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
+import { type AccountEnvelope, accountChangeBytes, readAccountChange } from './accounts.js'
 import { DATE_BYTES, type DateNote, envelopeAt, writeDate } from './date.js'
-import { OWNED, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
+import { isOwned, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
 import { type AmendEnvelope, amendmentBytes, readAmendment } from './terms.js'
 
 /**
@@ -25,6 +26,7 @@ export type Envelope =
   | SettleEnvelope
   | AmendEnvelope
   | ForgetEnvelope
+  | AccountEnvelope
 
 /** A petition of a citizen. */
 export interface DecreeEnvelope extends Owned {
@@ -176,7 +178,7 @@ export const EXPIRED_MAX = 1_000
 /** The first byte. Envelopes with another one are not read. */
 const VERSION = 1
 
-/** The second byte. New kinds of envelopes take the next numbers; 14 is {@link OWNED}, and 32 is a date. */
+/** The second byte. New kinds of envelopes take the next numbers; 14 and 17 are owners, and 32 is a date. */
 const DECREE = 1
 const SESSION = 2
 /** An inquiry whose `uniqueId` is 0. */
@@ -193,6 +195,7 @@ const SETTLE = 12
 const SWEEP = 13
 const AMEND = 15
 const FORGET = 16
+const ACCOUNT = 18
 const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   decree: DECREE,
   session: SESSION,
@@ -208,6 +211,7 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   sweep: SWEEP,
   amend: AMEND,
   forget: FORGET,
+  account: ACCOUNT,
 }
 
 // The order is: version, kind, time (of petitions, sessions, inquiries and sweeps), the other numbers of the kind, and
@@ -287,18 +291,18 @@ const getsDate = (envelope: Envelope, note: DateNote | null): note is DateNote =
 function lengthOf(envelope: Envelope): number {
   switch (envelope.kind) {
     case 'decree':
-      return ownerBytesOf(envelope.owner) + DECREE_HEAD_BYTES + envelope.body.length
+      return ownerBytesOf(envelope.owner, envelope.stamp) + DECREE_HEAD_BYTES + envelope.body.length
     case 'session':
-      return ownerBytesOf(envelope.owner) + (envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES)
+      return ownerBytesOf(envelope.owner, envelope.stamp) + (envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES)
     case 'inquire':
       return inquireHeadBytes(envelope) + envelope.body.length
     case 'readmit':
     case 'want':
     case 'enrol':
     case 'settle':
-      return WORDS_AT + textOf(envelope).length
     case 'amend':
-      return WORDS_AT + amendmentBytes(envelope).length
+    case 'account':
+      return WORDS_AT + wordBytesOf(envelope).length
     case 'raise':
     case 'forget':
       return ONE_NUMBER_BYTES
@@ -315,6 +319,11 @@ function lengthOf(envelope: Envelope): number {
 
 const inquireHeadBytes = ({ uniqueId }: InquireEnvelope): number =>
   uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES
+
+function wordBytesOf(envelope: RollEnvelope | AmendEnvelope | AccountEnvelope): Uint8Array {
+  if (envelope.kind === 'account') return accountChangeBytes(envelope)
+  return envelope.kind === 'amend' ? amendmentBytes(envelope) : encodeUtf8(textOf(envelope))
+}
 
 /** @throws RangeError */
 function textOf(envelope: RollEnvelope): string {
@@ -341,12 +350,12 @@ function wordsOf(envelope: RollEnvelope): (string | number)[] {
 /** @returns the offset after the envelope */
 function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
   bytes[from] = VERSION
-  const owner = envelope.kind === 'decree' || envelope.kind === 'session' ? envelope.owner : undefined
-  const at = owner === undefined ? from : writeOwner(bytes, from, owner)
+  const owned = envelope.kind === 'decree' || envelope.kind === 'session' ? envelope : undefined
+  const at = owned?.owner === undefined ? from : writeOwner(bytes, from, owned.owner, owned.stamp)
   bytes[at] = VERSION
   bytes[at + 1] = KIND_BYTES[envelope.kind]
   if (envelope.kind === 'readmit' || 'after' in envelope) {
-    const text = envelope.kind === 'amend' ? amendmentBytes(envelope) : encodeUtf8(textOf(envelope))
+    const text = wordBytesOf(envelope)
     bytes.set(text, at + WORDS_AT)
     return at + WORDS_AT + text.length
   }
@@ -408,13 +417,14 @@ export function decodeEnvelope(decree: Uint8Array): Envelope | null {
   const at = envelopeAt(decree)
   if (decree[at] === VERSION && decree[at + 1] === DECREE) return readPetition(decree, at)
   const bytes = withoutDate(decree)
-  if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)
+  if (bytes[0] === VERSION && isOwned(bytes)) return readOwnedEnvelope(bytes)
   if (bytes[0] === VERSION && bytes[1] === READMIT) return readWords('readmit', bytes)
   if (bytes[0] === VERSION && bytes[1] === WANT) return readWords('want', bytes)
   if (bytes[0] === VERSION && bytes[1] === ENROL) return readWords('enrol', bytes)
   if (bytes[0] === VERSION && bytes[1] === SETTLE) return readWords('settle', bytes)
   if (bytes[0] === VERSION && (bytes[1] === RAISE || bytes[1] === FORGET)) return readOneNumber(bytes)
   if (bytes[0] === VERSION && bytes[1] === AMEND) return readAmendment(bytes.subarray(WORDS_AT))
+  if (bytes[0] === VERSION && bytes[1] === ACCOUNT) return readAccountChange(bytes.subarray(WORDS_AT))
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
   if (bytes[0] === VERSION && bytes[1] === SWEEP) return readSweep(bytes)
@@ -455,11 +465,13 @@ function readPetition(bytes: Uint8Array, at: number): DecreeEnvelope | null {
 function readOwnedEnvelope(bytes: Uint8Array): DecreeEnvelope | SessionEnvelope | null {
   const owned = readOwned(bytes)
   const inner =
-    owned === null || owned.inner[1] === OWNED || envelopeAt(owned.inner) > 0 ? null : decodeEnvelope(owned.inner)
+    owned === null || isOwned(owned.inner) || envelopeAt(owned.inner) > 0 ? null : decodeEnvelope(owned.inner)
   if (owned === null || (inner?.kind !== 'decree' && inner?.kind !== 'session')) return null
-  if (inner.kind === 'session') return { ...inner, owner: owned.owner }
+  const { owner, stamp } = owned
+  if (inner.kind === 'session') return { ...inner, owner, ...(stamp !== undefined && { stamp }) }
   const { kind, session, seq, acked, time, body } = inner
-  return { kind, session, seq, acked, time, body, owner: owned.owner }
+  if (stamp === undefined) return { kind, session, seq, acked, time, body, owner }
+  return { kind, session, seq, acked, time, body, owner, stamp }
 }
 
 function readWords(kind: RollEnvelope['kind'], bytes: Uint8Array): RollEnvelope | null {
@@ -513,7 +525,7 @@ function readBallot(bytes: Uint8Array): BallotNumber | null {
 /** The time in an envelope. Null where it has none, and for bytes that are no envelope. */
 export function readTime(decree: Uint8Array): number | null {
   const bytes = withoutDate(decree)
-  if (bytes[0] === VERSION && bytes[1] === OWNED) return readOwnedEnvelope(bytes)?.time ?? null
+  if (bytes[0] === VERSION && isOwned(bytes)) return readOwnedEnvelope(bytes)?.time ?? null
   return isEnvelope(bytes) ? readInteger(bytes, TIME_AT) : null
 }
 

@@ -49,6 +49,8 @@ export async function firstStateInPieces(
   readonly pieces: AsyncIterable<Uint8Array>
   readonly level: number
   readonly revision: number | null
+  /** The names of the accounts. */
+  readonly accounts: readonly string[]
   readonly leases: () => OldLeases
   readonly keys: () => number | null
 }> {
@@ -63,6 +65,7 @@ export async function firstStateInPieces(
     pieces: pieces(),
     level: head.level,
     revision: first.law === KeyValueLaw.NAME ? null : head.terms.revision,
+    accounts: head.accounts.all.map(({ name }) => name),
     leases: () => filter.found,
     keys: () => (first.law === KeyValueLaw.NAME ? filter.keys : null),
   }

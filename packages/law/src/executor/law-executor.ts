@@ -1,6 +1,7 @@
 import { FunctionsLaw } from '../defined/define-law.js'
 import { ByteReader, ByteWriter, joined } from '../encoding.js'
 import {
+  ACCOUNTS_LEVEL,
   DATES_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,
@@ -16,6 +17,7 @@ import {
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
 import type { Law } from '../law.js'
+import type { AccountEnvelope, Accounts } from './accounts.js'
 import { envelopeAt } from './date.js'
 import { Digest } from './digest.js'
 import {
@@ -83,7 +85,11 @@ export type DecreeOutcome =
   | ({ readonly kind: 'enrolled' } & RollInForce)
   /** The priests that the last change of the roll removed are not needed any more. */
   | { readonly kind: 'settled' }
-  /** A step of a change of the roll or the terms does not follow the step before it. Nothing has changed. */
+  /** An account was added, changed or removed. */
+  | { readonly kind: 'account' }
+  /** Not carried out, since the version of the account has ended. Its session does not remember it. */
+  | { readonly kind: 'stale' }
+  /** A change of the roll, the terms or an account does not follow the step before it. Nothing has changed. */
   | { readonly kind: 'out of turn' }
   /** From the next decree on the parliament has this feature level. */
   | { readonly kind: 'raised'; readonly level: number }
@@ -174,6 +180,8 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   amended: 18,
   paused: 19,
   forgotten: 20,
+  account: 21,
+  stale: 22,
 }
 
 const OLIVE_DAY: DecreeOutcome = { kind: 'olive-day' }
@@ -275,6 +283,11 @@ export class LawExecutor {
   /** @internal */
   get terms(): Terms {
     return this.rollHistory.terms
+  }
+
+  /** @internal It is the same object until a decree changes it. */
+  get accounts(): Accounts {
+    return this.rollHistory.accounts
   }
 
   /** @internal Writes {@link decreesDigest} and {@link digest} as four words, which is cheap enough for each decree. */
@@ -408,9 +421,10 @@ export class LawExecutor {
       throw new RangeError(`a parliament that begins at decree ${number} would repeat numbers up to ${this.lastNumber}`)
     this.lastNumber = number
     this.sessions = new Sessions()
-    const { revision } = this.terms
+    const { terms, accounts } = this
     this.rollHistory = new RollHistory({ ...this.first, seats })
-    this.rollHistory.terms = { ...NO_TERMS, revision }
+    this.rollHistory.terms = { ...NO_TERMS, revision: terms.revision }
+    this.rollHistory.accounts = accounts
     this.followTerms()
   }
 
@@ -437,6 +451,10 @@ export class LawExecutor {
     if (this.featureLevel < DATES_LEVEL && envelopeAt(decree) > 0) return UNREADABLE
     const envelope = decodeEnvelope(decree)
     if (envelope === null || (this.featureLevel < RIGHTS_LEVEL && 'owner' in envelope)) return UNREADABLE
+    if ('stamp' in envelope) {
+      if (this.featureLevel < ACCOUNTS_LEVEL) return UNREADABLE
+      if (!this.accounts.admits(envelope.stamp)) return { kind: 'stale' }
+    }
     switch (envelope.kind) {
       case 'decree':
         this.advanceTime(envelope.time)
@@ -450,6 +468,8 @@ export class LawExecutor {
       case 'amend':
         if (this.featureLevel < (envelope.revision ? REVISIONS_LEVEL : TERMS_LEVEL)) return UNREADABLE
         return this.amend(number, envelope)
+      case 'account':
+        return this.featureLevel < ACCOUNTS_LEVEL ? UNREADABLE : this.changeAccount(number, envelope)
       case 'readmit':
         return this.readmit(number, envelope)
       case 'raise':
@@ -470,6 +490,13 @@ export class LawExecutor {
       case 'settle':
         return this.featureLevel < MEMBERSHIP_LEVEL ? UNREADABLE : this.changeRoll(number, envelope)
     }
+  }
+
+  private changeAccount(number: number, envelope: AccountEnvelope): DecreeOutcome {
+    const accounts = this.accounts.changedBy(number, envelope)
+    if (accounts === null) return OUT_OF_TURN
+    this.rollHistory.accounts = accounts
+    return { kind: 'account' }
   }
 
   private amend(number: number, envelope: AmendEnvelope): DecreeOutcome {

@@ -1,4 +1,5 @@
 import { type ByteReader, type ByteWriter, decodeUtf8, encodeUtf8 } from '../encoding.js'
+import { Accounts } from './accounts.js'
 import type { BallotNumber, EnrolEnvelope, SettleEnvelope, WantEnvelope } from './envelope.js'
 import { NO_TERMS, termsFrom, termsJson } from './terms.js'
 
@@ -61,6 +62,8 @@ export class RollHistory {
   private members: Membership
   /** They are saved with the rolls, and like these they do not pass on to a restored parliament. */
   terms = NO_TERMS
+  /** They are saved with the rolls too, since every law has them. */
+  accounts = Accounts.NONE
 
   constructor({ seats, alpha }: FirstRoll) {
     this.alpha = alpha
@@ -192,6 +195,7 @@ export class RollHistory {
       this.members.changedAt === 0 ? null : membershipJson(this.members),
       this.hasSwept,
       termsJson(this.terms),
+      this.accounts.lastVersion === 0 ? null : this.accounts,
     ]
     while (later.length > 0 && !later.at(-1)) later.pop()
     const bytes = encodeUtf8(JSON.stringify([rolls, [...this.births], ...later]))
@@ -202,7 +206,7 @@ export class RollHistory {
   /** Reads back what {@link write} wrote. @throws RangeError if the bytes are no rolls */
   static read(from: ByteReader, alpha: number): RollHistory {
     const history = new RollHistory({ seats: [], alpha })
-    const [rolls, births, ballot = null, members = null, hasSwept, terms] = listOf(
+    const [rolls, births, ballot = null, members = null, hasSwept, terms = null, accounts] = listOf(
       parse(decodeUtf8(from.bytes(from.integer()))),
     )
     history.rolls = listOf(rolls).map((roll) => {
@@ -212,7 +216,8 @@ export class RollHistory {
     history.births = new Set(listOf(births).map(textOf))
     history.members = members === null ? unchanged(history.latest) : membershipOf(members)
     history.hasSwept = hasSwept === true
-    if (terms !== undefined) history.terms = termsFrom(listOf(terms))
+    if (terms !== null) history.terms = termsFrom(listOf(terms))
+    if (accounts !== undefined) history.accounts = Accounts.fromJson(accounts)
     if (ballot !== null) {
       const [round, name, incarnation] = listOf(ballot)
       history.ballot = [wholeOf(round), textOf(name), wholeOf(incarnation)]

@@ -3,21 +3,32 @@ import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from 
 /** A secret that is accepted besides the own one, and never used to dial. */
 export interface OtherSecret {
   readonly secret: Secret
-  /** The entry of the rights that it stands for; null for a secret that has all rights. */
+  /** The entry of the rights or the account that it stands for; null for a secret that has all rights. */
   readonly name: string | null
+  /** For an account: the version that its connections have. */
+  readonly version?: number
+  /** Its entry or account has a newer secret. */
+  readonly isOlder?: boolean
+  /** It is derived from a main secret that is not the own one. */
+  readonly isOfOtherMain?: boolean
 }
 
 /** A secret that lets connections in, and knows those that rest on it. */
 export class AcceptedSecret {
   readonly name: string | null
+  readonly version: number | undefined
+  /** These two are as in {@link OtherSecret}, and change while connections rest on it. */
+  isOlder = false
+  isOfOtherMain = false
   readonly proofs: SecretProofs
   /** Of the same lines with other line ends, as Windows or git change them. They let nobody in, but explain why not. */
   readonly withOtherLineEnds: readonly SecretProofs[]
   private readonly holders = new Set<{ readonly end: () => void }>()
   private revoked = false
 
-  constructor({ secret, name }: OtherSecret, mac: Mac) {
+  constructor({ secret, name, version }: OtherSecret, mac: Mac) {
     this.name = name
+    this.version = version
     this.proofs = new SecretProofs(secret, mac)
     const text = secretText(secret)
     this.withOtherLineEnds = ['\n', '\r\n']
@@ -57,7 +68,7 @@ export class AcceptedSecret {
 /** The secret that a process dials with, and all that it accepts. They may be replaced while it runs. */
 export class Keyring {
   private readonly mac: Mac
-  /** By name and text. The own secret comes first. */
+  /** By name, version and text. The own secret comes first. */
   private byIdentity: ReadonlyMap<string, AcceptedSecret>
   private ownIdentity: string
   private ownForDialling: AcceptedSecret
@@ -84,9 +95,9 @@ export class Keyring {
     return [...this.byIdentity.values()]
   }
 
-  /** How many connections rest on a secret with all rights that is not the own one. */
+  /** How many connections rest on a main secret that is not the own one, or on one that is derived from it. */
   get connectionsOnOthers(): number {
-    const others = this.accepted.slice(1).filter(({ name }) => name === null)
+    const others = this.accepted.slice(1).filter(({ name, isOfOtherMain }) => name === null || isOfOtherMain)
     return others.reduce((sum, { connections }) => sum + connections, 0)
   }
 
@@ -96,11 +107,15 @@ export class Keyring {
    */
   replace(own: Secret, others: readonly OtherSecret[]): void {
     const { byIdentity: before, ownForDialling: dialledBefore, mac } = this
-    const shared = { secret: own, name: null }
+    const shared: OtherSecret = { secret: own, name: null }
     const after = new Map<string, AcceptedSecret>()
     for (const given of [shared, ...others]) {
       const made = new AcceptedSecret(given, mac)
       after.set(identityOf(given), before.get(identityOf(given)) ?? made)
+    }
+    for (const given of others) {
+      const { isOlder = false, isOfOtherMain = false } = given
+      Object.assign(after.get(identityOf(given)) ?? {}, { isOlder, isOfOtherMain })
     }
     this.byIdentity = after
     if (identityOf(shared) !== this.ownIdentity) {
@@ -112,4 +127,5 @@ export class Keyring {
   }
 }
 
-const identityOf = ({ secret, name }: OtherSecret): string => JSON.stringify([name, secretText(secret)])
+const identityOf = ({ secret, name, version }: OtherSecret): string =>
+  JSON.stringify([name, version, secretText(secret)])

@@ -1,4 +1,4 @@
-import { decoded, doorKeyText, ParliamentError, type ProofFacts, proofText, utf8 } from '@paxon/wire'
+import { accountSecretText, decoded, doorKeyText, ParliamentError, type ProofFacts, proofText, utf8 } from '@paxon/wire'
 
 /**
  * The least length of a secret, in bytes of UTF-8. A listener gets a proof from each dialler and can try guesses on it,
@@ -58,6 +58,11 @@ export class SecretProofs {
   /** @param done gets whether this is the proof for these facts, once */
   check(facts: ProofFacts, proof: string, done: (isValid: boolean) => void): void {
     this.make(facts, (valid) => done(isSameText(valid, proof)))
+  }
+
+  /** @param done gets the secret that this main secret and this salt give the account, once */
+  secretOfAccount(name: string, salt: string, done: (secret: string) => void): void {
+    this.#mac(this.#secret, accountSecretText(name, salt), (mac) => done(hexOf(mac)))
   }
 
   /** @param done gets the key of this door, once */

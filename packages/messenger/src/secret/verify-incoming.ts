@@ -1,4 +1,4 @@
-import { BadFrame, CLOSE, decodeProofMessage, encodeProofMessage, isNonce, NONCE_BYTES, tryDecode } from '@paxon/wire'
+import { BadFrame, CLOSE, decodeProofMessage, encodeProofMessage, isNonce, NONCE_BYTES, type ProofFacts, tryDecode } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door, DoorName } from '../network.js'
 import { SECRET_REPLACED } from './held-connection.js'
@@ -41,6 +41,14 @@ const MISSING_SECRET: CloseReason = {
 const WRONG_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
   reason: 'the two sides have different secrets: compare their secret files',
+}
+const UNKNOWN_SECRET: CloseReason = {
+  code: CLOSE.UNPROVED,
+  reason: 'the two sides have different secrets: this one was replaced, its account was removed, or it is of another parliament',
+}
+const NOT_CAUGHT_UP: CloseReason = {
+  code: CLOSE.LATE,
+  reason: 'this priest does not know the secret, and cannot find out now whether a new account has it',
 }
 const OTHER_LINE_ENDS: CloseReason = {
   code: CLOSE.UNPROVED,
@@ -106,30 +114,48 @@ export class VerifyingDoor implements Door {
   }
 
   private receiveProof(connection: Connection, diallerNonce: string, listenerNonce: string, frame: Uint8Array): void {
-    const { keyring, name, door } = this.options
+    const { name, door } = this.options
     const message = tryDecode(decodeProofMessage, frame)
     // A connection has one try.
     connection.onFrame = () => {}
     const refuse = (reason: string) => this.refuse(connection, { code: CLOSE.BAD_FRAME, reason })
     if (message instanceof BadFrame) return refuse(message.message)
     if (message.type !== 'proof') return refuse(`unexpected ${message.type}`)
-    const nonces = { door: name, diallerNonce, listenerNonce }
+    const facts = { door: name, diallerNonce, listenerNonce }
+    this.tryProof(connection, facts, message.mac, () => {
+      if (door.catchUp === undefined) return this.refuse(connection, WRONG_SECRET)
+      door.catchUp((isCaughtUp) => {
+        if (!this.unproved.has(connection)) return
+        this.tryProof(connection, facts, message.mac, () =>
+          this.refuse(connection, isCaughtUp ? this.wrongSecret : NOT_CAUGHT_UP),
+        )
+      })
+    })
+  }
+
+  /** The clients of an account have a URL, and no secret file to compare. */
+  private get wrongSecret(): CloseReason {
+    return this.options.keyring.accepted.some(({ version }) => version !== undefined) ? UNKNOWN_SECRET : WRONG_SECRET
+  }
+
+  private tryProof(connection: Connection, facts: Omit<ProofFacts, 'role'>, proof: string, onUnknown: () => void): void {
+    const { keyring, door } = this.options
     const secrets = keyring.accepted.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
     const tries = [
       ...secrets.map((secret) => ({ secret, proofs: secret.proofs })),
       ...secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds.map((proofs) => ({ secret: null, proofs }))),
     ]
-    const tryFrom = (index: number): void => {
-      const next = tries[index]
-      if (next === undefined) return this.refuse(connection, WRONG_SECRET)
-      const { secret, proofs } = next
-      proofs.check({ ...nonces, role: 'dialler' }, message.mac, (isValid) => {
-        if (!isValid) return tryFrom(index + 1)
+    const asDialler = { ...facts, role: 'dialler' } as const
+    findFirst(
+      tries,
+      ({ proofs }, done) => proofs.check(asDialler, proof, done),
+      (found) => {
+        if (found === undefined) return onUnknown()
+        const { secret, proofs } = found
         if (secret === null) return this.refuse(connection, OTHER_LINE_ENDS)
-        proofs.make({ ...nonces, role: 'listener' }, (mac) => this.accept(connection, secret, mac))
-      })
-    }
-    tryFrom(0)
+        proofs.make({ ...facts, role: 'listener' }, (mac) => this.accept(connection, secret, mac))
+      },
+    )
   }
 
   private accept(connection: Connection, secret: AcceptedSecret, mac: string): void {
@@ -144,7 +170,7 @@ export class VerifyingDoor implements Door {
     connection.onClose = () => {}
     connection.send(encodeProofMessage({ type: 'proof', mac }))
     if (secret.name === null) door.onConnection(connection)
-    else door.onNamedConnection?.(connection, secret.name)
+    else door.onNamedConnection?.(connection, secret.name, secret)
   }
 
   private refuse(connection: Connection, reason: CloseReason): void {
@@ -169,4 +195,23 @@ export class VerifyingDoor implements Door {
     this.unproved.get(connection)?.()
     this.unproved.delete(connection)
   }
+}
+
+/** Tests one item after the other. Where `test` calls back at once this is a loop, since 1,000 would fill the stack. */
+function findFirst<T>(
+  items: readonly T[],
+  test: (item: T, done: (fits: boolean) => void) => void,
+  done: (found: T | undefined) => void,
+): void {
+  for (const [at, item] of items.entries()) {
+    const step = { hasReturned: false, hasFailed: false }
+    test(item, (fits) => {
+      if (fits) done(item)
+      else if (step.hasReturned) findFirst(items.slice(at + 1), test, done)
+      else step.hasFailed = true
+    })
+    step.hasReturned = true
+    if (!step.hasFailed) return
+  }
+  done(undefined)
 }

@@ -1,5 +1,5 @@
 import { CLOSE } from '@paxon/wire'
-import { type AuthenticatedNetwork, type Connection, type Mac, nodeMac } from '../../src/index.js'
+import { type AuthenticatedNetwork, type Connection, type Door, type Mac, nodeMac } from '../../src/index.js'
 import { Dialler, ProtectedDoors, SECRET } from './protected-doors.js'
 
 const NEXT = 'the next secret of all'
@@ -7,12 +7,12 @@ const BILLING = 'the secret of billing'
 const shared = (secret: string) => ({ secret, name: null })
 
 /** A listener with a door for peers, and one for citizens that also takes named secrets. */
-function listening(mac: Mac = nodeMac) {
+function listening(mac: Mac = nodeMac, catchUp?: Door['catchUp']) {
   const world = new ProtectedDoors()
   const network = world.network('priest', SECRET, mac)
   const names: (string | null)[] = []
   const peer = { maxFrameBytes: 1_000, maxConnections: 9, onConnection: () => names.push(null) }
-  const citizen = { ...peer, onNamedConnection: (_: Connection, name: string) => names.push(name) }
+  const citizen = { ...peer, ...(catchUp && { catchUp }), onNamedConnection: (_: Connection, name: string) => names.push(name) }
   network.listen({ host: '', port: 4700, doors: { peer, citizen }, onGet: () => null }, () => {})
   let hosts = 0
   const dialFrom = (from: AuthenticatedNetwork, host: string, door: 'peer' | 'citizen' = 'citizen') => {
@@ -87,4 +87,16 @@ test('a weak secret among the new ones changes nothing', () => {
   const { keyring, dial } = listening()
   expect(() => keyring.replace(NEXT, [shared('short')])).toThrow(expect.objectContaining({ code: 'USAGE' }))
   expect([dial(SECRET).failure, dial(NEXT).failure?.kind]).toEqual([null, 'unproved'])
+})
+
+test('an unknown proof is tried again once the door has caught up, and is called wrong only if it could', () => {
+  const waiting: ((isCaughtUp: boolean) => void)[] = []
+  const { world, keyring, dial, names } = listening(nodeMac, (done) => waiting.push(done))
+  const diallers = [dial(BILLING), dial('a secret of nobody'), dial('a secret of nobody')]
+  // So many secrets would fill the stack if each were tried in the callback of the one before.
+  const others = Array.from({ length: 3_000 }, (_, i) => ({ secret: `${NEXT} ${i}`, name: 'shop', version: i + 2 }))
+  keyring.replace(SECRET, [...others, { secret: BILLING, name: 'billing', version: 1 }])
+  for (const [at, done] of waiting.entries()) done(at < 2)
+  world.settle()
+  expect([names, diallers.map(({ failure }) => failure?.kind)]).toEqual([['billing'], [undefined, 'unproved', 'rejected']])
 })

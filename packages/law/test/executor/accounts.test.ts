@@ -1,0 +1,134 @@
+import { bytesOf } from '../../../../testing/law/helpers.js'
+import { joined } from '../../src/encoding.js'
+import {
+  ACCOUNTS_LEVEL,
+  ACCOUNTS_MAX,
+  type AccountTerms,
+  decodeEnvelope,
+  decreeJson,
+  decreeText,
+  type Envelope,
+  encodeEnvelope,
+  firstStateInPieces,
+  KeyValueLaw,
+  LawExecutor,
+  narrows,
+  putBody,
+  readAccountChange,
+  readTime,
+} from '../../src/index.js'
+
+const [SPRING, AUTUMN] = ['a'.repeat(64), 'b'.repeat(64)]
+const TERMS: AccountTerms = { read: ['cfg/'], write: ['billing/'], rate: null, bandwidth: null, salts: [SPRING] }
+
+function parliament(level = ACCOUNTS_LEVEL) {
+  const executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level })
+  const pass = (envelope: Envelope) => executor.apply(executor.number + 1, encodeEnvelope(envelope))
+  const change = (terms: Partial<AccountTerms> | null, { name = 'billing', after = executor.number } = {}) =>
+    pass({ kind: 'account', after, name, terms: terms && { ...TERMS, ...terms } }).kind
+  const versions = () => executor.accounts.named('billing')?.secrets.map(({ version }) => version)
+  return { executor, pass, change, versions }
+}
+
+test('a version ends only when access is taken away, and none is given out twice', () => {
+  const { change, versions } = parliament()
+  const after = (terms: Partial<AccountTerms> | null) => change(terms) === 'account' && versions()
+  expect(after({})).toEqual([1])
+  expect(after({ write: ['bill'], rate: 5 })).toEqual([1])
+  expect(after({ write: ['bill'], salts: [SPRING, AUTUMN] })).toEqual([1, 2])
+  expect(after({ salts: [SPRING, AUTUMN] })).toEqual([3, 4])
+  expect(after({ salts: [AUTUMN] })).toEqual([4])
+  expect(after(null)).toBeUndefined()
+  expect(after({ salts: [AUTUMN] })).toEqual([5])
+})
+
+test.each([
+  [{ read: [], write: ['billing/', 'cfg/'] }, false],
+  [{ read: [''] }, false],
+  [{ read: ['cfg/a'] }, true],
+  [{ read: ['cfg/', 'billing/'], write: [] }, true],
+  [{ write: ['billing/a', 'billing/b'] }, true],
+])('%j narrows: %s', (rights, expected) => {
+  expect(narrows(TERMS, { ...TERMS, ...rights })).toBe(expected)
+})
+
+test('a change that passes late undoes no other one, and those of different accounts do not collide', () => {
+  const { executor, change } = parliament()
+  expect([change({}), change({}, { name: 'shop', after: 0 })]).toEqual(['account', 'account'])
+  expect([change({ write: [] }), change({ write: [''] }, { after: 2 })]).toEqual(['account', 'out of turn'])
+  expect([change(null), change({}, { after: 0 }), change(null)]).toEqual(['account', 'out of turn', 'out of turn'])
+  expect(executor.accounts.all.map(({ name }) => name)).toEqual(['shop'])
+})
+
+test('there are no more accounts than the limit, and these can still be changed', () => {
+  const { executor, change } = parliament()
+  for (let i = 0; i <= ACCOUNTS_MAX; i++) change({}, { name: `team${i}` })
+  expect(executor.accounts.all).toHaveLength(ACCOUNTS_MAX)
+  expect(change({ rate: 1 }, { name: 'team0' })).toBe('account')
+})
+
+test('a stale stamp leaves no trace in the session, so a retry with the new version gets the first answer', () => {
+  const { executor, pass, change } = parliament()
+  change({})
+  pass({ kind: 'session', time: 0, uniqueId: 0, owner: 'billing', stamp: 1 })
+  const put = (stamp: number, seq: number, acked = 0) =>
+    pass({ kind: 'decree', session: 2, seq, acked, time: 0, body: putBody('billing/a', '1'), owner: 'billing', stamp })
+  const first = put(1, 1)
+  expect(first).toMatchObject({ kind: 'answered', number: 3 })
+  change({ read: [] })
+  const opened = pass({ kind: 'session', time: 0, uniqueId: 0, owner: 'billing', stamp: 1 })
+  expect([put(1, 1), put(1, 2, 1), opened]).toEqual(Array(3).fill({ kind: 'stale' }))
+  expect([put(2, 1), executor.sessionCount]).toEqual([first, 1])
+})
+
+test('below their level, accounts and stamps cannot be read', () => {
+  const { pass, change } = parliament(ACCOUNTS_LEVEL - 1)
+  const opened = pass({ kind: 'session', time: 7, uniqueId: 0, owner: 'billing', stamp: 1 })
+  expect([change({}), opened.kind]).toEqual(['unreadable', 'unreadable'])
+})
+
+test('snapshots and the first state of a restored parliament have the accounts', async () => {
+  const { executor, change } = parliament()
+  change({}, { name: 'gone' })
+  change({ salts: [SPRING, AUTUMN], rate: 100, bandwidth: 2_048 })
+  change(null, { name: 'gone' })
+  const copy = parliament()
+  copy.executor.restore(executor.snapshot())
+  expect(copy.executor.accounts).toEqual(executor.accounts)
+
+  const begin = { number: 100, seats: [], law: KeyValueLaw.NAME, endLeases: false }
+  const first = await firstStateInPieces([executor.snapshot()], begin)
+  const pieces: Uint8Array[] = []
+  for await (const piece of first.pieces) pieces.push(piece)
+  const restored = parliament()
+  restored.executor.restore(joined(pieces))
+  expect([first.accounts, restored.executor.accounts]).toEqual([['billing'], executor.accounts])
+})
+
+test('the bytes of a stamp and of a change are fixed, and their text has no salt', () => {
+  const session: Envelope = { kind: 'session', time: 7, uniqueId: 0, owner: 'b', stamp: 3 }
+  const stamped = encodeEnvelope(session)
+  expect(Buffer.from(stamped).toString('hex')).toBe('0111016203000000000000010207000000000000')
+  expect([decodeEnvelope(stamped), readTime(stamped), decodeEnvelope(stamped.subarray(0, 6))]).toEqual([session, 7, null])
+  expect(decreeJson(stamped, KeyValueLaw.NAME)).toMatchObject({ owner: 'b', stamp: 3 })
+  const change = encodeEnvelope({ kind: 'account', after: 5, name: 'billing', terms: TERMS })
+  const rights = '"read":["cfg/"],"write":["billing/"],"rate":null,"bandwidth":null'
+  expect(Buffer.from(change).toString()).toBe(`\x01\x12[5,"billing",{${rights},"salts":["${SPRING}"]}]`)
+  expect(decreeText(change, KeyValueLaw.NAME)).toBe(`account billing {${rights},"salts":1}`)
+})
+
+test.each<object>([
+  { salts: [] },
+  { salts: [SPRING, SPRING] },
+  { salts: ['short'] },
+  { rate: 0 },
+  { bandwidth: 1.5 },
+  { read: 'cfg/' },
+  { write: ['\ud800'] },
+  { write: Array(257).fill('a') },
+  { write: Array(17).fill('a'.repeat(1_000)) },
+  { more: true },
+])('a malformed change is none: %#', (wrong) => {
+  expect(readAccountChange(bytesOf(JSON.stringify([0, 'billing', TERMS])))).not.toBeNull()
+  expect(readAccountChange(bytesOf(JSON.stringify([0, 'billing', { ...TERMS, ...wrong }])))).toBeNull()
+})
