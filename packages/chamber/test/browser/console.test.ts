@@ -349,6 +349,19 @@ inBrowser(
       ])
     })
 
+    test('leaves the focus where the user has put it while a history was read', async () => {
+      await client().put('focus/a', '')
+      await page.goto(`${link}&view=keys&prefix=focus/`)
+      await shows('#keys a', 'focus/a')
+      await page.evaluate(`{
+        const named = (name) => [...document.querySelectorAll('button')].findLast((one) => one.textContent === name)
+        named('Folder history').click()
+        named('Close').focus()
+      }`)
+      await shows('.past li', 'focus/a')
+      expect(await page.evaluate('document.activeElement.textContent')).toBe('Close')
+    })
+
     test('gives no verdict without the token, nor once the console has ended', async () => {
       await page.goto(new URL(link).origin)
       await shows('#verdict.unknown', 'parliament console')

@@ -156,8 +156,6 @@ function openPast<P extends Past>(
         (change, place) => itemOf(change, place, past, { reload, attempt }),
         (first, last) => `${length === 0 ? `There are no ${what}` : range(first, last)}. ${reachText(past)}`,
       )
-      // The button that had the focus may be gone.
-      dialog.list.focus()
       return ''
     }, news)
   }
