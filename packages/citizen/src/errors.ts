@@ -2,31 +2,6 @@ import { MEMBERSHIP_LEVEL } from '@paxon/law'
 import { type ErrorCode, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { CALLS_MAX } from './defaults-and-limits.js'
 
-const FINAL: ReadonlySet<ErrorCode> = new Set([
-  'SESSION_ENDED',
-  'REFUSED_BY_LAW',
-  'TOO_LARGE',
-  'BAD_REQUEST',
-  'FORBIDDEN',
-  'WRONG_PARLIAMENT',
-  'DISK_FULL',
-  'STATE_GONE',
-  'USAGE',
-])
-
-/** Whether another attempt would end in the same way. Any other error is retried until the deadline. */
-export const isFinal = (code: ErrorCode): boolean => FINAL.has(code)
-
-/** Whether a call that has failed so may pass if it is made again. */
-export const mayPassLater = ({ code }: ParliamentError): boolean =>
-  code === 'SESSION_ENDED' || code === 'DISK_FULL' || (code !== 'CLOSED' && !isFinal(code))
-
-/** Whether each priest would say the same: the queue that is full is the president's, or the session's. */
-export const isSameEverywhere = (code: ErrorCode): boolean => code === 'OVERLOADED' || code === 'SESSION_FULL'
-
-/** Whether another priest may be able to help. */
-export const isLocal = (code: ErrorCode): boolean => !isFinal(code) && !isSameEverywhere(code)
-
 /** Whether a president was there and the majority too slow: at any other priest it may take as long. */
 export const isSlowness = (code: ErrorCode): boolean => code === 'NO_MAJORITY' || code === 'OUTCOME_UNKNOWN'
 

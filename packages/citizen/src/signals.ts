@@ -1,4 +1,5 @@
 import type { Clock } from '@paxon/messenger'
+import { isThenable } from '@paxon/wire'
 import { onAbort } from './calls/sending-and-retries.js'
 
 /** Like `AbortSignal.any`, which in Node 20 leaks memory for as long as one of its sources lives. */
@@ -25,6 +26,23 @@ export function atMost(clock: Clock, ms: number, promise: Promise<unknown>): Pro
   const over = settleable()
   promise.then(over.resolve, over.resolve)
   return over.promise.finally(clock.after(ms, over.resolve))
+}
+
+/** Resolves after a time, or when the signal aborts. */
+export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  const { promise, resolve } = settleable()
+  const endings = [clock.after(ms, resolve), signal && whenAborted(signal, resolve)]
+  await promise
+  for (const end of endings) end?.()
+}
+
+/**
+ * Waits for the promises in a list that a function of the program has returned, as with `map(async …)`. If one
+ * rejects, so does this, but only when none is running any more.
+ */
+export async function allOf(returned: unknown): Promise<void> {
+  if (!Array.isArray(returned) || !returned.some(isThenable)) return
+  for (const ending of await Promise.allSettled(returned)) if (ending.status === 'rejected') throw ending.reason
 }
 
 /** Node 20 has no `Promise.withResolvers`. */

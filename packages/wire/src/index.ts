@@ -19,6 +19,7 @@ export { decodePeerFrame, encodePeerFrame, type PeerFrame } from './peer-frame.j
 export * from './peer-hello.js'
 export * from './proof.js'
 export * from './release.js'
+export * from './retry-rules.js'
 export * from './roll-state.js'
 export * from './round-trip.js'
 export * from './schemas.js'

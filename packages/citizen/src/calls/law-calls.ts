@@ -19,6 +19,7 @@ import {
   type Outcome,
   ParliamentError,
   utf8,
+  withTrouble,
 } from '@paxon/wire'
 import { isRefusedAsUnknown } from '../connection/abilities.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
@@ -135,6 +136,8 @@ const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length >
 
 /** How the law refuses what needs a lease that has ended. Its texts never change. */
 const LEASE_ENDED = /^lease \d+ has ended$/
+/** How it refuses what may pass once others have made room. */
+const NO_ROOM = /: (?:delete some, or set a higher limit|delete (?:one|some) before you put .*|try again later)$/
 /** How it refuses an increment. The value looks right to a person if the cause is invisible, so the advice names it. */
 const NO_COUNTER = '"increment" cannot add to it'
 const COUNTER_ADVICE =
@@ -158,7 +161,8 @@ export function decode<T extends LawAnswer>(
       )
     const advice = answer.refused.endsWith(NO_COUNTER) ? COUNTER_ADVICE : ''
     const code = LEASE_ENDED.test(answer.refused) ? 'LEASE_ENDED' : 'REFUSED_BY_LAW'
-    throw new ParliamentError(code, `The law refused it: ${answer.refused}.${advice}`)
+    const error = new ParliamentError(code, `The law refused it: ${answer.refused}.${advice}`)
+    throw NO_ROOM.test(answer.refused) ? withTrouble('no room', error) : error
   }
   return answer as Exclude<T, Refusal>
 }

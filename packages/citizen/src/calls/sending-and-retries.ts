@@ -7,9 +7,11 @@ import {
   decodeClients,
   decodeMirrorPace,
   decodeSessionId,
+  endsCall,
   type Level,
   ParliamentError,
   tryDecode,
+  whereToRetry,
 } from '@paxon/wire'
 import { Link, type LinkOwner } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
@@ -20,8 +22,6 @@ import {
   abortedError,
   behindError,
   closedError,
-  isFinal,
-  isSameEverywhere,
   lateError,
   noRoomError,
   olderReleaseError,
@@ -330,7 +330,7 @@ export class PendingCalls implements LinkOwner {
     this.#sessionCall = this.#register(operation, deadlineAt - now, (error) => {
       this.#sessionCall = null
       // After any other error the petitions that have time left open a session again.
-      if (isFinal(error.code)) for (const petition of this.#queue.petitions) this.#fail(petition, error)
+      if (endsCall(error.code)) for (const petition of this.#queue.petitions) this.#fail(petition, error)
     })
     // It is queued as a retry, so that it overtakes inquiries that wait for room.
     this.#queue.retry(this.#sessionCall, now)
@@ -407,9 +407,9 @@ export class PendingCalls implements LinkOwner {
     if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
-    if (isFinal(code)) return this.#failFinally(call, error)
+    if (endsCall(code)) return this.#failFinally(call, error)
     if (outcome === 'none') this.#queue.refused(call)
-    if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || isSameEverywhere(code))
+    if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || whereToRetry(code) === 'here')
       call.attemptsNotSlow += 1
     this.#retryLater(call, error)
   }

@@ -1,7 +1,7 @@
 import { warn } from '@paxon/messenger'
-import { type CitizenReply, CLOSE, type ErrorCode, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, CLOSE, type ErrorCode, ParliamentError, whereToRetry } from '@paxon/wire'
 import { BUSY_CALLS } from '../defaults-and-limits.js'
-import { isLocal, isSlowness, lateError } from '../errors.js'
+import { isSlowness, lateError } from '../errors.js'
 import { Patience } from './frozen-priest-probe.js'
 import { Moves } from './moving-nearer.js'
 import type { PriestConnection, PriestConnectionOwner } from './priest-connection.js'
@@ -202,7 +202,7 @@ export class Link implements PriestConnectionOwner {
   /** A call got an error, or too old an answer. @returns whether the link now looks for another priest */
   refused(connection: PriestConnection, code: ErrorCode, call: RefusedCall): boolean {
     // Another priest helps only if the cause is local to this one. Other errors would be the same everywhere.
-    if (!isLocal(code)) return false
+    if (whereToRetry(code) !== 'elsewhere') return false
     // The priest has lost its president, and will probably hear of the next one as soon as any other.
     if (code === 'OUTCOME_UNKNOWN' && call.failedEarly && !connection.presides) return false
     // A follower passes an answer on a moment before it has that decree itself.

@@ -3,6 +3,7 @@ import { warn } from '@paxon/messenger'
 import {
   badRequest,
   cursorOf,
+  mayHeal,
   nameValue,
   ParliamentError,
   placeOf,
@@ -22,7 +23,7 @@ import type { Watched } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from './backlog.js'
 import type { BatchSize, Load } from './batch-size.js'
-import { type AttemptLimits, type LastingOptions, mayHeal, report } from './retry-loop.js'
+import { type AttemptLimits, type LastingOptions, report } from './retry-loop.js'
 
 export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 export type OnGap = (state: { readonly decree: number; readonly entries: readonly Entry[] }, lock: HeldLock) => unknown
@@ -154,7 +155,7 @@ export class Consumer {
       const code = error instanceof ParliamentError ? error.code : null
       const isLate = code === 'BAD_REQUEST' && clock.now() >= deadlineAt
       const isTooMuch = isLate || code === 'TOO_LARGE' || error === used.excess
-      const isRetried = error instanceof ParliamentError && mayHeal(search, error)
+      const isRetried = error instanceof ParliamentError && mayHeal(error, search.followRestore)
       if (isRetried || isTooMuch) job.size.failed(changes.length, used.load)
       // The end of the term is not the fault of a change, unless that has taken too long.
       if (this.#limits.signal.aborted && !isLate) throw error

@@ -1,10 +1,11 @@
 import { type Clock, warn } from '@paxon/messenger'
-import { type ErrorCode, type OptionNames, ParliamentError } from '@paxon/wire'
+import { type ErrorCode, mayHeal, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { refuseFence } from '../keys/fence.js'
 import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
-import { anyOf, settleable, whenAborted } from '../signals.js'
+import { repeating } from '../repeating.js'
+import { anyOf } from '../signals.js'
 
 /** Options of `lead`, `register` and `consume`, which last through any outage. */
 export interface LastingOptions {
@@ -35,20 +36,6 @@ const PAUSE_MS_MAX = 3_000
 /** Errors with one code are the same trouble unless so many ms and a deadline lie between them. */
 const CALM_MS = 60_000
 
-const INCURABLE: ReadonlySet<ErrorCode> = new Set([
-  'BAD_REQUEST',
-  'TOO_LARGE',
-  'USAGE',
-  'FORBIDDEN',
-  'WRONG_SECRET',
-  'LAW_NOT_DETERMINISTIC',
-  'STATE_GONE',
-  'CLOSED',
-])
-
-export const mayHeal = (search: LoopParts['search'], { code }: ParliamentError): boolean =>
-  code === 'WRONG_PARLIAMENT' ? search.followRestore : !INCURABLE.has(code)
-
 /** @throws ParliamentError BAD_REQUEST, CLOSED */
 export function checkLasting({ end }: LoopParts, call: string, options: LastingOptions, more: OptionNames = {}): void {
   refuseFence(call, options, 'give it the signal of the lock instead')
@@ -70,26 +57,32 @@ export async function retrying<T>(
   attempt: (limits: AttemptLimits) => Promise<T>,
 ): Promise<T | undefined> {
   const { signal, detach } = anyOf([options.signal, end.signal])
+  const limits = { signal, deadlineMs: options.deadlineMs, failFast: false } as const
+  let [begunAt, failures] = [0, 0]
+  const once = async () => {
+    begunAt = clock.now()
+    return signal.aborted ? undefined : await attempt(limits)
+  }
+  const pauseAfter = (error: ParliamentError) => {
+    if (signal.aborted || !mayHeal(error, search.followRestore)) return null
+    report(options, error)
+    if (clock.now() - begunAt > PAUSE_MS_MAX) failures = 0
+    return lastingPauseMs(failures++, chance())
+  }
   try {
     await clock.eventLoop?.pause()
-    for (let pauseMs = PAUSE_MS_MIN; !signal.aborted; pauseMs = Math.min(2 * pauseMs, PAUSE_MS_MAX)) {
-      const begunAt = clock.now()
-      try {
-        return await attempt({ signal, deadlineMs: options.deadlineMs, failFast: false })
-      } catch (error) {
-        if (!(error instanceof ParliamentError)) throw error
-        if (signal.aborted) break
-        if (!mayHeal(search, error)) throw error
-        report(options, error)
-      }
-      if (clock.now() - begunAt > PAUSE_MS_MAX) pauseMs = PAUSE_MS_MIN
-      await pause(clock, pauseMs * (0.5 + chance() / 2), signal)
-    }
-    return undefined
+    return await repeating(clock, once, pauseAfter, signal)
+  } catch (error) {
+    if (signal.aborted && error instanceof ParliamentError) return undefined
+    throw error
   } finally {
     detach()
   }
 }
+
+/** @param chance from [0, 1) */
+export const lastingPauseMs = (failures: number, chance: number): number =>
+  Math.min(PAUSE_MS_MIN * 2 ** failures, PAUSE_MS_MAX) * (0.5 + chance / 2)
 
 export interface AttemptLimits {
   readonly signal: AbortSignal
@@ -127,11 +120,4 @@ export function report({ onError }: LastingOptions, error: ParliamentError): voi
   if (heard.has(error) || heard.has(Object(error.cause))) return
   heardBy.set(onError, heard.add(error))
   void Promise.resolve(error).then(onError)
-}
-
-async function pause(clock: Clock, ms: number, signal: AbortSignal): Promise<void> {
-  const { promise, resolve } = settleable()
-  const endings = [clock.after(ms, resolve), whenAborted(signal, resolve)]
-  await promise
-  for (const end of endings) end()
 }

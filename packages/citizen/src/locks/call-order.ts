@@ -1,6 +1,5 @@
 import type { Clock } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
-import { isFinal } from '../errors.js'
+import { endsCall, ParliamentError } from '@paxon/wire'
 
 /** The place of a call among those of a {@link CallOrder}. */
 export interface Turn {
@@ -40,7 +39,7 @@ export class CallOrder {
     const wasFirst = this.#first === ended
     this.#line.delete(ended)
     if (!wasFirst) return
-    if (error instanceof ParliamentError && !isFinal(error.code) && error.code !== 'ABORTED') this.#failOverdue(error)
+    if (error instanceof ParliamentError && !endsCall(error.code) && error.code !== 'ABORTED') this.#failOverdue(error)
     this.#first?.begin()
   }
 

@@ -13,16 +13,17 @@ import {
   renewQuestion,
 } from '@paxon/law'
 import { type Clock, inBackground, SharedTimer } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames, type ParliamentError } from '@paxon/wire'
+import { badRequest, endsCall, nameValue, type OptionNames, type ParliamentError, repeatsRelease } from '@paxon/wire'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { stepOf, vital } from '../deadline.js'
 import { DEADLINE_MS_MAX } from '../defaults-and-limits.js'
-import { closedError, isFinal, leaseLostError, mayPassLater, ttlTooShortError } from '../errors.js'
+import { closedError, leaseLostError, ttlTooShortError } from '../errors.js'
 import { type Moment, momentOf, msBetween, msSince } from '../moment.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { repeating } from '../repeating.js'
 import { PAUSE_MS_MAX } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
-import { atMost, settleable } from '../signals.js'
+import { atMost } from '../signals.js'
 
 /** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
 export interface Lease {
@@ -160,23 +161,12 @@ export class LeaseRenewer {
    * Repeats a request that gives back what a lease holds, until it is answered or refused for good. The age of the
    * lease is no reason to stop, since each new president counts its time anew. It never rejects.
    */
-  untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
+  async untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
     // In another parliament, the number of a lost lease may be that of somebody else's.
     const signal = lease.signal.aborted ? lease.parliamentSignal : this.#calls.parliamentSignal()
-    return inBackground(async () => {
-      while (!signal.aborted) {
-        try {
-          await ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
-          return
-        } catch (error) {
-          const why = error as ParliamentError
-          if (!mayPassLater(why) || why.code === 'WRONG_SECRET' || why.code === 'LEASE_ENDED') return
-        }
-        const pause = settleable()
-        this.#clock.after(PAUSE_MS_MAX, pause.resolve)
-        await pause.promise
-      }
-    })
+    const attempt = () => ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
+    const pauseAfter = (error: ParliamentError) => (!signal.aborted && repeatsRelease(error) ? PAUSE_MS_MAX : null)
+    await inBackground(() => repeating(this.#clock, attempt, pauseAfter)).catch(() => {})
   }
 
   async #whileEnding<T>(lease: KeptLease, end: () => Promise<T>): Promise<T> {
@@ -315,7 +305,7 @@ export class LeaseRenewer {
       )
     } catch (error) {
       const { code, message } = error as ParliamentError
-      if (isFinal(code) || code === 'WRONG_SECRET') for (const lease of leases) lease.refusal = message
+      if (endsCall(code)) for (const lease of leases) lease.refusal = message
       // The next renewal is sent in time, whether or not this one was answered. Without any answer the lease is lost.
       return 0
     }

@@ -1,14 +1,16 @@
 import { exactJson, KEY_BYTES_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, utf8 } from '@paxon/wire'
+import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, repeatsRelease, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
 import { vital } from '../deadline.js'
-import { LockTakenError, lockedError, lockLostError, mayPassLater } from '../errors.js'
+import { LockTakenError, lockedError, lockLostError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { repeating } from '../repeating.js'
 import { retryPauseMs } from '../retry-backoff.js'
+import { allOf } from '../signals.js'
 import type { HeldLock } from './held-lock.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 import type { LockTaker } from './locks.js'
@@ -97,6 +99,7 @@ export async function runOnce<T>(
           return signal
         },
       })
+      await allOf(result)
     } catch (error) {
       // A reservation that stays behind stops nobody.
       if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
@@ -133,16 +136,14 @@ async function writeNote(
   const limits = vital({ deadlineMs: wish.limits.deadlineMs })
   const write = async ({ name, token }: HeldLock, ...more: { key: string; version: number }[]) =>
     (await transact(calls, { if: [{ held: name, token }, ...more], then: [step] }, limits)).ok
-  for (let failures = 0; ; failures++) {
-    const isLast = held.signal.aborted
-    try {
-      if (await write(held)) return true
-      break
-    } catch (error) {
-      if (isLast || !mayPassLater(error as ParliamentError)) throw error
-      await new Promise<void>((resolve) => clock.after(retryPauseMs(failures, chance()), resolve))
-    }
+  let isLast = false
+  const attempt = () => {
+    isLast = held.signal.aborted
+    return write(held)
   }
+  const pauseAfter = (error: ParliamentError, failures: number) =>
+    !isLast && repeatsRelease(error) ? retryPauseMs(failures, chance()) : null
+  if (await repeating(clock, attempt, pauseAfter)) return true
   // The lease may have run out while the work blocked the event loop. The release finds that out.
   await held.release()
   const hasRunOut = held.signal.aborted && !(held.signal.reason instanceof LockTakenError)

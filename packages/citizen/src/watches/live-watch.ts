@@ -1,9 +1,8 @@
 import { type Clock, inBackground, warn } from '@paxon/messenger'
-import type { ParliamentError, Place, Topic } from '@paxon/wire'
+import { endsCall, type ParliamentError, type Place, type Topic } from '@paxon/wire'
 import { onAbort } from '../calls/sending-and-retries.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
-import { isFinal } from '../errors.js'
 import type { Moment } from '../moment.js'
 import { FirstState } from './first-state.js'
 import { Inbox } from './inbox.js'
@@ -318,7 +317,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
         if (after !== null && after === this.after && after > latest) this.fail(notPassed(after, latest))
       },
       (error) => {
-        if (isFinal(error.code) && error.code !== 'REFUSED_BY_LAW') this.fail(error)
+        if (endsCall(error.code) && error.code !== 'REFUSED_BY_LAW') this.fail(error)
       },
     )
   }
@@ -355,7 +354,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
       },
       (error) => {
         const { code } = error as Partial<ParliamentError>
-        if (code !== undefined && code !== 'STATE_GONE' && isFinal(code)) return this.fail(error)
+        if (code !== undefined && code !== 'STATE_GONE' && endsCall(code)) return this.fail(error)
         this.#readsAhead = this.kind.wantsEachChange
         this.#startOver('a page is lost')
       },

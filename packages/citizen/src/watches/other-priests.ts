@@ -1,7 +1,6 @@
-import { type CitizenReply, type CitizenRequest, CLOSE, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, type CitizenRequest, CLOSE, endsCall, ParliamentError } from '@paxon/wire'
 import type { PriestConnection, PriestConnectionOwner } from '../connection/priest-connection.js'
 import { PriestSearch, type SearchOptions } from '../connection/priest-search.js'
-import { isFinal } from '../errors.js'
 import { newsIn } from './news.js'
 import { askedBy, type Subscriber } from './subscriber.js'
 
@@ -100,7 +99,7 @@ export class OtherPriests {
 
   #tryNext(search: Search, code?: ParliamentError['code']): void {
     this.#depart(search)
-    if (code === 'OVERLOADED' || (code !== undefined && !isFinal(code) && search.round < ASKED_MAX))
+    if (code === 'OVERLOADED' || (code !== undefined && !endsCall(code) && search.round < ASKED_MAX))
       search.isOpen = true
     const url = search.untried.shift()
     if (url === undefined) return search.isOpen ? this.#end(search) : void this.#confirm(search)

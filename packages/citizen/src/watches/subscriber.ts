@@ -1,6 +1,5 @@
-import { badRequest, type CitizenRequest, ParliamentError } from '@paxon/wire'
+import { badRequest, type CitizenRequest, endsCall, ParliamentError } from '@paxon/wire'
 import type { Ability } from '../connection/abilities.js'
-import { isFinal } from '../errors.js'
 import type { Asked, News } from './news.js'
 
 /** The kinds of watches. A priest tells them apart by their requests, in `priest/src/store/watch-kinds.ts`. */
@@ -50,6 +49,6 @@ export const notPassed = (after: number, latest: number): ParliamentError =>
 
 export function notServed(ms: number, last: ParliamentError | null): ParliamentError {
   const why = last === null ? '' : ` (the last try: ${last.message})`
-  const code = last === null || !isFinal(last.code) ? 'UNREACHABLE' : last.code
+  const code = last === null || !endsCall(last.code) ? 'UNREACHABLE' : last.code
   return new ParliamentError(code, `No priest has served this watch in ${ms} ms${why}.`, 'none', { cause: last })
 }

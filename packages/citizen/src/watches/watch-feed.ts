@@ -5,6 +5,7 @@ import {
   badRequest,
   type CitizenReply,
   type CitizenRequest,
+  endsCall,
   ParliamentError,
   WINDOW_BYTES,
 } from '@paxon/wire'
@@ -12,7 +13,7 @@ import { PendingCalls, type Watching } from '../calls/sending-and-retries.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
-import { closedError, isFinal } from '../errors.js'
+import { closedError } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
 import { askForReach } from './furthest-reach.js'
 import { newsIn, type Served } from './news.js'
@@ -243,7 +244,7 @@ export class WatchFeed implements Watching {
   }
 
   #refused(connection: PriestConnection, followed: Followed, why: ParliamentError): void {
-    if (isFinal(why.code)) return followed.subscriber.fail(why)
+    if (endsCall(why.code)) return followed.subscriber.fail(why)
     const { clock, times } = this.#options
     followed.reached = 'unasked'
     this.#refusal = why

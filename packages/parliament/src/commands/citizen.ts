@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Citizen } from '@paxon/citizen'
 import type { Name } from '@paxon/synod'
-import { type ErrorCode, ParliamentError } from '@paxon/wire'
+import { mayHeal, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
@@ -76,9 +76,6 @@ async function holdLock({ citizen, name, log, pauseMs, signal }: Part): Promise<
   log.info({ event: 'lock released', token }, 'is done with the lock')
 }
 
-/** Trying again does not help with these, so they end the command. */
-const FINAL: readonly ErrorCode[] = ['USAGE', 'WRONG_SECRET', 'WRONG_PARLIAMENT', 'BAD_REQUEST', 'FORBIDDEN']
-
 const FAILURES = {
   'write failed': ({ outcome }: ParliamentError) =>
     outcome === 'none' ? 'that its write has not passed' : 'that its write may or may not pass',
@@ -93,7 +90,7 @@ async function repeat(act: (part: Part) => Promise<void>, event: keyof typeof FA
       await act(part)
     } catch (error) {
       if (signal.aborted) return
-      if (!(error instanceof ParliamentError) || FINAL.includes(error.code)) throw error
+      if (!(error instanceof ParliamentError) || !mayHeal(error)) throw error
       const { code, outcome, message } = error
       log.warn({ event, code, outcome, why: message }, `is told ${FAILURES[event](error)}: ${code}`)
     }

@@ -1,7 +1,7 @@
 import type { Got } from '@paxon/citizen'
-import { ParliamentError } from '@paxon/wire'
+import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
-import { EXIT, isOutage, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printFailure, printValue, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen } from '../settings/priests.js'
 import { flag, type Settings } from '../settings/settings.js'
 import { keyArgument } from '../settings/value-parsers.js'
@@ -81,7 +81,7 @@ async function withExitCodes({ json }: Call<Settings>, run: () => Promise<number
     return await run()
   } catch (error) {
     const exit = printFailure(error, json)
-    const isUnanswered = error instanceof ParliamentError && error.outcome === 'none' && isOutage(error)
+    const isUnanswered = error instanceof ParliamentError && error.outcome === 'none' && isOutage(error.code)
     return isUnanswered ? EXIT.NO_ANSWER : exit
   }
 }

@@ -1,9 +1,9 @@
 import { constants, hostname } from 'node:os'
 import type { Citizen, HeldLock } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
-import { EXIT, isOutage, print, printFailure } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -88,7 +88,7 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
     // The command was not run, whatever has become of our decrees.
     const exit = printFailure(error, call.json)
     if (isInterrupted) dieOfSignal('SIGINT')
-    return quiet && isOutage(error) ? EXIT.NO_ANSWER : exit
+    return quiet && error instanceof ParliamentError && isOutage(error.code) ? EXIT.NO_ANSWER : exit
   } finally {
     stopNoting()
     await runner.close()

@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
-import { type ErrorCode, ParliamentError, shellWord } from '@paxon/wire'
+import { type ErrorCode, isOutage, ParliamentError, shellWord } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { afterEnding, noteEnding, type Step } from '../ending-note.js'
@@ -163,16 +163,6 @@ async function pauseLaw(
   }
 }
 
-/** After these errors the parliament is asked again. */
-const NOT_YET: readonly ErrorCode[] = [
-  'NO_PRESIDENT',
-  'NO_MAJORITY',
-  'UNREACHABLE',
-  'UNFOUNDED',
-  'BEHIND',
-  'OVERLOADED',
-]
-
 const WHAT_IT_LACKS =
   'If a majority has lost its ledgers for good, "parliament refound" founds another parliament from those that are left; "parliament status" says what each priest lacks.'
 
@@ -199,7 +189,7 @@ async function answered(
       } catch (error) {
         if (!(error instanceof ParliamentError)) throw error
         if (ANSWERED.includes(error.code)) return true
-        if (!NOT_YET.includes(error.code)) throw error
+        if (!isOutage(error.code)) throw error
         // Each try takes some seconds. If a majority has lost its ledgers, none ever succeeds.
         const advice = error.code === 'OVERLOADED' ? '' : ` ${WHAT_IT_LACKS}`
         if (tries === 1) log.warn({ event: 'no answer yet' }, `${error.message}${advice}`)

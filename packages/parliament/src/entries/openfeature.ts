@@ -1,6 +1,7 @@
 /** What programs import as `paxon/openfeature`. */
 
 import type { CallOptions, Citizen, Mirror, ParliamentError } from '@paxon/citizen'
+import { mayHeal } from '@paxon/wire'
 import { checkAdapter } from '../adapter-checks.js'
 
 type Handler = (details?: unknown) => unknown
@@ -48,8 +49,8 @@ interface Resolved<T> {
 }
 
 const VARIANT_LENGTH_MAX = 64
-/** Waiting does not cure these. */
-const FATAL = ['WRONG_SECRET', 'WRONG_PARLIAMENT', 'FORBIDDEN', 'BAD_REQUEST', 'USAGE']
+
+const isFatal = (error: ParliamentError): boolean => !mayHeal(error) && error.code !== 'CLOSED'
 
 /** For how long a provider whose start has failed goes on waiting for the parliament: the longest deadline. */
 const LATE_START_MS = 3_600_000
@@ -86,9 +87,7 @@ export class PaxonProvider {
   /** If the parliament cannot be reached, this rejects, and the provider becomes ready when it can within an hour. */
   async initialize(): Promise<void> {
     await this.#follow().ready.catch((cause: ParliamentError) => {
-      throw FATAL.includes(cause.code)
-        ? Object.assign(new Error(cause.message, { cause }), { code: 'PROVIDER_FATAL' })
-        : cause
+      throw isFatal(cause) ? Object.assign(new Error(cause.message, { cause }), { code: 'PROVIDER_FATAL' }) : cause
     })
   }
 
@@ -126,13 +125,14 @@ export class PaxonProvider {
       tell('PROVIDER_CONFIGURATION_CHANGED', { flagsChanged })
     })
     mirror.onTouch((inTouch) => tell(inTouch ? 'PROVIDER_READY' : 'PROVIDER_STALE'))
-    const failed = ({ code, message }: ParliamentError) => {
+    const failed = (error: ParliamentError) => {
       if (this.#mirror !== mirror) return
       // A mirror that has ended is not followed by another, unless it has only missed its first deadline.
-      const isFatal = FATAL.includes(code)
-      if (!isFatal && code !== 'CLOSED' && options === undefined && !this.#isReady)
-        this.#follow({ deadlineMs: LATE_START_MS })
-      this.events.emit('PROVIDER_ERROR', { message, errorCode: isFatal ? 'PROVIDER_FATAL' : 'GENERAL' })
+      if (mayHeal(error) && options === undefined && !this.#isReady) this.#follow({ deadlineMs: LATE_START_MS })
+      this.events.emit('PROVIDER_ERROR', {
+        message: error.message,
+        errorCode: isFatal(error) ? 'PROVIDER_FATAL' : 'GENERAL',
+      })
     }
     mirror.ready.then(() => {
       if (this.#mirror === mirror) this.#isReady = true

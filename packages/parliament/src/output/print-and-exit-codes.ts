@@ -221,19 +221,6 @@ export function printFailure(error: unknown, json: boolean): number {
   return EXIT_OF_CODE[code] ?? (outcome === 'unknown' ? EXIT.UNKNOWN : EXIT.NOT_DONE)
 }
 
-/** Whether a call has failed because the parliament did not answer, so that the same one may succeed later. */
-export const isOutage = (error: unknown): boolean => error instanceof ParliamentError && OUTAGES.includes(error.code)
-
-const OUTAGES: readonly ErrorCode[] = [
-  'UNREACHABLE',
-  'NO_PRESIDENT',
-  'NO_MAJORITY',
-  'BEHIND',
-  'UNFOUNDED',
-  'OVERLOADED',
-  'OUTCOME_UNKNOWN',
-]
-
 const EXIT_OF_CODE: Partial<Record<ErrorCode, number>> = { USAGE: EXIT.USAGE }
 
 function asParliamentError(error: unknown): ParliamentError {

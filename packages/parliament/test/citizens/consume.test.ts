@@ -332,7 +332,8 @@ describe('a change that the handler throws at', () => {
 
   test.each([
     ['STATE_GONE', 'ends the call'],
-    ['REFUSED_BY_LAW', 'is tried again'],
+    ['REFUSED_BY_LAW', 'ends the call'],
+    ['DISK_FULL', 'is tried again'],
   ] as const)('is also named if the error is %s, which %s', async (code, what) => {
     const { island, bob, soon, consume, storeCursor, read } = await setUp()
     await storeCursor()

@@ -175,3 +175,13 @@ test('work is noted while its citizen takes no more calls', async () => {
   expect(await end(ada.runOnce('job', work))).toEqual({ ran: true })
   ada.close()
 })
+
+test('work that returns a list of promises is done only when all of them have succeeded', async () => {
+  const { island, end, ada } = await setUp()
+  const [error, ended] = [new Error('no paper'), jest.fn()]
+  const after = (ms: number) => new Promise<void>((done) => island.clock.after(ms, done))
+  const work = () => [after(100).then(() => Promise.reject(error)), after(500).then(ended)]
+  expect(await end(ada.runOnce('job', work))).toBe(error)
+  expect(ended).toHaveBeenCalled()
+  expect(await end(ada.runOnce('job', () => 1))).toEqual({ ran: true, result: 1 })
+})
