@@ -54,6 +54,7 @@ import type { CitizensDoor } from './requests/citizens-door.js'
 import type { Life } from './requests/forwarding.js'
 import { RequestTable } from './requests/request-table.js'
 import type { Times } from './scaled-timeouts.js'
+import { Scheduler } from './scheduler.js'
 import { BackupSender } from './snapshots/backup-sender.js'
 import type { MemberFacts, Snapshots } from './snapshots/snapshots.js'
 import { ChangeHistory } from './store/change-history.js'
@@ -130,6 +131,7 @@ export class Member implements LoopListener, MemberFacts {
   readonly store: Store | null
   /** Null with the built-in law. */
   readonly ownLaw: OwnLaw | null
+  private readonly scheduler: Scheduler
   private readonly own: OwnDecrees
   readonly lastDecrees: LastDecrees
   private readonly messagebook: Messagebook | null
@@ -249,6 +251,8 @@ export class Member implements LoopListener, MemberFacts {
       onChange: (full) => this.loop.step({ type: 'Disk', full }),
     })
     this.presidentLog = new PresidentLog(log, core)
+    const scheduler = new Scheduler(clock, () => this.loop.schedule())
+    this.scheduler = scheduler
     this.loop = new PriestLoop({
       me,
       core,
@@ -257,7 +261,8 @@ export class Member implements LoopListener, MemberFacts {
       law: this.lawKeeper,
       clock,
       chance,
-      endOfTurn: (call) => (options.door.isShared || this.loop.isLawBehind ? endOfTurn(call) : endOfCall(call)),
+      endOfTurn: (call) =>
+        options.door.isShared || this.loop.isLawBehind || scheduler.isBusy ? endOfTurn(call) : endOfCall(call),
       listener: this,
       messagebook: this.messagebook,
       onEffects: (effects, event, now) => {
@@ -268,7 +273,7 @@ export class Member implements LoopListener, MemberFacts {
       onBroken: options.onBroken,
     })
     this.own = new OwnDecrees(core, this.lawKeeper, this.loop, () => this.time.dateNote(this.lawKeeper.level))
-    const shared = { me: me.name, core, loop: this.loop, clock, time: this.time }
+    const shared = { me: me.name, core, loop: this.loop, scheduler, clock, time: this.time }
     const ofLaw = { ...shared, keeper: this.lawKeeper, own: this.own, log }
     this.store = history && new Store({ ...ofLaw, history })
     this.ownLaw = past && new OwnLaw({ ...options, ...ofLaw, me: me.birth, executor, past }, durableState.agreed)
@@ -424,6 +429,7 @@ export class Member implements LoopListener, MemberFacts {
     this.store?.watches.end()
     this.options.door.flush()
     this.options.door.flushForwarded()
+    this.scheduler.stop()
     this.loop.stop()
     this.messagebook?.close()
   }
@@ -434,6 +440,7 @@ export class Member implements LoopListener, MemberFacts {
     this.requestTable.halt()
     this.store?.watches.halt()
     this.backups.stop()
+    this.scheduler.stop()
     this.loop.stop()
     this.messagebook?.close()
   }
@@ -518,8 +525,14 @@ export class Member implements LoopListener, MemberFacts {
     own.propose(save, { kind: 'save' })
   }
 
+  /** The replies so far leave before the scheduler spends its budget. If they had no time to, its own wait too. */
   onTurnEnded(): void {
-    this.options.door.flush()
+    const { door, messenger } = this.options
+    const haveLeft = door.flush()
+    if (!this.scheduler.serve()) return
+    door.flushForwarded()
+    messenger.flush()
+    if (haveLeft) door.flush()
   }
 
   onUnreadable(error: Error): void {

@@ -1,11 +1,9 @@
-import type { Clock } from '@paxon/messenger'
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
-import { ROUND_BYTES } from './turns.js'
 
 /*
  * Load that a priest refuses, so that its memory stays bounded whatever citizens and other priests do. A request is
  * refused with OVERLOADED when its requester has too many open (citizens-door.ts), when too many wait here
- * (request-table.ts), or when the requester does not read its replies. A citizen that reads nothing at all is
+ * (QUEUES in scheduler.ts), or when the requester does not read its replies. A citizen that reads nothing at all is
  * disconnected. Renewals and checks have room beyond what other requests can fill.
  */
 
@@ -48,8 +46,8 @@ export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
 export const FORWARDED_BYTES_MAX = 256 * 1024
 
 /**
- * With more bytes of answers that are unread, or expected from another priest, the reads of a requester wait. One more
- * answer of any size leaves room below REPLIES_BYTES_MAX for renewals, checks and the answers to writes.
+ * With more bytes of answers that are expected from another priest or unread, the reads of a citizen are not forwarded.
+ * One more answer of any size leaves room below REPLIES_BYTES_MAX for renewals, checks and the answers to writes.
  */
 export const READS_BYTES_MAX = 2 * 1024 * 1024
 /** With more bytes of unread replies a requester gets errors instead of answers, until it has caught up. */
@@ -58,50 +56,11 @@ export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
 export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** With more bytes of unread replies at all citizens together, those with the most are disconnected. */
 export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
-/**
- * The most memory for the answers to inquiries that one turn makes, and likewise for its states and for its events for
- * watches. Without it a thousand citizens could ask for a page each before anything is sent.
- */
-export const TURN_BYTES_MAX = 16 * 1024 * 1024
-/**
- * The most time that one turn takes for those answers, and likewise for those states; the last one may exceed it.
- * Bytes say little about that: 16 MiB of short keys take longer than an election time, and a write needs several turns.
- */
-export const TURN_MS_MAX = 10
+/** The most memory for the changes that one turn sends to watches, and for replies that are left for the next turn. */
+export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 
 /** A request that has waited for others for this time counts as delayed by load, ms. */
 export const DELAYED_MS = 250
-
-/** What one turn has spent on answers or on states. What finds the budget used up waits for a later turn. */
-export class TurnBudget {
-  bytes = 0
-  private ms = 0
-  private readonly clock: Clock
-
-  constructor(clock: Clock) {
-    this.clock = clock
-  }
-
-  get isUsedUp(): boolean {
-    return this.bytes > TURN_BYTES_MAX || this.ms > TURN_MS_MAX
-  }
-
-  /** As the turns of citizens count it: a ms is worth the bytes of one round. */
-  get cost(): number {
-    return this.bytes + this.ms * ROUND_BYTES
-  }
-
-  timed<T>(work: () => T): T {
-    const startedAt = this.clock.now()
-    const result = work()
-    this.ms += this.clock.now() - startedAt
-    return result
-  }
-
-  renew(): void {
-    this.bytes = this.ms = 0
-  }
-}
 
 /** Roughly what a reply takes besides its body. */
 const REPLY_HEAD_BYTES = 128

@@ -20,16 +20,16 @@ import {
   ALL_REPLIES_BYTES_MAX,
   OPEN_REQUESTS_MAX,
   repliesUnread,
-  TURN_BYTES_MAX,
-  TURN_MS_MAX,
   tooManyOpen,
   tooManyWaiting,
+  UNSENT_BYTES_MAX,
 } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request, statusFor } from '../rights/rules.js'
 import type { Times } from '../scaled-timeouts.js'
+import { TURN_MS_MAX } from '../scheduler.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
@@ -279,14 +279,15 @@ export class CitizensDoor implements Door {
    *
    * Writing to thousands of sockets takes long enough to delay heartbeats, so the rest waits for the next turn when the
    * time of this one is over. That is not done where the replies take much memory.
+   * @returns whether all have left
    */
-  flush(): void {
+  flush(): boolean {
     if (this.wantedLists.length > 0) this.tellClients()
     this.status = null
     const { answered } = this
-    if (answered.length === 0) return
+    if (answered.length === 0) return true
     const { clock, onReply } = this.options
-    const until = this.answeredBytes > TURN_BYTES_MAX ? Number.POSITIVE_INFINITY : clock.now() + TURN_MS_MAX
+    const until = this.answeredBytes > UNSENT_BYTES_MAX ? Number.POSITIVE_INFINITY : clock.now() + TURN_MS_MAX
     let count = 0
     for (const citizen of answered) {
       if (count > 0 && clock.now() > until) break
@@ -298,6 +299,7 @@ export class CitizensDoor implements Door {
     answered.splice(0, count)
     if (answered.length > 0) onReply()
     else this.answeredBytes = 0
+    return answered.length === 0
   }
 
   /** Gives the replies of this turn for other priests' citizens to the messenger. */

@@ -94,7 +94,7 @@ export class Clients implements RecordKeeper {
     this.report('refuses')
   }
 
-  /** A request has waited long for its turn. */
+  /** A request has waited long for those of others. */
   delayed(): void {
     this.report('delays')
   }

@@ -1,5 +1,5 @@
 import { type Clock, type Door, MemoryHub, MemoryNetwork, type Network } from '@paxon/messenger'
-import { TURN_MS_MAX } from '../request-limits.js'
+import { TURN_MS_MAX } from '../scheduler.js'
 
 /** How a citizen in the same program reaches a priest: without a socket, and without a secret to prove. */
 export interface Here {

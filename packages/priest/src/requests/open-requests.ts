@@ -6,15 +6,15 @@ import type { LawKeeper } from '../law/law-keeper.js'
 import type { OwnLaw } from '../law/own-law.js'
 import type { ParliamentTime } from '../law/parliament-time.js'
 import type { PriestLoop } from '../loop.js'
-import { type RequestLimits, TurnBudget, VITAL_MAX } from '../request-limits.js'
+import { type RequestLimits, VITAL_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Times } from '../scaled-timeouts.js'
+import { type Client, FairQueue, QUEUES, type Scheduler } from '../scheduler.js'
 import type { Store } from '../store/store.js'
 import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
 import { ReadWindows } from './read-windows.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
-import { type CitizenKey, citizenOf } from './request-queue.js'
 
 /** What the request table and its parts work with. */
 export interface RequestOptions {
@@ -23,6 +23,7 @@ export interface RequestOptions {
   readonly life: Life
   readonly core: LegislatorCore
   readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
+  readonly scheduler: Scheduler
   readonly times: Times
   readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'verdict' | 'inquire'>
   /** Missing with the built-in law. */
@@ -48,8 +49,21 @@ export interface RequestOptions {
   readonly isSyncing: () => boolean
 }
 
-/** The accounts of all requests that have no reply yet: who has how many bytes open, and which are under way. */
+type QueueName = keyof typeof QUEUES
+
+export class RequestQueue extends FairQueue<PendingRequest> {
+  readonly row: (typeof QUEUES)[QueueName]
+
+  constructor(row: RequestQueue['row']) {
+    super(row.isFair ? ({ client }) => client : () => 0, ({ bytes }) => bytes)
+    this.row = row
+  }
+}
+
+/** All requests that have no reply yet: who has how many bytes open, which wait, and which are under way. */
 export class OpenRequests {
+  /** In the order of their table. */
+  readonly queues = Object.values(QUEUES).map((row) => new RequestQueue(row))
   /** Requests that were given to the core or forwarded. */
   readonly byTag = new NumberMap<PendingRequest>()
   /** Those of them that were proposed here, by the number of their decree. */
@@ -59,16 +73,14 @@ export class OpenRequests {
   /** Fires at the next deadline of a request, so that its citizen gets the error before it stops waiting. */
   readonly deadlines: SharedTimer
   hasDeadlinePassed = false
-  readonly turn: TurnBudget
   readonly windows: ReadWindows
   private readonly options: RequestOptions
-  private readonly bytesByCitizen = new Map<CitizenKey, number>()
-  private readonly vitalByCitizen = new Map<CitizenKey, number>()
+  private readonly bytesByClient = new Map<Client, number>()
+  private readonly vitalByClient = new Map<Client, number>()
   private nextTag: Tag = 1
 
   constructor(options: RequestOptions) {
     this.options = options
-    this.turn = new TurnBudget(options.clock)
     this.windows = new ReadWindows(options.life)
     this.deadlines = new SharedTimer(options.clock, () => {
       this.hasDeadlinePassed = true
@@ -76,27 +88,39 @@ export class OpenRequests {
     })
   }
 
+  queue(name: QueueName): RequestQueue {
+    const queue = this.queues.find(({ row }) => row === QUEUES[name])
+    invariant(queue !== undefined, 'each row has its queue')
+    return queue
+  }
+
+  get waitingBytes(): number {
+    let bytes = 0
+    for (const queue of this.queues) bytes += queue.bytes
+    return bytes
+  }
+
   /** @returns how many bytes its citizen had open before */
   add(request: PendingRequest): number {
-    const citizen = citizenOf(request)
-    const before = this.bytesByCitizen.get(citizen) ?? 0
-    this.bytesByCitizen.set(citizen, before + request.bytes)
+    const { client } = request
+    const before = this.bytesByClient.get(client) ?? 0
+    this.bytesByClient.set(client, before + request.bytes)
     return before
   }
 
   /** Gives a renewal or a check the reserved room, if its citizen has some left. */
   reserveFor(request: PendingRequest): void {
-    const citizen = citizenOf(request)
-    const count = this.vitalByCitizen.get(citizen) ?? 0
+    const { client } = request
+    const count = this.vitalByClient.get(client) ?? 0
     request.isVital = count < VITAL_MAX
-    if (request.isVital) this.vitalByCitizen.set(citizen, count + 1)
+    if (request.isVital) this.vitalByClient.set(client, count + 1)
   }
 
   /** Called when no request is in any queue. */
   checkWithEmptyQueues(): void {
     if (this.byTag.size > 0) return
     invariant(this.underWayBytes === 0 && this.byNumber.size === 0, 'only requests with a tag are under way')
-    invariant(this.bytesByCitizen.size === 0, 'a request without a reply is in a queue or under way')
+    invariant(this.bytesByClient.size === 0, 'a request without a reply is in a queue or under way')
   }
 
   /** The request is given to the core or forwarded, or takes over the tag of an earlier attempt. */
@@ -131,7 +155,6 @@ export class OpenRequests {
   answer(request: PendingRequest, decree: number, body: Uint8Array): void {
     if (body.length > ANSWER_BYTES_MAX) return this.fail(request, answerTooLarge(request.message, decree, body.length))
     const { parliament, me } = this.options
-    this.turn.bytes += body.length
     this.reply(request, { type: 'answer', id: request.message.id, parliament, decree, by: me, body })
   }
 
@@ -143,9 +166,9 @@ export class OpenRequests {
   reply(request: PendingRequest, reply: CitizenReply): void {
     if (request.done) return
     request.done = true
-    const citizen = citizenOf(request)
-    subtract(this.bytesByCitizen, citizen, request.bytes)
-    if (request.isVital) subtract(this.vitalByCitizen, citizen, 1)
+    const { client } = request
+    subtract(this.bytesByClient, client, request.bytes)
+    if (request.isVital) subtract(this.vitalByClient, client, 1)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 
@@ -157,8 +180,8 @@ export class OpenRequests {
   }
 }
 
-function subtract(counts: Map<CitizenKey, number>, citizen: CitizenKey, count: number): void {
-  const left = (counts.get(citizen) ?? 0) - count
-  if (left > 0) counts.set(citizen, left)
-  else counts.delete(citizen)
+function subtract(counts: Map<Client, number>, client: Client, count: number): void {
+  const left = (counts.get(client) ?? 0) - count
+  if (left > 0) counts.set(client, left)
+  else counts.delete(client)
 }

@@ -1,5 +1,6 @@
 import { READS_BYTES_MAX } from '../request-limits.js'
 import type { Requester } from '../requester.js'
+import { hasUnread } from '../scheduler.js'
 import { type Life, uniqueNumbers } from './forwarding.js'
 import type { PendingRequest } from './request.js'
 
@@ -62,7 +63,7 @@ export class ReadWindows {
   hasHeldBack({ requester, deadline, sentAt, tag, message: asked }: PendingRequest): boolean {
     if (tag !== null && deadline - sentAt > asked.left / 2) return false
     const answeredAt = this.windows.get(requester)?.answeredAt ?? Number.NEGATIVE_INFINITY
-    return answeredAt > deadline - asked.left || requester.unreadBytes > READS_BYTES_MAX
+    return answeredAt > deadline - asked.left || hasUnread(requester)
   }
 
   private windowOf(citizen: Requester): ReadWindow {

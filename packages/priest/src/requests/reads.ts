@@ -2,10 +2,11 @@ import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
 import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
-import { READS_BYTES_MAX, repliesUnread, tooLate } from '../request-limits.js'
+import { repliesUnread, tooLate } from '../request-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
+import { hasUnread } from '../scheduler.js'
 import type { HeldReplies } from './held-replies.js'
-import type { OpenRequests, RequestOptions } from './open-requests.js'
+import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
 import {
   becomesDecree,
   lawBehind,
@@ -16,15 +17,12 @@ import {
   parliamentWentBack,
   stateGone,
 } from './request.js'
-import { RequestQueue } from './request-queue.js'
 
 /** With so many watchers, the reads of their mirrors are gathered for this time, ms, and share one round. */
 const GATHERING_WATCHERS_MIN = 16
 const GATHERING_MS = 50
 /** With so many, that time is doubled. It saves an idle fleet a seventh of its cost, and a longer one saves no more. */
 const FLEET_WATCHERS_MIN = 256
-/** Nothing tells when a citizen has read its replies. That is looked at after 1 ms, and then ever more rarely. */
-const LOOK_MS_MAX = 32
 
 /**
  * The requests that are answered from the law without a decree.
@@ -37,29 +35,17 @@ const LOOK_MS_MAX = 32
  * - The linearizable inquiry that keeps a mirror in touch is answered by the priest that serves the mirror, as of the
  *   decree that the president has named, and after all changes up to there.
  *
- * A read is answered at once while the turn has time for it. Otherwise citizens are served in turn, by the bytes and
- * the time of their answers. Renewals and checks never wait for that.
+ * scheduler.ts says what each queue holds, and which read is answered next.
  */
 export class Reads {
-  /** Linearizable inquiries that wait for a president. */
-  readonly queue = new RequestQueue('in turn')
-  /** Renewals and checks that do so. They go first. */
-  readonly vital = new RequestQueue('as they came')
-  /** Inquiries about a state that another priest keeps, which wait to be forwarded to it. */
-  readonly pages = new RequestQueue('in turn')
-  /** Inquiries that are answered from this priest's own law at the end of the turn. */
-  readonly local = new RequestQueue('as they came')
-  /** Inquiries that are answered once the law has applied their decree `atLeast`. */
-  readonly waitingForLaw = new RequestQueue('as they came')
-  /** Inquiries that could be answered, and wait for their turn, or for their citizen to read its replies. */
-  readonly postponed = new RequestQueue('in turn')
-  /** Inquiries of mirrors that ask for a president together when the timer fires. */
-  readonly gathered = new RequestQueue('as they came')
-  readonly all = [this.vital, this.queue, this.pages, this.local, this.postponed, this.waitingForLaw, this.gathered]
-  private readonly gatheringTimer: SharedTimer
-  /** Begins another turn for those that wait, after the replies of this one have left. */
-  private readonly turnTimer: SharedTimer
-  private lookMs = 1
+  readonly vital: RequestQueue
+  readonly queue: RequestQueue
+  readonly pages: RequestQueue
+  readonly local: RequestQueue
+  readonly waitingForLaw: RequestQueue
+  private readonly postponed: RequestQueue
+  private readonly gathered: RequestQueue
+  readonly gatheringTimer: SharedTimer
   private readonly options: RequestOptions
   private readonly open: OpenRequests
   private readonly held: HeldReplies
@@ -72,16 +58,19 @@ export class Reads {
     this.open = open
     this.held = held
     this.gatheringTimer = new SharedTimer(options.clock, () => this.releaseGathered())
-    this.turnTimer = new SharedTimer(options.clock, () => {
-      this.lookMs = Math.min(LOOK_MS_MAX, 2 * this.lookMs)
-      options.loop.schedule()
+    this.vital = open.queue('vital')
+    this.queue = open.queue('reads')
+    this.pages = open.queue('pages')
+    this.local = open.queue('local')
+    this.waitingForLaw = open.queue('waitingForLaw')
+    this.postponed = open.queue('postponed')
+    this.gathered = open.queue('gathered')
+    options.scheduler.attach(this.postponed, {
+      serve: (request) => {
+        if (open.isOver(request, options.clock.now())) open.fail(request, tooLate(options.me))
+        else this.answer(request, request.atLeast, true)
+      },
     })
-  }
-
-  get bytes(): number {
-    let bytes = 0
-    for (const queue of this.all) bytes += queue.bytes
-    return bytes
   }
 
   /** How many wait for a president. */
@@ -93,11 +82,6 @@ export class Reads {
   push(request: PendingRequest): void {
     if (request.isVital) this.vital.push(request)
     else this.queue.push(request)
-  }
-
-  stopTimers(): void {
-    this.gatheringTimer.stop()
-    this.turnTimer.stop()
   }
 
   /** Whether it is the inquiry by which a citizen that watches here finds out that its mirrors lack nothing. */
@@ -138,42 +122,21 @@ export class Reads {
     const { clock, law } = this.options
     if (this.postponed.length + this.local.length === 0) return
     this.readHereAt = clock.now()
-    const haveWaited = this.postponed.length > 0
     for (const request of this.local.remove()) {
       const { message: asked } = request
       const mayNotWait = asked.type === 'inquiry' && asked.level === 'local'
       if (mayNotWait && (law.number < asked.seen || law.verdict.action === 'wait')) this.failAsBehind(request)
       else this.answer(request, 0)
     }
-    if (haveWaited) this.answerInTurn()
-  }
-
-  private answerInTurn(): void {
-    const { clock, me } = this.options
-    const { open, postponed } = this
-    const { length } = postponed
-    // One is served in each turn, also if others have used up its time at once.
-    const isFull = () => open.turn.isUsedUp && postponed.length < length
-    const serve = (request: PendingRequest) => {
-      const before = open.turn.cost
-      if (open.isOver(request, clock.now())) open.fail(request, tooLate(me))
-      else this.answer(request, request.atLeast, true)
-      return open.turn.cost - before
-    }
-    postponed.serve({ isFull, mustWait: hasUnread, serve })
-    if (postponed.length < length) this.lookMs = 1
-    if (postponed.length > 0) this.turnTimer.setBy(clock.now() + (isFull() ? 0 : this.lookMs))
   }
 
   /** Whether the citizen of a read that is to be forwarded has to get other answers first. */
   waitsForWindow(request: PendingRequest): boolean {
     const { requester } = request
-    if (requester.isPriest || requester.gone || !this.open.windows.isFullFor(request)) {
-      this.lookMs = 1
-      return false
-    }
-    if (requester.unreadBytes > 0) this.turnTimer.setBy(this.options.clock.now() + this.lookMs)
-    return true
+    if (requester.isPriest || requester.gone || request.isVital || becomesDecree(request.message)) return false
+    const waits = hasUnread(requester) || this.open.windows.isFullFor(request)
+    if (waits && requester.unreadBytes > 0) this.options.scheduler.lookLater()
+    return waits
   }
 
   /** The core gets the inquiries together: if it got the first one alone, the others would wait for a second round. */
@@ -219,15 +182,15 @@ export class Reads {
 
   /**
    * Answers from the law, at once or when it has applied decree `atLeast` and all that the citizen has seen.
-   * @param hasTurn it was postponed, and its turn has come
+   * @param isDue it was postponed, and the scheduler serves it now
    */
-  answer(request: PendingRequest, atLeast: number, hasTurn = false): void {
+  answer(request: PendingRequest, atLeast: number, isDue = false): void {
     const { message: asked } = request
     if (asked.type !== 'inquiry' && asked.type !== 'roll') return
     const { options, open } = this
-    const { law, store, me } = options
+    const { law, store, me, clock, scheduler } = options
     if (asked.type === 'inquiry' && asked.copy !== undefined) {
-      if (hasTurn || !this.postpones(request)) this.askCopy(request, asked.body, asked.copy.decree, asked.copy.room)
+      if (isDue || !this.postpones(request)) this.askCopy(request, asked.body, asked.copy.decree, asked.copy.room)
       return
     }
     request.atLeast = Math.max(atLeast, asked.type === 'inquiry' ? asked.seen : 0)
@@ -235,7 +198,7 @@ export class Reads {
     if (hasFailed) return open.fail(request, lawNotDeterministic(options, 'none'))
     if (action === 'refuse') return this.failAsBehind(request)
     if (action === 'wait' || law.number < request.atLeast) return this.waitingForLaw.push(request)
-    if (asked.type === 'inquiry' && !hasTurn && this.postpones(request)) return
+    if (asked.type === 'inquiry' && !isDue && this.postpones(request)) return
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
@@ -249,31 +212,28 @@ export class Reads {
     }
     const refusal = options.ownLaw?.amendments.refusalOf('inquiry', request.owner)
     if (refusal) return open.fail(request, refusal)
-    const before = open.turn.cost
-    const answer = open.turn.timed(() => law.inquire(asked.body, request.owner))
+    const startedAt = clock.now()
+    const answer = law.inquire(asked.body, request.owner)
+    scheduler.charge(request.client, answer.kind === 'answered' ? answer.bytes.length : 0, clock.now() - startedAt)
     if (asked.keep === true && answer.kind === 'answered') store?.copies.keepFor(answer.bytes, law.number, law.time)
     if (action === 'hold') this.held.add(request, answer, () => this.reply(request, answer))
     else this.reply(request, answer)
-    if (!hasTurn) this.postponed.charge(request, open.turn.cost - before)
   }
 
   private askCopy(request: PendingRequest, body: Uint8Array, decree: number, room?: number): void {
-    const { me, store } = this.options
+    const { me, store, clock, scheduler } = this.options
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
-    const { open } = this
-    const before = open.turn.cost
-    const answer = open.turn.timed(() => store?.copies.ask(body, decree, room) ?? null)
-    if (answer === null) open.fail(request, stateGone({ by: me, decree }))
-    else open.answer(request, decree, answer)
-    this.postponed.charge(request, open.turn.cost - before)
+    const startedAt = clock.now()
+    const answer = store?.copies.ask(body, decree, room) ?? null
+    scheduler.charge(request.client, answer?.length ?? 0, clock.now() - startedAt)
+    if (answer === null) this.open.fail(request, stateGone({ by: me, decree }))
+    else this.open.answer(request, decree, answer)
   }
 
-  /** Lets an inquiry wait if this turn has made too many answers, or if its citizen has had its share of them. */
   private postpones(request: PendingRequest): boolean {
-    const { postponed, open } = this
-    if (request.isVital || !(open.turn.isUsedUp || postponed.hasLineOf(request) || hasUnread(request))) return false
-    postponed.push(request)
-    this.turnTimer.setBy(this.options.clock.now() + (hasUnread(request) ? this.lookMs : 0))
+    const { scheduler } = this.options
+    if (request.isVital || scheduler.admits(request.client, request.requester)) return false
+    scheduler.enqueue(this.postponed, request, request.requester)
     return true
   }
 
@@ -310,5 +270,3 @@ export class Reads {
     this.open.fail(request, isUnknown ? parliamentBehind(me, core.knownTo, seen) : lawBehind(me, law, seen))
   }
 }
-
-const hasUnread = ({ requester }: PendingRequest): boolean => requester.unreadBytes > READS_BYTES_MAX && !requester.gone

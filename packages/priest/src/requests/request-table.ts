@@ -23,7 +23,7 @@ import {
 import { isEmptyQuestion } from '../rights/rules.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
 import { HeldReplies } from './held-replies.js'
-import { OpenRequests, type RequestOptions } from './open-requests.js'
+import { OpenRequests, type RequestOptions, type RequestQueue } from './open-requests.js'
 import { Reads } from './reads.js'
 import {
   becomesDecree,
@@ -40,15 +40,14 @@ import {
   splitIntoFrames,
   stateGone,
 } from './request.js'
-import type { RequestQueue } from './request-queue.js'
 import { Writes } from './writes.js'
 
 /**
  * All requests of citizens that this priest has not replied to.
  *
  * A request arrives over a citizen's connection, or from another priest that forwards it, and `submit` puts it into a
- * queue of {@link Reads} or {@link Writes}. At the end of each turn `dispatch` lets these take what can go on. If
- * another priest presides, it forwards their requests instead, and `forwardedReply` passes the replies on.
+ * queue (QUEUES in scheduler.ts). At the end of each turn `dispatch` lets {@link Reads} and {@link Writes} take what can
+ * go on. If another priest presides, it forwards the requests instead, and `forwardedReply` passes the replies on.
  *
  * Each request gets exactly one reply: an answer, or an error that says whether the decree may still pass. The error
  * comes at the latest at the request's deadline (`expire`), when the link to the president is lost (`peerLost`) or
@@ -112,17 +111,14 @@ export class RequestTable {
   /** @param openBytes of the other requests of its citizen */
   private refusalOf(request: PendingRequest, openBytes: number): ParliamentError | null {
     const { message: asked } = request
-    const { reads, writes } = this
     const { limits, me, law } = this.options
-    const waiting =
-      (asked.type === 'inquiry' ? reads.postponed.length + reads.pages.length : 0) +
-      (isLocalInquiry(asked)
-        ? reads.local.length + reads.waitingForLaw.length
-        : writes.queue.length + reads.unconfirmed + reads.gathered.length)
+    const kind = isLocalInquiry(asked) ? 'local' : 'onward'
+    let waiting = 0
+    for (const { row, length } of this.open.queues)
+      if (row.limits === kind || (row.limits === 'reads' && asked.type === 'inquiry')) waiting += length
     const room = 1 + (request.isVital ? RESERVED_PART : openBytes === 0 ? RESERVED_PART / 2 : 0)
     const isFull =
-      waiting >= Math.floor(room * limits.waitingMax) ||
-      reads.bytes + writes.queue.bytes >= room * limits.waitingBytesMax
+      waiting >= Math.floor(room * limits.waitingMax) || this.open.waitingBytes >= room * limits.waitingBytesMax
     return (
       bodyTooLarge(request) ??
       (law.verdict.hasFailed ? lawNotDeterministic(this.options, 'none') : null) ??
@@ -164,13 +160,11 @@ export class RequestTable {
     const { core, carrier, clock, me } = this.options
     if (open.hasDeadlinePassed) this.expire(clock.now())
     this.followPresident()
-    // Reads with a vouch are answered at once, so they have to count for this turn.
     if (core.presides && reads.unconfirmed > 0) reads.askForConfirmation()
     reads.answerOwn()
     this.held.release()
-    open.turn.renew()
     if (reads.pages.length > 0) this.forwardPages()
-    if (reads.bytes + writes.queue.bytes === 0) return open.checkWithEmptyQueues()
+    if (open.waitingBytes === 0) return open.checkWithEmptyQueues()
     if (reads.unconfirmed + writes.queue.length === 0) return
     const president = core.presidentName
     if (core.presides) {
@@ -196,17 +190,17 @@ export class RequestTable {
     const now = clock.now()
     const serve = (request: PendingRequest) => {
       if (request.requester.isPriest) open.fail(request, noPresident(me))
-      if (request.done || writes.refusedAsLate(request, now)) return 0
+      if (request.done || writes.refusedAsLate(request, now)) return
       const forwarded = byOwner.get(request.owner) ?? []
       if (forwarded.length === 0) byOwner.set(request.owner, forwarded)
       forwarded.push(this.forwarded(request, president, now))
-      return 0
     }
     const linkBytesMax = open.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
     const isFull = () => this.hasForwardedAll(1) || open.underWayBytes >= linkBytesMax
-    reads.vital.serve({ isFull: () => this.hasForwardedAll(1 + RESERVED_PART), serve })
-    reads.queue.serve({ isFull, mustWait: (request) => reads.waitsForWindow(request), serve })
-    writes.queue.serve({ isFull, serve })
+    const isReserveFull = () => this.hasForwardedAll(1 + RESERVED_PART)
+    for (const queue of open.queues)
+      if (queue.row.waitsFor === 'president')
+        queue.serve(queue === reads.vital ? isReserveFull : isFull, serve, (request) => reads.waitsForWindow(request))
     for (const [owner, forwarded] of byOwner) this.sendTo(president, forwarded, owner)
   }
 
@@ -218,9 +212,9 @@ export class RequestTable {
       const by = earlierStateOf(request.message)?.by
       if (by === undefined || !carrier.isConnected(by)) this.enqueue(request)
       else this.sendTo(by, [this.forwarded(request, by, clock.now())], request.owner)
-      return 0
     }
-    reads.pages.serve({ isFull: () => this.hasForwardedAll(1), mustWait: (each) => reads.waitsForWindow(each), serve })
+    const isFull = () => this.hasForwardedAll(1)
+    reads.pages.serve(isFull, serve, (request) => reads.waitsForWindow(request))
   }
 
   /** The other priest refuses more than OPEN_REQUESTS_MAX, so the reserved room has to fit below that too. */
@@ -261,7 +255,10 @@ export class RequestTable {
     if (reply.type === 'error' && reply.code === 'NO_PRESIDENT') return this.enqueue(request)
     if (reply.type === 'answer' && this.reads.isOfMirror(request)) return this.reads.answer(request, reply.decree)
     if (reply.type === 'answer' && becomesDecree(request.message)) this.writes.passed(request)
-    else if (reply.type === 'answer') this.open.windows.answered(request, reply.body.length, this.options.clock.now())
+    else if (reply.type === 'answer') {
+      this.open.windows.answered(request, reply.body.length, this.options.clock.now())
+      this.options.scheduler.charge(request.client, reply.body.length, 0)
+    }
     this.open.reply(request, { ...reply, id: request.message.id })
   }
 
@@ -283,7 +280,7 @@ export class RequestTable {
     if (!law.verdict.mayRead)
       for (const { request } of this.held.remove()) this.giveUp(request, `the law of ${me} is ${law.verdict.why}`)
     if (law.verdict.hasFailed)
-      for (const queue of [writes.queue, reads.vital, reads.queue, reads.local])
+      for (const queue of this.open.queues.filter((each) => each.row.waitsFor === 'president' || each === reads.local))
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
     writes.overdue.clear()
     // A halted law never comes to the decrees that were proposed here.
@@ -317,17 +314,19 @@ export class RequestTable {
 
   /** Requests whose deadline has passed get an error that says whether the decree may still pass. */
   expire(now: number): void {
-    const { reads, writes, open } = this
+    const { writes, open } = this
     const isOver = (request: PendingRequest) => open.isOver(request, now)
     open.hasDeadlinePassed = false
     this.held.expire(now)
-    if ([writes.queue, reads.queue, reads.pages, reads.postponed].some((queue) => this.isDelayed(queue, now)))
-      this.options.onDelayed()
-    for (const queue of [writes.queue, reads.vital, reads.queue])
-      for (const request of queue.remove(isOver))
-        open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
-    for (const queue of [reads.postponed, reads.pages])
-      for (const request of queue.remove(isOver)) open.fail(request, tooLate(this.options.me))
+    if (open.queues.some((queue) => this.isDelayed(queue, now))) this.options.onDelayed()
+    for (const queue of open.queues) {
+      const { late } = queue.row
+      for (const request of late === null ? [] : queue.remove(isOver)) {
+        if (late === 'BEHIND') this.reads.failAsBehind(request)
+        else if (late === 'OVERLOADED') open.fail(request, tooLate(this.options.me))
+        else open.fail(request, this.aheadOfParliament(request) ?? this.whyNotSent(request))
+      }
+    }
     writes.overdue.dropApplied()
     for (const request of open.byTag.values().filter(isOver)) {
       writes.overdue.add(request)
@@ -337,14 +336,13 @@ export class RequestTable {
       const late = mayPass ? outcomeUnknown('the decree did not pass in time; it may still pass') : unanswered
       open.fail(request, this.aheadOfParliament(request) ?? late)
     }
-    for (const request of reads.waitingForLaw.remove(isOver)) reads.failAsBehind(request)
   }
 
-  /** Whether one of its requests has waited for long, and not for want of a president. */
+  /** Whether one of its requests has waited long for those of others, and not for want of a president. */
   private isDelayed(queue: RequestQueue, now: number): boolean {
-    for (const request of queue)
+    for (const request of queue.row.isFair ? queue : [])
       if (now - (request.deadline - request.message.left) >= DELAYED_MS)
-        return queue === this.reads.postponed || this.waitedForOthers(request)
+        return queue.row.waitsFor === 'scheduler' || this.waitedForOthers(request)
     return false
   }
 
@@ -382,15 +380,15 @@ export class RequestTable {
   halt(): void {
     this.open.deadlines.stop()
     this.writes.batchTimer.stop()
-    this.reads.stopTimers()
+    this.reads.gatheringTimer.stop()
   }
 
   /** This priest leaves. What was proposed or forwarded may still pass; nothing comes of the other requests. */
   end(): void {
-    const { reads, writes, open } = this
+    const { open } = this
     this.halt()
     const leaves = `${this.options.me} leaves`
-    for (const queue of [writes.queue, ...reads.all])
+    for (const queue of open.queues)
       for (const request of queue.remove())
         open.fail(request, new ParliamentError('NO_PRESIDENT', `${leaves}; nothing was proposed`))
     for (const request of open.byTag.values()) {

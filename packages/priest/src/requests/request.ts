@@ -11,6 +11,7 @@ import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome,
 import { lawPaused } from '../law/amendments.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { Requester } from '../requester.js'
+import type { Client } from '../scheduler.js'
 import type { ReadEffect } from '../store/lease-keeper.js'
 
 /** What the request table takes: everything that needs the president or the law. */
@@ -22,6 +23,7 @@ export type RequestMessage = Extract<
 /** A request on its way to its one reply; request-table.ts describes the way. */
 export interface PendingRequest {
   readonly requester: Requester
+  readonly client: Client
   /** The entry of the rights that it is from, as the priest of its citizen has found; null for the shared secret. */
   readonly owner: string | null
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
@@ -66,6 +68,7 @@ export const pendingRequest = (
   vouch: Vouch | null = null,
 ): PendingRequest => ({
   requester,
+  client: clientOf(requester, asked),
   owner,
   message: asked,
   bytes: ('body' in asked ? asked.body.length : 0) + HEAD_BYTES,
@@ -82,6 +85,17 @@ export const pendingRequest = (
   isVital: false,
   expectedBytes: 0,
 })
+
+/**
+ * If another priest forwards the request, this is the session of a petition, and for an inquiry the number that this
+ * priest has given to the connection, with a minus. All other requests that one priest forwards count as those of one
+ * client, as do its inquiries before 0.8.
+ */
+function clientOf(requester: Requester, asked: RequestMessage): Client {
+  if (!requester.isPriest) return requester
+  if (asked.type === 'petition') return asked.session
+  return asked.type === 'inquiry' && asked.client !== undefined ? -asked.client : requester
+}
 
 /** It is answered from this priest's own law, without the president. */
 export const isLocalInquiry = (asked: RequestMessage): boolean =>

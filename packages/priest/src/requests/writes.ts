@@ -5,7 +5,7 @@ import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon
 import { diskFull, tooLate } from '../request-limits.js'
 import { uniqueNumbers } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
-import type { OpenRequests, RequestOptions } from './open-requests.js'
+import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
 import { OverdueDecrees } from './overdue-decrees.js'
 import type { Reads } from './reads.js'
 import {
@@ -17,7 +17,6 @@ import {
   type PendingRequest,
   type RequestMessage,
 } from './request.js'
-import { RequestQueue } from './request-queue.js'
 
 /** The longest time that petitions wait for the batch before them, ms. */
 export const GATHER_MS = 4
@@ -38,7 +37,7 @@ const NO_BYTES = new Uint8Array(0)
  */
 export class Writes {
   /** They wait for a president, or for room in its window. */
-  readonly queue = new RequestQueue('in turn')
+  readonly queue: RequestQueue
   /** Ends the wait for the batch before. */
   readonly batchTimer: SharedTimer
   readonly overdue: OverdueDecrees
@@ -64,6 +63,7 @@ export class Writes {
     this.open = open
     this.held = held
     this.reads = reads
+    this.queue = open.queue('writes')
     this.overdue = new OverdueDecrees(options.law)
     this.nextUnique = uniqueNumbers(options.life)
     this.batchTimer = new SharedTimer(options.clock, () => options.loop.schedule())

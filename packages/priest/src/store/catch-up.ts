@@ -1,13 +1,13 @@
 import type { Clock } from '@paxon/messenger'
-import { TURN_MS_MAX } from '../request-limits.js'
-import { ROUND_BYTES, Turns } from '../turns.js'
+import { FairQueue, type Scheduler } from '../scheduler.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
 import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.js'
-import { hasRoom, isCongested, isReading, send, type Watch, type Watcher, WatcherOrder } from './watch-kinds.js'
+import { hasRoom, isCongested, isReading, send, type Watch, type Watcher } from './watch-kinds.js'
 
 export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
   readonly clock: Clock
+  readonly scheduler: Scheduler
   /** The last decree that the law has applied; null while its answers must not be given. */
   readonly applied: () => number | null
   /** Sends the state, and moves the reader to its decree. @returns its bytes */
@@ -16,46 +16,35 @@ export interface CatchUpOptions {
   readonly advanced: (reader: Watch, after: number) => void
 }
 
-/** The bytes that one step sends; the last reader may exceed it. */
-export const STEP_BYTES = 2 * 1024 * 1024
 /** What a reply takes beside its body, about. */
 const REPLY_BYTES = 64
-/**
- * Nothing tells when the ledger or a network is ready again. So they are asked after 1 ms, and then ever more rarely.
- */
-const RETRY_MS_MAX = 100
-/** So many watches of one citizen that need the state may join a round that has begun. So each round ends. */
-const JOINED_MAX = 16
-
-/** Readers that are served from one stretch. Without a stretch they get the state. */
-interface Round {
-  readonly stretch: Stretch | null
-  readonly readers: Turns<Watch>
-  readonly bodies: SharedBody[]
-  readonly joined: Map<Watcher, number>
-}
 
 /**
- * Brings watches up to date that are behind. One stretch of the history is in memory at a time, however many read and
- * however far behind they are, and all who are within it share it. The priest does its other work between two steps.
- * Citizens are served in turn, by the bytes and the time that their watches take.
+ * Brings watches up to date that are behind, when the scheduler says so. One stretch of the history is in memory at a
+ * time, however many read and however far behind they are, and all who are within it share it.
  */
 export class CatchUp {
   /** Since when a stretch is wanted and the disk gives none; null otherwise. */
   stuckSince: number | null = null
   private readonly options: CatchUpOptions
-  /** The one that has waited longest comes first. */
+  /** Each of these is also in one of the next three. */
   private readonly behind = new Set<Watch>()
-  private readonly order = new WatcherOrder()
-  private round: Round | null = null
-  private rounds = 0
+  /** They wait for room, or for their stretch. The one that has waited longest comes first. */
+  private readonly waiting = new Set<Watch>()
+  private readonly forState = new FairQueue<Watch>(({ watcher }) => watcher)
+  /** The next stretch is read once all of these have had the present one. */
+  private readonly forStretch = new FairQueue<Watch>(({ watcher }) => watcher)
+  private shared: { readonly stretch: Stretch; readonly bodies: SharedBody[] } | null = null
   private reading: object | null = null
-  private timer: { readonly ms: number; readonly cancel: () => void } | null = null
-  private retryMs = 1
-  private sentBytes = 0
+  private readings = 0
+  /** For each citizen, the last reading that was made because it had waited longest. */
+  private readonly lastReadings = new WeakMap<Watcher, number>()
 
   constructor(options: CatchUpOptions) {
     this.options = options
+    const worker = { serve: (reader: Watch) => this.serve(reader), isPaused: () => options.applied() === null }
+    options.scheduler.attach(this.forState, worker)
+    options.scheduler.attach(this.forStretch, { ...worker, takesBlocked: true, refill: () => this.refill() })
   }
 
   get readers(): ReadonlySet<Watch> {
@@ -63,123 +52,112 @@ export class CatchUp {
   }
 
   add(reader: Watch): void {
+    this.dequeue(reader)
     this.behind.add(reader)
-    if (reader.after !== null) this.options.history.keepTail(true)
-    else if (this.round !== null && this.round.readers.length > 0) join(this.round, reader)
-    this.wake()
+    if (reader.after === null) return this.options.scheduler.enqueue(this.forState, reader, reader.watcher)
+    this.options.history.keepTail(true)
+    this.waiting.add(reader)
+    this.options.scheduler.wake()
   }
 
   delete(reader: Watch): void {
-    if (this.behind.delete(reader) && this.behind.size === 0) this.reset()
-  }
-
-  /** A reader has room again, or the law answers again. */
-  wake(): void {
-    this.retryMs = 1
-    this.stepAfter(0)
+    if (!this.behind.delete(reader)) return
+    this.dequeue(reader)
+    if (this.behind.size === 0) this.reset()
   }
 
   /** Drops what was read, and what is being read. */
   reset(): void {
-    this.timer?.cancel()
-    this.round = this.reading = this.timer = this.stuckSince = null
+    for (const reader of this.forStretch.remove()) this.waiting.add(reader)
+    this.shared = this.reading = this.stuckSince = null
     this.options.history.keepTail(false)
   }
 
-  step(): void {
-    const { clock, applied } = this.options
-    const [until, upTo] = [clock.now() + TURN_MS_MAX, applied()]
-    const isUsedUp = () => this.sentBytes > STEP_BYTES || clock.now() > until
-    for (this.sentBytes = 0; upTo !== null && this.behind.size > 0; ) {
-      if (isUsedUp()) return this.stepAfter(0)
-      const { round } = this
-      if (round !== null && round.readers.length > 0)
-        round.readers.serve({ isFull: isUsedUp, serve: (reader) => this.serve(reader, upTo) })
-      else if (!this.beginRound(upTo)) return
+  private dequeue(reader: Watch): void {
+    this.waiting.delete(reader)
+    this.forState.delete(reader)
+    this.forStretch.delete(reader)
+    if (this.shared === null || this.forStretch.length > 0) return
+    this.shared = null
+    this.options.scheduler.wake()
+  }
+
+  private enqueue(queue: FairQueue<Watch>, reader: Watch): void {
+    this.waiting.delete(reader)
+    this.options.scheduler.enqueue(queue, reader, reader.watcher)
+  }
+
+  private refill(): void {
+    const { scheduler, applied } = this.options
+    const upTo = applied()
+    if (upTo === null) return
+    const ofHistory: Watch[] = []
+    for (const reader of this.waiting) {
+      if (scheduler.isBlocked(reader.watcher) || !hasRoom(reader)) continue
+      if (reader.after === null || reader.after === upTo) this.enqueue(this.forState, reader)
+      else if (reader.after < upTo) ofHistory.push(reader)
+      // A law that was rebuilt has not come to its place again yet.
+      else scheduler.lookLater()
     }
-  }
-
-  private stepAfter(ms: number): void {
-    if (this.behind.size === 0 || (this.timer !== null && this.timer.ms <= ms)) return
-    this.timer?.cancel()
-    const cancel = this.options.clock.after(ms, () => {
-      this.timer = null
-      this.step()
-    })
-    this.timer = { ms, cancel }
-  }
-
-  private retry(): void {
-    this.stepAfter(this.retryMs)
-    this.retryMs = Math.min(RETRY_MS_MAX, 2 * this.retryMs)
-  }
-
-  private ready(): Watch[] {
-    return [...this.behind].filter(hasRoom)
-  }
-
-  /** @returns whether somebody can be served at once */
-  private beginRound(upTo: number): boolean {
-    const ready = this.ready()
-    const needsNoDisk = ({ after }: Watch) => after === null || after >= upTo
-    const [ofState, ofHistory] = [ready.filter(needsNoDisk), ready.filter((reader) => !needsNoDisk(reader))]
-    // States go first, but not twice in a row, since new watches may come without end.
-    const isHistoryDue = ofState.length === 0 || this.round?.stretch === null
-    this.round = null
-    if (this.reading === null && ready.length === 0) {
-      this.stuckSince = null
-      this.retry()
-    }
-    if (this.reading === null && ofHistory.length > 0 && isHistoryDue) this.read(this.nextPlace(ofHistory))
-    // A state does not wait for the disk.
-    if (ofState.length > 0) this.round ??= roundOf(null, ofState)
-    return this.round !== null
+    if (this.reading !== null || this.shared !== null) return
+    if (ofHistory.length > 0) this.read(this.nextPlace(ofHistory))
+    else this.stuckSince = null
   }
 
   /**
-   * Three readers take turns. The nearest is soon done, the furthest takes all others along on its way, and the citizen
+   * Three readers alternate. The nearest is soon done, the furthest takes all others along on its way, and the citizen
    * that has waited longest must not starve.
    */
   private nextPlace(readers: readonly Watch[]): number {
-    const turn = this.rounds++ % 3
-    if (turn === 2) return this.order.next(readers)?.after ?? 0
-    return readers.map(({ after }) => after ?? 0).reduce((a, b) => (turn === 0 ? Math.max(a, b) : Math.min(a, b)))
+    const which = this.readings++ % 3
+    const rankOf = ({ watcher, after }: Watch) =>
+      which === 2 ? (this.lastReadings.get(watcher) ?? 0) : (after ?? 0) * (which === 0 ? -1 : 1)
+    const next = readers.reduce((best, reader) => (rankOf(reader) < rankOf(best) ? reader : best))
+    if (which === 2) this.lastReadings.set(next.watcher, this.readings)
+    return next.after ?? 0
   }
 
   private read(after: number): void {
-    const { history, clock } = this.options
-    const reading = { isAwaited: false }
+    const { history, clock, scheduler } = this.options
+    const reading = {}
     this.reading = reading
     this.stuckSince ??= clock.now()
     history.read(after, (read) => {
       if (this.reading !== reading) return
       this.reading = null
-      if (read === 'later') return this.retry()
+      if (read === 'later') return scheduler.lookLater()
       this.stuckSince = null
-      this.retryMs = 1
-      if (typeof read === 'string')
-        for (const reader of this.behind)
-          if (reader.after === after) Object.assign(reader, { after: null, lacks: read })
-      this.round = roundOf(typeof read === 'string' ? null : read, this.ready())
-      if (reading.isAwaited) this.step()
+      for (const reader of this.waiting) {
+        if (typeof read !== 'string') {
+          if (isWithin(read, reader.after) && hasRoom(reader)) this.enqueue(this.forStretch, reader)
+        } else if (reader.after === after) Object.assign(reader, { after: null, lacks: read })
+      }
+      if (typeof read === 'string') scheduler.wake()
+      else if (this.forStretch.length > 0) this.shared = { stretch: read, bodies: [] }
+      else scheduler.lookLater()
     })
-    reading.isAwaited = true
   }
 
-  /** @returns what it has cost, in bytes */
-  private serve(reader: Watch, upTo: number): number {
-    if (!this.behind.has(reader) || !hasRoom(reader)) return 0
-    const { clock } = this.options
-    const [sentBefore, startedAt] = [this.sentBytes, clock.now()]
-    if (reader.after === null) this.sentBytes += REPLY_BYTES + this.options.sendState(reader)
-    else this.sendStretch(reader, reader.after)
-    if (reader.after === upTo) this.delete(reader)
-    return this.sentBytes - sentBefore + (clock.now() - startedAt) * ROUND_BYTES
+  private serve(reader: Watch): void {
+    const { clock, scheduler, applied, sendState } = this.options
+    if (hasRoom(reader)) {
+      const startedAt = clock.now()
+      const bytes = reader.after === null ? sendState(reader) : this.sendStretch(reader, reader.after)
+      scheduler.charge(reader.watcher, REPLY_BYTES + bytes, clock.now() - startedAt)
+      if (reader.after === applied()) return this.delete(reader)
+      // The law has gone on since it was enqueued.
+      if (this.shared === null) scheduler.wake()
+    }
+    if (!this.behind.has(reader)) return
+    this.dequeue(reader)
+    this.waiting.add(reader)
   }
 
-  private sendStretch(reader: Watch, after: number): void {
-    const { stretch, bodies = [] } = this.round ?? {}
-    if (!stretch || after < stretch.after || after >= stretch.to) return
+  /** @returns the bytes that were sent */
+  private sendStretch(reader: Watch, after: number): number {
+    if (this.shared === null || !isWithin(this.shared.stretch, after)) return 0
+    const { stretch, bodies } = this.shared
+    let bytes = 0
     const isOwn = concerns(reader.topic)
     const encode = reader.kind === 'past' ? encodeWithEffects : encodeWithCause
     const ends = isReading(reader)
@@ -192,29 +170,15 @@ export class CatchUp {
       const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))
       if (isShared) bodies[at] = bodyIn
       const body = ends ? encode(changes.filter(isOwn), decree, reader.attached) : bodyIn(reader.attached)
-      this.sentBytes += REPLY_BYTES + body.length
+      bytes += REPLY_BYTES + body.length
       send(reader, number, body)
       return false
     })
     reader.after = unsent === undefined ? to : unsent.number - 1
-    this.behind.delete(reader)
-    this.behind.add(reader)
     if (ends) this.options.advanced(reader, reader.after)
+    return bytes
   }
 }
 
-function roundOf(stretch: Stretch | null, ready: readonly Watch[]): Round {
-  const readers = new Turns<Watch>(
-    ({ watcher }) => watcher,
-    () => REPLY_BYTES,
-  )
-  for (const reader of ready) readers.push(reader)
-  return { stretch, readers, bodies: [], joined: new Map() }
-}
-
-function join({ readers, joined }: Round, reader: Watch): void {
-  const count = joined.get(reader.watcher) ?? 0
-  if (count >= JOINED_MAX) return
-  joined.set(reader.watcher, count + 1)
-  readers.push(reader)
-}
+const isWithin = (stretch: Stretch, after: number | null): boolean =>
+  after !== null && after >= stretch.after && after < stretch.to

@@ -1,12 +1,14 @@
 import { isBefore, type SavedKey, SnapshotKeys } from '@paxon/law'
 import { isTemporaryError, type SnapshotInfo } from '@paxon/ledger'
 import type { Clock } from '@paxon/messenger'
+import { FairQueue, ROUND_BYTES, type Scheduler } from '../scheduler.js'
 import type { PastSource } from './change-history.js'
 import { concerns, encodeIn, nameIn } from './topics.js'
-import { hasRoom, type Lack, send, type Watch, WatcherOrder } from './watch-kinds.js'
+import { hasRoom, type Lack, send, type Watch } from './watch-kinds.js'
 
 export interface PastStatesOptions extends PastSource {
   readonly clock: Clock
+  readonly scheduler: Scheduler
   /** The watch was sent all keys of its snapshot, or cannot get them. */
   readonly done: (watch: Watch, lack: Lack | null) => void
 }
@@ -15,8 +17,6 @@ export interface PastStatesOptions extends PastSource {
 export const PAST_HOLD_MS = 60_000
 /** An event has keys and values of about so many characters. */
 const EVENT_CHARS = 16 * 1024
-/** Nothing tells when a network or the disk is ready again, so they are asked after this time, ms. */
-const RETRY_MS = 50
 
 interface Source {
   readonly number: number
@@ -32,8 +32,8 @@ interface Scan {
 
 /**
  * Sends watches of the kind `past` the keys of a snapshot, after `CatchUp` has sent them the changes that follow it.
- * The citizen puts the two together, so no earlier state is ever built here. Citizens take turns, and one piece of a
- * snapshot is read at a time. Between two turns a watch is only an offset.
+ * The citizen puts the two together, so no earlier state is ever built here. One piece of a snapshot is read at a
+ * time, when the scheduler says so. Between two pieces a watch is only an offset.
  */
 export class PastStates {
   /** Since when a piece is wanted and the disk gives none; null otherwise. */
@@ -41,16 +41,26 @@ export class PastStates {
   private readonly options: PastStatesOptions
   private readonly held = new Map<number, Source & { readonly release: () => void }>()
   private readonly scans = new Map<Watch, Scan>()
-  /** Those that have all changes. The one that has waited longest comes first. */
+  /** Those that have all changes. */
   private readonly due = new Set<Watch>()
-  private readonly order = new WatcherOrder()
+  /** Those of them that had room when they were last looked at. */
+  private readonly queue = new FairQueue<Watch>(({ watcher }) => watcher)
   private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
-  /** The turn that is under way. */
-  private turn: object | null = null
-  private cancelRetry = () => {}
+  /** The piece that is being sent. `busySince` leaves out the wait for the disk. */
+  private piece: { busySince: number; bytes: number } | 'failed' | null = null
 
   constructor(options: PastStatesOptions) {
     this.options = options
+    const { scheduler } = options
+    scheduler.attach(this.queue, {
+      serve: (watch) => this.serve(watch),
+      isPaused: () => this.piece !== null,
+      refill: () => {
+        if (this.piece === 'failed') this.piece = null
+        for (const watch of this.due)
+          if (!scheduler.isBlocked(watch.watcher) && hasRoom(watch)) scheduler.enqueue(this.queue, watch, watch.watcher)
+      },
+    })
   }
 
   get readers(): ReadonlySet<Watch> {
@@ -76,56 +86,50 @@ export class PastStates {
   sendKeys(watch: Watch): void {
     if (!this.scans.has(watch)) return this.options.done(watch, null)
     this.due.add(watch)
-    this.wake()
+    this.options.scheduler.enqueue(this.queue, watch, watch.watcher)
   }
 
   delete(watch: Watch): void {
     if (!this.scans.delete(watch)) return
     this.due.delete(watch)
+    this.queue.delete(watch)
     if (this.scans.size > 0) return
     for (const { release } of this.held.values()) release()
-    this.cancelRetry()
-    this.lastRead = this.turn = this.stuckSince = null
+    this.lastRead = this.piece = this.stuckSince = null
   }
 
   /** Stops waiting for the disk. @returns the watches that have waited, which are to end */
   giveUp(): Watch[] {
-    this.turn = this.stuckSince = null
+    this.piece = this.stuckSince = null
     return [...this.due]
   }
 
-  /** A watch may have room again. */
-  wake(): void {
-    if (this.turn !== null || this.due.size === 0) return
-    this.cancelRetry()
-    const watch = this.order.next([...this.due].filter(hasRoom))
-    const scan = watch && this.scans.get(watch)
-    if (watch === undefined || scan === undefined) {
-      this.stuckSince = null
-      return this.retry(RETRY_MS)
-    }
-    this.due.delete(watch)
-    this.due.add(watch)
-    const turn = {}
-    this.turn = turn
-    void this.sendSome(watch, scan)
+  private serve(watch: Watch): void {
+    const { clock, scheduler } = this.options
+    const scan = this.scans.get(watch)
+    if (this.queue.length === 0 && !hasRoom(watch)) this.stuckSince = null
+    if (scan === undefined || !hasRoom(watch)) return
+    scheduler.enqueue(this.queue, watch, watch.watcher)
+    const piece = { busySince: clock.now(), bytes: 0 }
+    this.piece = piece
+    void this.sendSome(watch, scan, piece)
       .then(
-        () => 0,
+        () => false,
         (error: Error) => this.failed(watch, scan, error),
       )
-      .then((pauseMs) => {
-        if (this.turn !== turn) return
-        this.turn = null
-        if (this.due.size > 0) this.retry(pauseMs)
+      .then((isTemporary) => {
+        // Each piece ends its client's round, so that clients share the disk too.
+        if (!isTemporary)
+          scheduler.charge(watch.watcher, Math.max(ROUND_BYTES, piece.bytes), clock.now() - piece.busySince)
+        if (this.piece !== piece) return
+        this.piece = isTemporary ? 'failed' : null
+        if (isTemporary) scheduler.lookLater()
+        else if (this.due.size > 0) scheduler.wake()
         else this.lastRead = null
       })
   }
 
-  private retry(ms: number): void {
-    this.cancelRetry = this.options.clock.after(ms, () => this.wake())
-  }
-
-  private async sendSome(watch: Watch, scan: Scan): Promise<void> {
+  private async sendSome(watch: Watch, scan: Scan, sent: { bytes: number }): Promise<void> {
     const { keys, number } = scan.source
     const [name, isOwn] = [nameIn(watch.topic), concerns(watch.topic)]
     scan.offset ??= await keys.seek(name)
@@ -135,6 +139,7 @@ export class PastStates {
     let [chars, isOver] = [0, true]
     const flush = () => {
       if (page.length > 0) send(watch, number, encodeIn(watch.attached, page.splice(0)))
+      sent.bytes += chars
       chars = 0
     }
     for (const { saved, end } of lines) {
@@ -153,15 +158,15 @@ export class PastStates {
     if (isOver) this.options.done(watch, null)
   }
 
-  /** @returns how long to wait before the next reading, ms */
-  private failed(watch: Watch, { source }: Scan, error: Error): number {
+  /** @returns whether the reading is to be tried again */
+  private failed(watch: Watch, { source }: Scan, error: Error): boolean {
     const { snapshots, onUnreadable, done } = this.options
-    if (isTemporaryError(error.cause)) return RETRY_MS
+    if (isTemporaryError(error.cause)) return true
     this.stuckSince = null
     const isCut = !snapshots.all.some(({ number }) => number === source.number)
     if (!isCut) onUnreadable(error)
     if (this.due.has(watch)) done(watch, isCut ? 'cut' : 'damaged')
-    return 0
+    return false
   }
 
   /** A later reader does not prolong the hold. After its end, a reading goes on as long as the snapshot stays. */
@@ -191,6 +196,7 @@ export class PastStates {
       ),
     )
     this.stuckSince = null
+    if (this.piece !== null && this.piece !== 'failed') this.piece.busySince = this.options.clock.now()
     if (this.scans.size > 0) this.lastRead = { number, offset, bytes }
     return bytes
   }

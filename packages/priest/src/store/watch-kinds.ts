@@ -1,5 +1,6 @@
 import { memoryOf } from '@paxon/law'
 import { type CitizenReply, type CitizenRequest, EVENT_ROOM_BYTES, type Topic } from '@paxon/wire'
+import { hasUnread } from '../scheduler.js'
 import type { NoStretch } from './change-history.js'
 import { nameIn } from './topics.js'
 
@@ -80,13 +81,10 @@ const WATCH_BYTES = 280
 /** The index has another text with the name of a lock for each who waits for it. */
 export const bytesOf = ({ topic }: Watch): number => WATCH_BYTES + ('lease' in topic ? 2 : 1) * memoryOf(nameIn(topic))
 
-/** With more bytes that the network has not taken, the watches of a citizen wait. */
-export const UNREAD_BYTES_MAX = 1024 * 1024
-
 /** What is told of a lock is short, and does not wait for the window. */
 export const hasRoom = (watch: Watch): boolean =>
   (watch.room > 0 || !wantsEachChange(watch)) &&
-  watch.watcher.unreadBytes <= UNREAD_BYTES_MAX &&
+  !hasUnread(watch.watcher) &&
   (watch.kind === 'lock' || !isCongested(watch))
 
 export const isCongested = ({ watcher }: Watch): boolean => (watcher.window ?? 1) <= 0
@@ -99,19 +97,4 @@ export function send(watch: Watch, decree: number, body: Uint8Array): void {
   if (wantsEachChange(watch)) watch.room -= EVENT_ROOM_BYTES + body.length
   useWindow(watch, body)
   watch.watcher.push({ type: 'event', id: watch.id, decree, body })
-}
-
-/** Gives the disk to citizens in turn, however many watches each has. */
-export class WatcherOrder {
-  private readonly lastTurns = new WeakMap<Watcher, number>()
-  private turns = 0
-
-  /** The first watch of the citizen whose last turn is longest ago. It has its turn now. */
-  next(watches: readonly Watch[]): Watch | undefined {
-    const lastTurnOf = ({ watcher }: Watch) => this.lastTurns.get(watcher) ?? 0
-    let [next] = watches
-    for (const watch of watches) if (next !== undefined && lastTurnOf(watch) < lastTurnOf(next)) next = watch
-    if (next !== undefined) this.lastTurns.set(next.watcher, ++this.turns)
-    return next
-  }
 }

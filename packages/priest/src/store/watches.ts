@@ -12,8 +12,9 @@ import {
 } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { roomBeside, shareOf } from '../memory-budget.js'
-import { TURN_BYTES_MAX } from '../request-limits.js'
+import { UNSENT_BYTES_MAX } from '../request-limits.js'
 import { errorReply } from '../requester.js'
+import type { Scheduler } from '../scheduler.js'
 import { CatchUp } from './catch-up.js'
 import type { ChangeHistory } from './change-history.js'
 import { KeptCopies } from './kept-copies.js'
@@ -36,6 +37,7 @@ import {
 export interface WatchesOptions {
   readonly me: string
   readonly clock: Clock
+  readonly scheduler: Scheduler
   /** The last decree that the law has applied, and whether its answers may be given. */
   readonly keeper: Pick<LawKeeper, 'number' | 'verdict' | 'inquire'>
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind' | 'state' | 'passedTo'>
@@ -104,17 +106,18 @@ export class Watches {
     this.law = law
     this.refusalForLevel = refusalForLevel
     this.options = options
-    const { clock, history, keeper } = options
+    const { clock, scheduler, history, keeper } = options
     this.catchUp = new CatchUp({
       history,
       clock,
+      scheduler,
       applied: () => (keeper.verdict.mayRead ? keeper.number : null),
       sendState: (watch) => (isReading(watch) ? this.breakOff(watch) : this.sendState(watch)),
       advanced: (watch, after) =>
         watch.kind === 'past' ? this.pastAdvanced(watch, after) : this.tellProgress(watch, after),
     })
     const done = (watch: Watch, lack: Lack | null) => this.endPast(watch, lack)
-    this.pasts = history.pastSource && new PastStates({ ...history.pastSource, clock, done })
+    this.pasts = history.pastSource && new PastStates({ ...history.pastSource, clock, scheduler, done })
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
   }
 
@@ -219,15 +222,10 @@ export class Watches {
   }
 
   more(watcher: Watcher, { id, room }: Extract<CitizenRequest, { type: 'more' }>): void {
-    if (id === ALL_WATCHES) {
-      this.catchUp.wake()
-      this.pasts?.wake()
-    }
     const watch = this.byWatcher.get(watcher)?.get(id)
-    if (watch === undefined || !wantsEachChange(watch)) return
-    watch.room += room
-    if (this.catchUp.readers.has(watch)) this.catchUp.wake()
-    else if (watch.kind === 'past') this.pasts?.wake()
+    if (watch !== undefined && wantsEachChange(watch)) watch.room += room
+    if (id === ALL_WATCHES || (watch !== undefined && (watch.kind === 'past' || this.catchUp.readers.has(watch))))
+      this.options.scheduler.wake()
   }
 
   unwatch(watcher: Watcher, id: number): void {
@@ -265,14 +263,12 @@ export class Watches {
   /** Begins the watches whose decree the law has reached. */
   private beginWaiting(): void {
     const { number } = this.options.keeper
-    const { size } = this.waiting
     for (const watch of this.waiting) {
       if (number < watch.beginsAt) continue
       if (watch.kind === 'past') this.beginPast(watch)
       else if (watch.kind !== 'history') this.beginWatch(watch)
       else if (this.options.history.findDate(watch.upTo)) this.beginReading(watch)
     }
-    if (this.waiting.size < size) this.catchUp.step()
   }
 
   private beginWatch(watch: Watch): void {
@@ -336,7 +332,7 @@ export class Watches {
       return
     }
     const refusal = this.refusalForState()
-    if (refusal === null) this.catchUp.wake()
+    if (refusal === null) this.options.scheduler.wake()
     else this.endAll(refusal)
   }
 
@@ -394,7 +390,7 @@ export class Watches {
     const behind = new Map<Watcher, number[]>()
     for (const watch of [...this.catchUp.readers, ...(this.pasts?.readers ?? [])]) {
       const { watcher, id } = watch
-      if (this.prefersState(watch)) watch.after = null
+      if (watch.after !== null && this.prefersState(watch)) this.fallBehind(watch, null)
       if (watch.after !== null && hasRoom(watch)) watcher.push({ type: 'watching', id, decree: watch.after })
       if (behind.get(watcher)?.push(id) === undefined) behind.set(watcher, [id])
     }
@@ -408,7 +404,7 @@ export class Watches {
       if (!wantsEachChange(watch)) watch.after = null
       if (watch.after !== null && hasRoom(watch)) this.endForDisk(watch)
     }
-    this.catchUp.wake()
+    this.options.scheduler.wake()
   }
 
   private endForDisk({ watcher, id }: Watch): void {
@@ -442,7 +438,7 @@ export class Watches {
   private changed(watch: Watch, decree: number, bodyIn: SharedBody): void {
     if (this.catchUp.readers.has(watch)) return
     const { turn } = this
-    if (!hasRoom(watch) || turn.eventBytes > TURN_BYTES_MAX) return this.fallBehind(watch, decree - 1)
+    if (!hasRoom(watch) || turn.eventBytes > UNSENT_BYTES_MAX) return this.fallBehind(watch, decree - 1)
     const body = bodyIn(watch.attached)
     turn.eventBytes += EVENT_BYTES + (turn.lastBodies.includes(body) ? 0 : BODY_BYTES + body.length)
     turn.lastBodies[watch.attached ? 1 : 0] = body

@@ -44,7 +44,7 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
     const [bench, quiet] = [stocked(), new TestRequester()]
     for (let id = 1; id <= 100; id++) bench.ask(get(id, key))
     bench.ask(get(1, 'short'), quiet)
-    for (let turn = 0; turn < 2; turn++) bench.requestTable.dispatch()
+    for (let turn = 0; turn < 2; turn++) bench.endTurn()
     expect(quiet.told).toEqual(['1 answer as of 3'])
     expect(bench.citizen.replies.length).toBeLessThan(40)
   })
@@ -68,10 +68,10 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
         asked.set(each, each.replies.length + 1)
         bench.ask(get(each.replies.length + 1, key), each)
       }
-      bench.requestTable.dispatch()
+      bench.endTurn()
     }
     bench.ask(get(1, 'short'), quiet)
-    bench.requestTable.dispatch()
+    bench.endTurn()
     expect(quiet.told).toEqual(['1 answer as of 3'])
   })
 })
@@ -79,9 +79,9 @@ describe.each(['large', 'slow'])('a short read does not wait for the many %s one
 test('citizens that both ask for much get the same bytes of answers, each in the order of its reads', () => {
   const [bench, other] = [stocked(), new TestRequester()]
   for (const citizen of [bench.citizen, other]) for (let id = 1; id <= 100; id++) bench.ask(get(id, 'large'), citizen)
-  bench.requestTable.dispatch()
+  bench.endTurn()
   const first = bench.citizen.replies.length
-  for (let turn = 0; turn < 4; turn++) bench.requestTable.dispatch()
+  for (let turn = 0; turn < 4; turn++) bench.endTurn()
   expect(Math.abs(bench.citizen.replies.length - first - other.replies.length)).toBeLessThanOrEqual(1)
   for (const { replies } of [bench.citizen, other])
     expect(replies).toMatchObject(replies.map((_, i) => ({ id: i + 1 })))
@@ -94,13 +94,13 @@ test('the reads of a citizen with many unread bytes wait until it has read them,
   bench.ask(check(2))
   bench.ask(get(1, 'short'), other)
   confirmAll(bench)
-  bench.requestTable.dispatch()
+  bench.endTurn()
   expect([bench.citizen.told, other.told]).toEqual([['2 answer as of 3'], ['1 answer as of 3']])
   bench.citizen.unreadBytes = 0
   bench.turnsAskedFor = 0
   bench.clock.advance(50)
   expect(bench.turnsAskedFor).toBe(1)
-  bench.requestTable.dispatch()
+  bench.endTurn()
   expect(bench.citizen.told).toEqual(['2 answer as of 3', '1 answer as of 3'])
 })
 
@@ -120,7 +120,7 @@ test('reads that wait long for their turn are reported as delayed, and those tha
   bench.ask(inquiry(1))
   bench.pass(300)
   for (let id = 2; id <= 100; id++) bench.ask(get(id, 'large'))
-  bench.requestTable.dispatch()
+  bench.endTurn()
   bench.pass(200)
   expect(bench.delays).toBe(0)
   bench.pass(100)
@@ -149,13 +149,13 @@ describe('a priest that forwards', () => {
     expect(forwarded(bench)).toHaveLength(5)
     bench.ask(page(1), quiet)
     bench.ask(check(101))
-    bench.requestTable.dispatch()
+    bench.endTurn()
     expect(forwarded(bench)).toHaveLength(7)
     for (const asked of forwarded(bench).slice(0, 5)) answer(bench, asked, MIB, by)
-    bench.requestTable.dispatch()
+    bench.endTurn()
     expect(forwarded(bench)).toHaveLength(10)
     for (const asked of forwarded(bench).slice(7)) answer(bench, asked, 100, by)
-    bench.requestTable.dispatch()
+    bench.endTurn()
     expect(forwarded(bench)).toHaveLength(102)
   })
 
@@ -175,7 +175,7 @@ describe('a priest that forwards', () => {
     bench.hearsNow(BETA)
     bench.pass(900)
     for (const asked of forwarded(bench)) answer(bench, asked, MIB)
-    bench.requestTable.dispatch()
+    bench.endTurn()
     bench.pass(100)
     expect(bench.citizen.told.slice(5).map((told) => told.split(' ')[1])).toEqual(Array(15).fill('OVERLOADED'))
   })

@@ -4,6 +4,7 @@ import { nameOf } from '@paxon/synod'
 import type { CitizenReply, Topic } from '@paxon/wire'
 import { memoryInUse } from '../../../../testing/memory.js'
 import { NO_TROUBLE, verdictOn } from '../../src/law/verdict.js'
+import { Scheduler } from '../../src/scheduler.js'
 import type { Stretch } from '../../src/store/change-history.js'
 import { FAR_CITIZENS_MAX, Watches } from '../../src/store/watches.js'
 
@@ -37,11 +38,13 @@ function setUp() {
       done({ after, to: keeper.number, changed: past.slice(after) })
     },
   }
+  const scheduler = new Scheduler(clock, () => {})
   const watches = new Watches(
     law,
     {
       me: 'a',
       clock,
+      scheduler,
       keeper,
       history,
       core: { presidentName: nameOf('a'), isBehind: false, state: 'legislator', passedTo: 0 },
@@ -68,11 +71,11 @@ function setUp() {
       watches.watch(watcher, { type: 'watch', id, topic: topicOf(id), after: null, seen: 0, ...more })
     return watcher
   }
-  /** @returns how many replies of each kind the turn has made, and with `isAlone` not the steps after it */
+  /** @returns how many replies of each kind the turn has made, and with `isAlone` not the turns after it */
   const endTurn = (isAlone = false) => {
     watches.tick(clock.now())
     watches.turnEnds()
-    if (!isAlone) clock.advance(0)
+    while (scheduler.serve() && !isAlone);
     const counts = Object.fromEntries(told)
     told.clear()
     return counts
@@ -99,15 +102,15 @@ test('watches are refused once they take 32 MiB, until some end', () => {
   expect(endTurn()).toEqual({ state: 10_000 })
 })
 
-test('a step makes 2 MiB of states, and the other watches get theirs later', () => {
+test('a turn makes 2 MiB of states, and the other watches get theirs later', () => {
   const { put, watch, endTurn } = setUp()
   put('k', LARGE)
   watch(30, () => ({ key: 'k' }))
   expect([endTurn(true), endTurn(), endTurn()]).toEqual([{ state: 3 }, { state: 27 }, {}])
 })
 
-test('a turn takes 10 ms for states, and the next ones do not wait for a tick', () => {
-  const { clock, told, keeper, watch, endTurn } = setUp()
+test('a turn takes 10 ms for states, and the next ones make the others', () => {
+  const { clock, keeper, watch, endTurn } = setUp()
   const { inquire } = keeper
   let spentMs = 0
   const now = clock.now.bind(clock)
@@ -118,18 +121,17 @@ test('a turn takes 10 ms for states, and the next ones do not wait for a tick', 
   }
   watch(7, () => ({ key: 'k' }))
   expect(endTurn(true)).toEqual({ state: 3 })
-  clock.advance(0)
-  expect(told.get('state')).toBe(4)
+  expect(endTurn()).toEqual({ state: 4 })
 })
 
 test('a turn makes 16 MiB of events, and watches that miss one share a reading of the history', () => {
-  const { history, put, watch, endTurn } = setUp()
+  const { told, history, put, watch, endTurn } = setUp()
   watch(10_000, () => ({ key: 'k' }))
   endTurn()
   for (let i = 0; i < 30; i++) put('k', 'v')
-  const { event = 0 } = endTurn(true)
+  const event = told.get('event') ?? 0
   expect(Math.round(event / 10_000)).toBe(26)
-  expect(endTurn()).toEqual({ event: 300_000 - event })
+  expect(endTurn()).toEqual({ event: 300_000 })
   expect(history.reads).toBeLessThanOrEqual(2)
   put('k', LARGE)
   expect(endTurn()).toEqual({ event: 10_000 })

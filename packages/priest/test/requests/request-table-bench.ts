@@ -20,6 +20,7 @@ import { decodeForwarded, lifeOf } from '../../src/requests/forwarding.js'
 import { pendingRequest, type RequestMessage } from '../../src/requests/request.js'
 import { RequestTable } from '../../src/requests/request-table.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
+import { Scheduler } from '../../src/scheduler.js'
 import { KeptCopies } from '../../src/store/kept-copies.js'
 import type { Watches } from '../../src/store/watches.js'
 
@@ -81,6 +82,9 @@ export class Bench {
   isSyncing = false
   hasSwept = true
   turnsAskedFor = 0
+  readonly scheduler = new Scheduler(this.clock, () => {
+    this.turnsAskedFor += 1
+  })
   delays = 0
   readonly events: Event[] = []
   onStep: (event: Event) => void = () => {}
@@ -116,6 +120,7 @@ export class Bench {
         this.delays += 1
       },
       clock: this.clock,
+      scheduler: this.scheduler,
       time: new ParliamentTime(this.clock),
       carrier: {
         forward: (to, bytes) => {
@@ -155,15 +160,20 @@ export class Bench {
     this.executor.apply(1, encodeEnvelope({ kind: 'raise', level: LATEST_LEVEL }))
   }
 
+  endTurn(): void {
+    this.requestTable.dispatch()
+    this.scheduler.serve()
+  }
+
   /** Ends a turn in which this priest presides. */
   presidesNow(): void {
     this.core.presides = true
-    this.requestTable.dispatch()
+    this.endTurn()
   }
 
   hearsNow(president: Name): void {
     this.core.presidentName = president
-    this.requestTable.dispatch()
+    this.endTurn()
   }
 
   pass(ms: number): void {

@@ -624,9 +624,11 @@ describe('a mistake of the program stops the priest', () => {
   test('before a request is proposed a second time', () => {
     const bench = new Bench()
     bench.ask(petition(1))
-    for (const request of [...bench.requestTable.writes.queue]) bench.requestTable.writes.push(request)
+    const requests = [...bench.requestTable.writes.queue]
+    bench.presidesNow()
+    for (const request of requests) bench.requestTable.writes.push(request)
     expect(() => bench.presidesNow()).toThrow(BrokenInvariantError)
-    expect(bench.tags).toEqual([])
+    expect(bench.tags).toEqual([1])
   })
 
   test('when a request is lost without a reply', () => {

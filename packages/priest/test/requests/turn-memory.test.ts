@@ -8,22 +8,21 @@ function askedMuch(): Bench {
   bench.executor.apply(1, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
   bench.executor.apply(2, encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body }))
   for (let id = 1; id <= 40; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
-  bench.requestTable.dispatch()
+  bench.endTurn()
   return bench
 }
 
-test('a turn makes 16 MiB of answers; the other inquiries are answered in the next turns, in their order', () => {
+test('a turn makes 2 MiB of answers; the other inquiries are answered in the next turns, in their order', () => {
   const bench = askedMuch()
   const counts = [bench.citizen.replies.length]
   bench.ask({ ...inquiry(41, 'local'), body: getQuestion('other') })
-  for (let turn = 0; turn < 2; turn++) {
+  for (let turn = 0; turn < 13; turn++) {
+    expect(bench.turnsAskedFor).toBeGreaterThan(0)
     bench.turnsAskedFor = 0
-    bench.clock.advance(0)
-    expect(bench.turnsAskedFor).toBe(1)
-    bench.requestTable.dispatch()
+    bench.endTurn()
     counts.push(bench.citizen.replies.length)
   }
-  expect(counts).toEqual([17, 34, 41])
+  expect(counts).toEqual([3, 6, 9, 12, 15, 18, 21, 24, 27, 30, 33, 36, 39, 41])
   expect(bench.citizen.told).toEqual(Array.from({ length: 41 }, (_, i) => `${i + 1} answer as of 2`))
 })
 
@@ -33,8 +32,8 @@ test.each<[string, string, (bench: Bench) => void]>([
 ])('an inquiry that waits for such a turn gets its one reply when %s', (_, code, act) => {
   const bench = askedMuch()
   act(bench)
-  bench.requestTable.dispatch()
-  expect(bench.citizen.told.slice(17)).toEqual(Array.from({ length: 23 }, (_, i) => `${i + 18} ${code} none`))
+  bench.endTurn()
+  expect(bench.citizen.told.slice(3)).toEqual(Array.from({ length: 37 }, (_, i) => `${i + 4} ${code} none`))
 })
 
 test('a turn takes 10 ms for answers, however short they are', () => {
@@ -48,7 +47,7 @@ test('a turn takes 10 ms for answers, however short they are', () => {
   })
   for (let id = 1; id <= 7; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
   const counts = [1, 2, 3].map(() => {
-    bench.requestTable.dispatch()
+    bench.endTurn()
     return bench.citizen.replies.length
   })
   expect(counts).toEqual([3, 6, 7])

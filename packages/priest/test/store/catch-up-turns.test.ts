@@ -1,4 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
+import { Scheduler } from '../../src/scheduler.js'
 import { CatchUp } from '../../src/store/catch-up.js'
 import type { Watch, Watcher } from '../../src/store/watch-kinds.js'
 
@@ -10,8 +11,10 @@ function setUp() {
   const clock = new ManualClock()
   let usedMs = 0
   jest.spyOn(clock, 'now').mockImplementation(() => usedMs)
+  const scheduler = new Scheduler(clock, () => {})
   const catchUp = new CatchUp({
     clock,
+    scheduler,
     history: { keepTail: () => {}, read: (after, done) => done({ after, to: after + 1, changed: [] }) },
     applied: () => LAST,
     sendState: (watch) => {
@@ -30,35 +33,35 @@ function setUp() {
     catchUp.add(watch)
     return watch
   }
-  return { catchUp, add }
+  return { scheduler, add }
 }
 
 test.each([
   ['new watches', null],
   ['readings of the history', 0],
 ])('a new watch does not wait for the thousand %s of another citizen', (_, after) => {
-  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+  const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   for (let i = 0; i < 1_000; i++) add(flooder, after)
-  catchUp.step()
+  scheduler.serve()
   const watch = add(citizen())
-  catchUp.step()
+  scheduler.serve()
   expect(watch.after).toBe(LAST)
 })
 
 test('a reading of the history goes on while another citizen begins watches without end', () => {
-  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+  const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   const reading = add(citizen(), 0)
-  for (let step = 0; step < 10; step++) {
+  for (let turn = 0; turn < 10; turn++) {
     for (let i = 0; i < 12; i++) add(flooder)
-    catchUp.step()
+    scheduler.serve()
   }
   expect(reading.after).toBeGreaterThan(0)
 })
 
-test('a reading of the history does not wait for a turn of each reading of another citizen', () => {
-  const [{ catchUp, add }, flooder] = [setUp(), citizen()]
+test('a reading of the history does not wait for each reading of another citizen', () => {
+  const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   for (let i = 0; i < 200; i++) add(flooder, i < 100 ? 2 * i : 600 + 2 * i - 200)
   const reading = add(citizen(), 500)
-  for (let step = 0; step < 10; step++) catchUp.step()
+  for (let turn = 0; turn < 10; turn++) scheduler.serve()
   expect(reading.after).toBeGreaterThan(505)
 })

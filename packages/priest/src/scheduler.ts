@@ -1,0 +1,345 @@
+import { type Clock, SharedTimer } from '@paxon/messenger'
+
+/*
+ * Who is served next, and why. A turn is one pass of the priest's loop (loop.ts). In each turn:
+ *
+ * 1. Messages of priests are handled, and the law carries out what has passed. Writes get their answers, and watches
+ *    that are up to date get their changes. None of this waits for a budget, since the parliament depends on it.
+ * 2. Requests that need the president go to it, in the order of QUEUES, as far as it or the link to it has room.
+ * 3. A read that can be answered is answered at once, if the scheduler admits it. Renewals and checks always are,
+ *    because a late one costs a lock.
+ * 4. What is made so far leaves. So nothing of it waits for the next step.
+ * 5. The Scheduler spends the rest of the turn's budget on the work that waits: reads that were not admitted, and the
+ *    states, missed changes and past keys of watches. It serves clients in rounds, by their balances, so that a client
+ *    that asks for little does not wait for all that another one has asked for.
+ */
+
+/**
+ * What gets one share: a connection. For a request that another priest forwards, it is a number that stands for the
+ * connection there (`clientOf` in request.ts).
+ */
+export type Client = Connection | number
+
+/** Where the replies to a client go: to a citizen, or to the priest that forwards for it. */
+export interface Connection {
+  /** Of replies that the network has not taken yet. */
+  readonly unreadBytes: number
+  readonly gone?: boolean
+}
+
+/**
+ * The queues in which requests wait. Of those that wait for the same thing, an earlier row goes first.
+ *
+ * - `isFair`: clients are served in rounds. Otherwise requests are served as they came.
+ * - `limits`: a new request is refused with OVERLOADED if the queues that limit its kind hold `waitingMax` requests
+ *   together. `onward` is all that needs the president, and `local` a read that does not. All queues together hold
+ *   `waitingBytesMax`. Renewals and checks may exceed both (request-limits.ts).
+ * - `late`: the error at a request's deadline. `unsent` is OVERLOADED if others were served meanwhile, and otherwise
+ *   NO_PRESIDENT or NO_MAJORITY. A queue without one is emptied within 100 ms.
+ */
+export const QUEUES = {
+  /** Renewals and checks. */
+  vital: { waitsFor: 'president', isFair: false, limits: 'onward', late: 'unsent' },
+  /** Other linearizable reads. They go before writes, since they are short and need no disk. */
+  reads: { waitsFor: 'president', isFair: true, limits: 'onward', late: 'unsent' },
+  /** All that becomes a decree. */
+  writes: { waitsFor: 'president', isFair: true, limits: 'onward', late: 'unsent' },
+  /** Checks and renewals of many watchers, which then share one round of heartbeats. */
+  gathered: { waitsFor: 'each other', isFair: false, limits: 'onward', late: null },
+  /** Later pages of a list, whose state another priest keeps. */
+  pages: { waitsFor: 'that priest', isFair: true, limits: 'reads', late: 'OVERLOADED' },
+  /** Reads from this priest's own law. */
+  local: { waitsFor: 'the end of the turn', isFair: false, limits: 'local', late: null },
+  /** Reads that need a decree which the law has not applied yet. */
+  waitingForLaw: { waitsFor: 'law', isFair: false, limits: 'local', late: 'BEHIND' },
+  /** Reads that the scheduler has not admitted. */
+  postponed: { waitsFor: 'scheduler', isFair: true, limits: 'reads', late: 'OVERLOADED' },
+} as const
+
+/** What a client may be served in one round. A ms of work counts as much. */
+export const ROUND_BYTES = 64 * 1024
+/**
+ * The budget of one turn, which its last piece of work may exceed. A request needs several turns, so they must be
+ * short. Sending replies must go on however much is asked, so it has that time for itself, as has a citizen in the
+ * priest's process for reading them.
+ */
+export const TURN_MS_MAX = 10
+export const TURN_BYTES_MAX = 2 * 1024 * 1024
+/** With more unread bytes a connection is blocked: its reads and watches wait, and cost no memory meanwhile. */
+export const UNREAD_BYTES_MAX = 1024 * 1024
+/** Nothing tells when a blocked connection or the disk is ready again. The pause doubles from 1 ms up to this. */
+const LOOK_MS_MAX = 50
+/** Work that took longer was interrupted by a pause of the process, which is not its client's fault. */
+const CHARGED_MS_MAX = 1_000
+
+export const hasUnread = ({ unreadBytes, gone }: Connection): boolean => unreadBytes > UNREAD_BYTES_MAX && !gone
+
+/** Does one kind of work when the scheduler says so, and tells it the cost with {@link Scheduler.charge}. */
+export interface Worker<Item> {
+  serve(item: Item): void
+  /** It can serve nobody for now, and wakes the scheduler when it can. */
+  isPaused?(): boolean
+  /** Something may have become possible, so it enqueues what has waited for that. */
+  refill?(): void
+  /** Others wait until its queue is empty, so it is also given the items of blocked clients, and puts them aside. */
+  readonly takesBlocked?: true
+}
+
+/** A client that waits, or has a debt. */
+interface Account {
+  /** It is served while this is above 0. Costs are known only afterwards, so it may then sit out several rounds. */
+  balance: number
+  connection: Connection | null
+  /** Its kinds of work alternate, so that its lists do not hold up its mirror. This counts through them. */
+  kind: number
+}
+
+/** Shares the budget of each turn among the clients that wait (deficit round robin). */
+export class Scheduler {
+  /** In the order in which they are served. */
+  private readonly accounts = new Map<Client, Account>()
+  private readonly kinds: { readonly queue: FairQueue<unknown>; readonly worker: Worker<unknown> }[] = []
+  private readonly blocked = new Set<Connection>()
+  private readonly spent = { bytes: 0, ms: 0, items: 0 }
+  /** Somebody was left waiting by the last turn. */
+  private hadWork = false
+  private needsRefill = false
+  private refillsLater = false
+  private lookMs = 1
+  private readonly timer: SharedTimer
+  private readonly clock: Clock
+  private readonly askForTurn: () => void
+
+  constructor(clock: Clock, askForTurn: () => void) {
+    this.clock = clock
+    this.askForTurn = askForTurn
+    this.timer = new SharedTimer(clock, () => {
+      this.lookMs = Math.min(LOOK_MS_MAX, 2 * this.lookMs)
+      this.needsRefill ||= this.refillsLater
+      this.refillsLater = false
+      askForTurn()
+    })
+  }
+
+  /** If so, the next turn must let in what has arrived meanwhile. */
+  get isBusy(): boolean {
+    return this.accounts.size > 0
+  }
+
+  attach<Item>(queue: FairQueue<Item>, worker: Worker<Item>): void {
+    this.kinds.push({ queue, worker })
+  }
+
+  /** Whether a read may be answered at once: the turn has time left, and the client neither waits nor has a debt. */
+  admits(client: Client, connection: Connection): boolean {
+    return !this.isUsedUp && !this.accounts.has(client) && !hasUnread(connection)
+  }
+
+  /** A client that did not wait before is the last of the present round. */
+  enqueue<Item>(queue: FairQueue<Item>, item: Item, connection: Connection): void {
+    queue.push(item)
+    this.accountOf(queue.clientOf(item)).connection = connection
+    this.askForTurn()
+  }
+
+  /** Work that was admitted leaves a debt only if others wait, and if it has cost more than a round gives. */
+  charge(client: Client, bytes: number, ms: number): void {
+    this.spent.bytes += bytes
+    this.spent.ms += ms
+    this.lookMs = 1
+    const cost = bytes + Math.min(ms, CHARGED_MS_MAX) * ROUND_BYTES
+    if (this.isBusy && (cost > ROUND_BYTES || this.accounts.has(client))) this.accountOf(client).balance -= cost
+  }
+
+  /** Step 5 of a turn. @returns whether anybody was served */
+  serve(): boolean {
+    const { spent, blocked } = this
+    for (const connection of blocked) if (!hasUnread(connection) && blocked.delete(connection)) this.wake()
+    do {
+      if (this.needsRefill) this.refill()
+      if (this.isBusy) this.serveRounds()
+    } while (this.needsRefill && !this.isFull)
+    if (blocked.size > 0) this.timer.setBy(this.clock.now() + this.lookMs)
+    const hasServed = spent.items > 0
+    if (hasServed || this.needsRefill || (this.isFull && this.isBusy)) this.askForTurn()
+    spent.bytes = spent.ms = spent.items = 0
+    this.hadWork = this.isBusy
+    return hasServed
+  }
+
+  /** A client that has used up its balance gets more and goes last, so this loop comes to it again. */
+  private serveRounds(): void {
+    for (const [client, account] of this.accounts) {
+      this.serveClient(client, account)
+      if (this.isFull) return
+      if (account.balance <= 0) {
+        account.balance += ROUND_BYTES
+        this.accounts.delete(client)
+        this.accounts.set(client, account)
+      } else if (!this.kinds.some(({ queue }) => queue.has(client))) this.accounts.delete(client)
+    }
+  }
+
+  private serveClient(client: Client, account: Account): void {
+    const { kinds } = this
+    for (let tried = 0; tried < kinds.length && account.balance > 0 && !this.isFull; tried++) {
+      const kind = kinds[account.kind++ % kinds.length]
+      if (!kind?.queue.has(client) || kind.worker.isPaused?.()) continue
+      if (account.connection !== null && this.isBlocked(account.connection) && !kind.worker.takesBlocked) continue
+      this.spent.items += 1
+      kind.worker.serve(kind.queue.shift(client))
+      tried = -1
+    }
+  }
+
+  /** If it is, a turn comes soon after it has been read, and the workers are asked to refill. */
+  isBlocked(connection: Connection): boolean {
+    const isBlocked = hasUnread(connection)
+    if (isBlocked) this.blocked.add(connection)
+    return isBlocked
+  }
+
+  /** Asks the workers to refill in the next turn. */
+  wake(): void {
+    this.needsRefill = true
+    this.askForTurn()
+  }
+
+  /** Does so after a pause. */
+  lookLater(): void {
+    this.refillsLater = true
+    this.timer.setBy(this.clock.now() + this.lookMs)
+  }
+
+  stop(): void {
+    this.timer.stop()
+    this.blocked.clear()
+    this.kinds.length = 0
+  }
+
+  private get isUsedUp(): boolean {
+    return this.spent.bytes > TURN_BYTES_MAX || this.spent.ms > TURN_MS_MAX
+  }
+
+  /** Of what the last turn has left, one item is served even if admitted reads have used up the budget. */
+  private get isFull(): boolean {
+    return this.isUsedUp && (this.spent.items > 0 || !this.hadWork)
+  }
+
+  private refill(): void {
+    const startedAt = this.clock.now()
+    this.needsRefill = false
+    for (const { worker } of this.kinds) worker.refill?.()
+    this.spent.ms += this.clock.now() - startedAt
+  }
+
+  private accountOf(client: Client): Account {
+    const account = this.accounts.get(client) ?? { balance: ROUND_BYTES, connection: null, kind: 0 }
+    this.accounts.set(client, account)
+    return account
+  }
+}
+
+interface Line<Item> {
+  readonly items: Set<Item>
+  /** Finds the first item without passing over the places of all deleted ones. */
+  cursor?: Iterator<Item>
+  /** How many bytes it may still pass on in this round. */
+  credit: number
+}
+
+/**
+ * Items in one line for each client, where they keep their order. The scheduler takes them with `shift`. Requests that
+ * go on to the president are taken with `serve`. They use its link or its window and not this priest's time, and their
+ * size is known, so each client passes on ROUND_BYTES of them in a round, whatever its balance is.
+ */
+export class FairQueue<Item> {
+  length = 0
+  bytes = 0
+  private readonly lines = new Map<Client, Line<Item>>()
+  /** Declared as methods, so that the scheduler can hold queues of different items. */
+  private readonly of: { client(item: Item): Client; bytes(item: Item): number }
+
+  constructor(client: (item: Item) => Client, bytes: (item: Item) => number = () => 0) {
+    this.of = { client, bytes }
+  }
+
+  clientOf(item: Item): Client {
+    return this.of.client(item)
+  }
+
+  has(client: Client): boolean {
+    return this.lines.has(client)
+  }
+
+  /** An item that waits already keeps its place. */
+  push(item: Item): void {
+    const client = this.clientOf(item)
+    const line = this.lines.get(client) ?? { items: new Set(), credit: ROUND_BYTES }
+    const { size } = line.items
+    if (size === 0) this.lines.set(client, line)
+    if (line.items.add(item).size === size) return
+    this.length += 1
+    this.bytes += this.of.bytes(item)
+  }
+
+  delete(item: Item): void {
+    const client = this.clientOf(item)
+    const items = this.lines.get(client)?.items
+    if (!items?.delete(item)) return
+    if (items.size === 0) this.lines.delete(client)
+    this.length -= 1
+    this.bytes -= this.of.bytes(item)
+  }
+
+  /** Removes the first item of a client that has one. */
+  shift(client: Client): Item {
+    const line = this.lines.get(client)
+    if (line === undefined) throw new RangeError('this client has nothing in the queue')
+    line.cursor ??= line.items.values()
+    const item: Item = line.cursor.next().value
+    this.delete(item)
+    return item
+  }
+
+  /** Removes and serves items until `isFull`. A client whose next item `mustWait` is passed over and keeps its place. */
+  serve(isFull: () => boolean, serve: (item: Item) => void, mustWait?: (item: Item) => boolean): void {
+    for (const [client, line] of this.lines)
+      for (const item of line.items) {
+        if (isFull()) return
+        if (mustWait?.(item)) break
+        const bytes = this.of.bytes(item)
+        if (bytes > line.credit) {
+          line.credit += ROUND_BYTES
+          this.lines.delete(client)
+          this.lines.set(client, line)
+          break
+        }
+        line.credit -= bytes
+        this.delete(item)
+        serve(item)
+      }
+  }
+
+  /** Removes the next items: at most `count`, and none after those that reach `bytesMax` together. */
+  take(count: number, bytesMax = Number.POSITIVE_INFINITY): Item[] {
+    const taken: Item[] = []
+    const before = this.bytes
+    const isFull = () => taken.length >= count || before - this.bytes >= bytesMax
+    this.serve(isFull, (item) => taken.push(item))
+    return taken
+  }
+
+  /** Removes and returns the items for which the condition holds; without one, all. */
+  remove(condition?: (item: Item) => boolean): Item[] {
+    const removed: Item[] = []
+    for (const { items } of this.lines.values())
+      for (const item of items) if (condition?.(item) !== false) removed.push(item)
+    for (const item of removed) this.delete(item)
+    return removed
+  }
+
+  *[Symbol.iterator](): Generator<Item> {
+    for (const { items } of this.lines.values()) yield* items
+  }
+}

@@ -1,0 +1,74 @@
+import { ManualClock } from '@paxon/messenger'
+import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES_MAX, UNREAD_BYTES_MAX } from '../src/scheduler.js'
+
+interface Job {
+  readonly client: { name: string; unreadBytes: number }
+  readonly bytes: number
+}
+
+/** Two kinds of work, `read` and `watch`, and two clients, `a` and `b`. */
+function setUp() {
+  const clock = new ManualClock()
+  const counts = { turns: 0, refills: 0 }
+  const scheduler = new Scheduler(clock, () => counts.turns++)
+  const served: string[] = []
+  const adderOf = (kind: string) => {
+    const queue = new FairQueue<Job>(({ client }) => client)
+    scheduler.attach(queue, {
+      serve: ({ client, bytes }) => {
+        served.push(`${client.name} ${kind}`)
+        scheduler.charge(client, bytes, 0)
+      },
+      refill: () => counts.refills++,
+    })
+    return (client: Job['client'], count: number, bytes: number) => {
+      for (let i = 0; i < count; i++) scheduler.enqueue(queue, { client, bytes }, client)
+    }
+  }
+  const clients = { a: { name: 'a', unreadBytes: 0 }, b: { name: 'b', unreadBytes: 0 } }
+  return { clock, scheduler, counts, served, read: adderOf('read'), watch: adderOf('watch'), ...clients }
+}
+
+test('all kinds of work share the budget of a turn', () => {
+  const { scheduler, served, read, watch, a, b } = setUp()
+  read(a, 100, TURN_BYTES_MAX / 4)
+  watch(b, 100, TURN_BYTES_MAX / 4)
+  scheduler.serve()
+  expect(served).toHaveLength(5)
+})
+
+test('a client has one balance, and its kinds of work alternate', () => {
+  const { scheduler, served, read, watch, a, b } = setUp()
+  read(a, 3, ROUND_BYTES)
+  watch(a, 2, ROUND_BYTES)
+  read(b, 3, ROUND_BYTES)
+  scheduler.serve()
+  expect(served.join()).toBe('a read,b read,a watch,b read,a read,b read,a watch,a read')
+})
+
+test('a debt keeps reads from being admitted, and is forgotten when nobody waits', () => {
+  const { scheduler, watch, a, b } = setUp()
+  watch(b, 1, 1)
+  scheduler.charge(a, 2 * ROUND_BYTES, 0)
+  expect(scheduler.admits(a, a)).toBe(false)
+  scheduler.serve()
+  expect([scheduler.admits(a, a), scheduler.isBusy]).toEqual([true, false])
+})
+
+test('a blocked client is looked at ever more rarely, and its reads and watches go on together', () => {
+  const { clock, scheduler, counts, served, read, watch, a } = setUp()
+  a.unreadBytes = UNREAD_BYTES_MAX + 1
+  read(a, 2, 1)
+  watch(a, 1, 1)
+  counts.turns = 0
+  for (let ms = 0; ms < 1_000; ms++) {
+    scheduler.serve()
+    clock.advance(1)
+  }
+  expect([served, counts.refills, clock.pending]).toEqual([[], 0, 1])
+  expect(counts.turns).toBeLessThan(30)
+  a.unreadBytes = 0
+  scheduler.serve()
+  expect(counts.refills).toBeGreaterThan(0)
+  expect(served.slice(0, 2).sort()).toEqual(['a read', 'a watch'])
+})
