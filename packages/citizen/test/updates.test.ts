@@ -1,4 +1,11 @@
-import { FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
+import { CHAINS_LEVEL } from '@paxon/law'
+import {
+  errorReply,
+  FakeParliament,
+  FakePriest,
+  type Petition,
+  type Script,
+} from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
 import type { Citizen } from '../src/index.js'
 
@@ -185,5 +192,87 @@ describe('many updates of one key', () => {
     await world.until(other.put('n', 'new'))
     expect(await world.until(citizen.update('n', (old) => old))).toMatchObject({ value: 'new' })
     await slow
+  })
+})
+
+describe('a chain of updates', () => {
+  /** @param treat says what becomes of a petition, if it returns anything. `count` is its place among all, from 1. */
+  function setUpChains(
+    treat: (petition: Petition, count: number, priest: FakePriest) => ReturnType<Script> | undefined,
+  ) {
+    const world = new World(3)
+    const parliament = new FakeParliament(undefined, CHAINS_LEVEL)
+    const script: Script = (request, priest) => {
+      const treated =
+        request.type === 'petition' ? treat(request, priest.asked('petition').indexOf(request) + 1, priest) : undefined
+      const reply = treated === undefined ? priest.answer(request) : treated
+      return reply?.type === 'welcome' ? { ...reply, attached: true, level: CHAINS_LEVEL } : reply
+    }
+    const alpha = new FakePriest(world, 'alpha', parliament, { script })
+    return {
+      world,
+      parliament,
+      alpha,
+      citizen: world.citizen({ at: alpha.url }),
+      other: world.citizen({ at: alpha.url }),
+    }
+  }
+  const isChained = ({ body }: Petition) => Buffer.from(body).includes('transact3')
+  const valuesOf = async (updates: readonly Promise<{ value: string | null }>[]) =>
+    (await Promise.all(updates)).map(({ value }) => value)
+
+  test('one that changes nothing does not return a value that was overwritten before its call', async () => {
+    const { world, citizen, other } = setUpChains((petition, count, priest) => {
+      if (count > 1) return undefined
+      const answer = priest.answer(petition)
+      world.after(500, () => answer && priest.say(answer))
+      return null
+    })
+    const first = citizen.update('n', () => 'first')
+    await world.pass(100)
+    await world.until(other.put('n', 'later'))
+    expect(await world.until(valuesOf([first, citizen.update('n', (old) => old)]))).toEqual(['first', 'later'])
+  })
+
+  test('writes that overtake their predecessor start over, and it keeps its place', async () => {
+    const { world, citizen } = setUpChains((_, count) => (count === 2 ? null : undefined))
+    expect(await world.until(valuesOf(burst(citizen, 4)))).toEqual(['1', '2', '3', '4'])
+  })
+
+  test('a write whose answer is lost is not made again, although the one before it has an unknown outcome', async () => {
+    const { world, citizen } = setUpChains((petition, count, priest) =>
+      count > 2 ? undefined : priest.answer(petition) && null,
+    )
+    const first = failure(world, citizen.update('n', plusOne, { deadlineMs: 200 }))
+    const change = jest.fn(plusOne)
+    const second = citizen.update('n', change)
+    expect(await first).toEqual({ code: 'OUTCOME_UNKNOWN', outcome: 'unknown' })
+    expect(await world.until(second)).toMatchObject({ value: '2' })
+    expect(change).toHaveBeenCalledTimes(1)
+  })
+
+  test('a write that moves to the next session does not name the number that its predecessor had in the last', async () => {
+    const { world, alpha, citizen } = setUpChains(({ id }, count) =>
+      count === 2 ? errorReply(id, 'SESSION_ENDED') : undefined,
+    )
+    expect(await world.until(valuesOf(burst(citizen, 2)))).toEqual(['1', '2'])
+    const named = alpha.asked('petition').map(({ body }) => /"after":(\d+)/.exec(Buffer.from(body).toString())?.[1])
+    expect(named).toEqual([undefined, '1', '0', undefined])
+  })
+
+  test.each(['FORBIDDEN', 'BAD_REQUEST'] as const)(
+    'writes that an older priest refuses with %s go one by one',
+    async (code) => {
+      const { world, citizen } = setUpChains((petition) =>
+        isChained(petition) ? errorReply(petition.id, code) : undefined,
+      )
+      expect(await world.until(valuesOf(burst(citizen, 3)))).toEqual(['1', '2', '3'])
+    },
+  )
+
+  test('none is made at a priest that announces no level', async () => {
+    const { world, alpha, citizen } = setUp(3)
+    await world.until(Promise.all(burst(citizen, 3)))
+    expect(alpha.asked('petition').map(isChained)).toEqual([false, false, false])
   })
 })

@@ -13,7 +13,7 @@
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
  * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be
  *   attached to their JSON, and the chain of a ledger builds on its checksums.
- * - 9: the state has accounts. No release has this level yet, so its forms may still change.
+ * - 9: the state has accounts, and writes can be chained. No release has this level yet, so its forms may still change.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */
@@ -50,5 +50,7 @@ export const HISTORY_LEVEL = 8
 export const ATTACHED_LEVEL = 8
 /** From this level on the chain of a ledger takes the checksum of a long record in place of its bytes. */
 export const SHORT_CHAIN_LEVEL = 8
+/** From this level on a condition of a transaction can name an earlier petition of its session. */
+export const CHAINS_LEVEL = 9
 /** From this level on decrees can add accounts, and requests have the stamps of these. */
 export const ACCOUNTS_LEVEL = 9

@@ -80,6 +80,7 @@ export type { AmendEnvelope } from './executor/terms.js'
 export {
   ACCOUNTS_LEVEL,
   ATTACHED_LEVEL,
+  CHAINS_LEVEL,
   DATES_LEVEL,
   EXPIRY_LEVEL,
   FIRST_LEVEL,

@@ -1,4 +1,4 @@
-import { decodeEnvelope, readDate, readOperation, STEP_NAMES } from '@paxon/law'
+import { decodeEnvelope, type Operation, readDate, readOperation, STEP_NAMES } from '@paxon/law'
 
 /** When a decree was proposed, by whom, and what it was. */
 export interface Cause {
@@ -25,7 +25,14 @@ function operationIn(body: Uint8Array, level?: number): string {
   // A subclass of the store may have operations of its own.
   if (typeof operation === 'string') return 'other'
   if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
+  // An update has the same name whether or not it was chained.
+  if (isChainedCas(operation)) return 'cas'
   // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
   const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []
   return STEP_NAMES.find((name) => name in step) ?? 'transact'
+}
+
+function isChainedCas({ if: [condition, ...others], then: [step, ...more] }: Extract<Operation, { then: unknown }>) {
+  if (condition === undefined || !('after' in condition) || step === undefined || !('put' in step)) return false
+  return others.length + more.length === 0 && (step.lease ?? step.ttlMs ?? step.keepTtl) === undefined
 }

@@ -483,6 +483,7 @@ export class Member implements LoopListener, MemberFacts {
 
   onTurnEnds(): void {
     this.followRoll()
+    this.options.door.announce(this.lawKeeper.level)
     this.lostLedgerLog.check(this.knowsRoll)
     this.saveIfDue()
     this.ownLaw?.turnEnds()

@@ -410,6 +410,8 @@ const replySchema = () =>
       priests: recordSchema(z.string()),
       /** It has the built-in law, and takes bodies with attached texts at any feature level. */
       attached: z.literal(true).optional(),
+      /** The feature level that its law has reached, from 9 on. The welcome is sent again when that rises. */
+      level: numberSchema.optional(),
       /** It is far away or weak, so its citizens should go elsewhere unless it presides. */
       lastResort: z.literal(true).optional(),
     }),

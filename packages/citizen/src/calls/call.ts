@@ -42,7 +42,12 @@ export type Operation =
   | { readonly kind: 'connect'; readonly done: () => void }
   /** Opens a session. The library makes this call itself, before the first petition. */
   | { readonly kind: 'session'; readonly done: (answer: Answer) => void }
-  | { readonly kind: 'petition'; readonly body: Uint8Array; readonly done: (answer: Answer) => unknown }
+  | {
+      readonly kind: 'petition'
+      readonly body: Uint8Array
+      readonly done: (answer: Answer) => unknown
+      readonly numbered?: Numbered | undefined
+    }
   /** `seen`: the caller gets no answer from a law that is older than this decree. */
   | {
       readonly kind: 'inquiry'
@@ -100,6 +105,12 @@ export interface PetitionId {
   readonly session: OwnSession
   readonly seq: number
 }
+
+/**
+ * Called when a petition gets its number, just before it is first sent in that session. It must not throw.
+ * @returns its body in that session; null if that stays as it is
+ */
+export type Numbered = (id: PetitionId) => Uint8Array | null
 
 const MAJORITY = ' A majority of the priests must run and reach each other: "parliament status" shows who is missing.'
 /** What to do after a deadline at which certainly nothing was done. */
@@ -186,6 +197,15 @@ export class Call {
   get overdueAt(): number {
     if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
     return Math.max(this.state.overdueAt, this.state.connection.timeoutsExtendedUntil)
+  }
+
+  /** Gives a petition the next number of a session. */
+  numberIn(session: OwnSession): void {
+    const { operation } = this
+    this.petitionId = { session, seq: session.takeSeq() }
+    if (operation.kind !== 'petition') return
+    const body = operation.numbered?.(this.petitionId) ?? null
+    if (body !== null) this.operation = { ...operation, body }
   }
 
   /** The citizen goes on with another parliament, in which the decrees that it has seen mean nothing. */

@@ -13,7 +13,7 @@ import { RollCall } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import { newCall } from '../yielding.js'
 import { asGiven } from './body-forms.js'
-import type { Answer, Glance, Operation, RollReply, RollRequest } from './call.js'
+import type { Answer, Glance, Numbered, Operation, RollReply, RollRequest } from './call.js'
 import type { LawCalls } from './law-calls.js'
 import { type CallLimits, PendingCalls } from './sending-and-retries.js'
 
@@ -52,6 +52,10 @@ export class Caller implements LawCalls {
 
   readonly times = (): Times => this.#environment.times
 
+  takesChains(): boolean {
+    return this.pending.link.current?.can('take chained writes') === true
+  }
+
   readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
 
   /** This is no async function, since a second promise would cost as much as the rest of the call. */
@@ -59,11 +63,12 @@ export class Caller implements LawCalls {
     build: () => Uint8Array,
     options: CallOptions | undefined,
     read: (answer: Answer) => T,
+    numbered?: Numbered,
   ): Promise<T> =>
     newCall(this.clock, (resolve, fail) => {
       const body = checkedBytes(build())
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
-      this.pending.add({ kind: 'petition', body, done }, this.#limits(options), fail)
+      this.pending.add({ kind: 'petition', body, done, numbered }, this.#limits(options), fail)
     })
 
   readonly inquiry = <T>(

@@ -25,14 +25,19 @@ import { isRefusedAsUnknown } from '../connection/abilities.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
-import type { Answer } from './call.js'
+import type { Answer, Numbered } from './call.js'
 
 // How the calls of a citizen become decrees and questions of the key-value law, and its answers become results.
 
 /** What the calls in other files use of a citizen. Both reject like every call, also when `build` or `read` throws. */
 export interface LawCalls {
   readonly clock: Clock
-  petition<T>(build: () => Uint8Array, options: CallOptions | undefined, read: (answer: Answer) => T): Promise<T>
+  petition<T>(
+    build: () => Uint8Array,
+    options: CallOptions | undefined,
+    read: (answer: Answer) => T,
+    numbered?: Numbered,
+  ): Promise<T>
   inquiry<T>(build: () => Uint8Array, options: InquiryOptions | undefined, read: (answer: Answer) => T): Promise<T>
   /** The deadline of a call that was given this one, for calls that ask several times. */
   deadlineMs(given: number | undefined): number

@@ -198,7 +198,7 @@ export class SendQueue {
         this.retry(call, call.deadlineAt)
         continue
       }
-      call.petitionId = { session: this.session, seq: this.session.takeSeq() }
+      call.numberIn(this.session)
       take(call)
     }
     return requests

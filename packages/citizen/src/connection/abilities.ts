@@ -1,3 +1,4 @@
+import { CHAINS_LEVEL } from '@paxon/law'
 import { CHANGES_VERSION, type CitizenReply, ROLL_VERSION, WATCH_VERSION } from '@paxon/wire'
 
 // Priests of all releases work side by side. This file alone knows how each shows what it can do, and
@@ -10,12 +11,13 @@ export type Ability =
   | 'answer about the roll'
   | 'pace changes'
   | 'take attached texts'
+  | 'take chained writes'
   | 'tell a history'
   | 'tell the past'
   | 'tell its clients'
 
 /** @param firstReply to a request that needs the ability, where an older priest ignores a field instead of refusing */
-type Sign = (welcome: Pick<Welcome, 'version' | 'attached'>, firstReply?: CitizenReply) => boolean
+type Sign = (welcome: Pick<Welcome, 'version' | 'attached' | 'level'>, firstReply?: CitizenReply) => boolean
 
 export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   /** From 0.2 on. */
@@ -26,6 +28,8 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'pace changes': ({ version }) => version >= CHANGES_VERSION,
   /** From 0.7 on, and only with the built-in law. */
   'take attached texts': ({ attached }) => attached === true,
+  /** Only the built-in law has them. A priest of 0.8 would refuse one as forbidden, if the client has limited rights. */
+  'take chained writes': ({ attached, level = 0 }) => attached === true && level >= CHAINS_LEVEL,
   /** From 0.7 on. An older priest serves an ordinary watch instead. */
   'tell a history': (_, firstReply) => firstReply?.type === 'watching' && firstReply.reach !== undefined,
   /** From 0.8 on. An older priest serves a history or a watch instead. */

@@ -68,7 +68,7 @@ export class PriestConnection implements Probed {
   hasHelped = false
   name = ''
   /** What the priest has last said of itself and the others. The version is 0 before its welcome. */
-  welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached' | 'lastResort'> = {
+  welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached' | 'level' | 'lastResort'> = {
     version: 0,
     priests: {},
     president: null,

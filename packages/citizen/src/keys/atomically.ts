@@ -160,7 +160,7 @@ class AtomicCall {
     this.#turn = turn
     for (const [key, state] of reads) turn.saw(key, state)
     if (!turn.hasBegun()) {
-      await this.#budget.awaitTurn(turn, keys[0] ?? '')
+      await this.#budget.awaitTurn(turn.begun, keys[0] ?? '')
       // Of a key without a queue, nobody has told what happened during the wait.
       if (turn.readsAnew || [...reads.keys()].some((key) => !keys.includes(key))) return await this.#readAnew(reads)
     }

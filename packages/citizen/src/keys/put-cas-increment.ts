@@ -3,7 +3,7 @@ import { badRequest, checkOptions } from '@paxon/wire'
 import { checkText, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import type { WriteOptions } from './fence.js'
 import type { Put } from './results.js'
-import { type Condition, passWrite, tryWrite } from './write.js'
+import { type Has, passWrite, tryWrite } from './write.js'
 import { type KeyTtl, type PutOptions, termsOf } from './write-options.js'
 
 // The calls that write one key. Each only describes its write, and shapes its result.
@@ -86,7 +86,7 @@ export async function cas(calls: LawCalls, key: string, change: CasChange, optio
 }
 
 /** @throws ParliamentError BAD_REQUEST */
-function expectedBy(change: CasChange): Condition['has'] {
+function expectedBy(change: CasChange): Has {
   const { if: is, ifVersion: version, ifAbsent } = Object(change)
   if ([is, version, ifAbsent].filter((given) => given !== undefined).length === 1) {
     if (ifAbsent === true || version === null) return { is: null }

@@ -45,14 +45,14 @@ export class TimeBudget {
     return stepOf(this.#limits, this.#endsAt - this.#parts.clock.now())
   }
 
-  /** @param key one of those that it waits for */
-  async awaitTurn(turn: Turn, key: string): Promise<void> {
-    const late = () =>
-      new ParliamentError(
-        'OVERLOADED',
-        `Earlier updates of ${quoted(key)} by this citizen have left no time for this one within ${this.#wholeMs} ms. Nothing was written: make fewer updates of one key, or give them a longer deadlineMs.`,
-      )
-    await this.#within(turn.begun, this.#waitsUntil, late)
+  /** Waits for earlier calls of this citizen. @param key one of those that it waits for */
+  awaitTurn<T>(awaited: Promise<T>, key: string): Promise<T> {
+    return this.#within(awaited, this.#waitsUntil, () => this.#queueError(key))
+  }
+
+  /** For a call whose chain has broken. @throws ParliamentError OVERLOADED if it is too late for another turn */
+  checkTurn(key: string): void {
+    if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(key)
   }
 
   /** Waits for what a function of the program has returned. @param what names that function */
@@ -101,6 +101,13 @@ export class TimeBudget {
     }).finally(() => {
       for (const end of endings) end()
     })
+  }
+
+  #queueError(key: string): ParliamentError {
+    return new ParliamentError(
+      'OVERLOADED',
+      `Earlier updates of ${quoted(key)} by this citizen have left no time for this one within ${this.#wholeMs} ms. Nothing was written: make fewer updates of one key, or give them a longer deadlineMs.`,
+    )
   }
 
   #contentionError(): ParliamentError {

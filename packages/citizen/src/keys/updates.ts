@@ -1,13 +1,15 @@
 import { warn } from '@paxon/messenger'
-import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
-import { type Stored, storedIn } from '../calls/law-calls.js'
+import { badRequest, isThenable, nameValue, type ParliamentError, quoted } from '@paxon/wire'
+import { type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
 import type { CallOptions } from '../options.js'
-import { checkHeld } from './fence.js'
+import type { Ending } from './attempt.js'
+import { type Basis, SentWrite } from './chains.js'
+import { checkHeld, type Fence } from './fence.js'
 import { get } from './get-and-delete.js'
 import type { Got } from './results.js'
 import { type BudgetParts, TimeBudget } from './time-budget.js'
-import type { KeyState, Turns } from './turns.js'
-import { type Lifetime, type NewValue, tryWrite, unchanged } from './write.js'
+import type { Following, KeyState, Turn, Turns } from './turns.js'
+import { type Condition, type Lifetime, type NewValue, tryWrite, unchanged } from './write.js'
 import { type PutOptions, termsOf } from './write-options.js'
 
 /** Gets the value of a key and returns the new one. Null stands for a key that does not exist. */
@@ -29,6 +31,7 @@ export interface UpdateOptions extends PutOptions {
 }
 
 export interface UpdateParts extends BudgetParts {
+  readonly calls: LawCalls & { takesChains(): boolean }
   readonly turns: Turns
 }
 
@@ -39,61 +42,184 @@ export async function update(
   change: Change,
   options?: UpdateOptions,
 ): Promise<Updated> {
-  const { lifetime: given, fence } = termsOf('update', options)
-  const lease = given.kind === 'lease' ? given.lease : undefined
-  const { keepLease } = options ?? {}
-  if (keepLease !== undefined && typeof keepLease !== 'boolean')
-    throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
-  if (keepLease && lease !== undefined) throw badRequest('update has both lease and keepLease: give one.')
-  const budget = new TimeBudget(parts, options)
-  checkChange(change)
-  // Only a read tells the lease: neither a failed write nor an earlier turn does.
-  let lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
-  const read = async () => {
-    const got = await get(parts.calls, key, budget.rest())
-    lastRead = got
-    return stateIn(got)
+  return await new UpdateCall(parts, key, change, options).run()
+}
+
+/** One call of `update`. */
+class UpdateCall {
+  readonly #calls: UpdateParts['calls']
+  readonly #key: string
+  readonly #change: Change
+  readonly #given: Lifetime
+  readonly #lease: number | undefined
+  readonly #keepLease: boolean | undefined
+  readonly #fence: Fence
+  readonly #budget: TimeBudget
+  readonly #turn: Turn
+  /** Only a read tells the lease: neither a failed write nor an earlier turn does. */
+  #lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
+
+  /** Enters the queue of the key, which `run` leaves. @throws ParliamentError BAD_REQUEST */
+  constructor(parts: UpdateParts, key: string, change: Change, options: UpdateOptions | undefined) {
+    const { lifetime, fence } = termsOf('update', options)
+    const { keepLease } = options ?? {}
+    if (keepLease !== undefined && typeof keepLease !== 'boolean')
+      throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
+    if (keepLease && lifetime.kind === 'lease') throw badRequest('update has both lease and keepLease: give one.')
+    this.#budget = new TimeBudget(parts, options)
+    checkChange(change)
+    this.#calls = parts.calls
+    this.#key = key
+    this.#change = change
+    this.#given = lifetime
+    this.#lease = lifetime.kind === 'lease' ? lifetime.lease : undefined
+    this.#keepLease = keepLease
+    this.#fence = fence
+    this.#turn = parts.turns.enter([key])
   }
-  const turn = parts.turns.enter([key])
-  try {
-    // Each update reads at once, also one that has to wait. So it fails like any call where the parliament is down,
-    // and never takes a state from before it began for the present one.
-    const first = await read()
-    turn.saw(key, first)
-    if (!turn.hasBegun()) await budget.awaitTurn(turn, key)
-    if (turn.readsAnew) turn.saw(key, await read())
-    for (let old = turn.latest(key) ?? first; ; ) {
-      if (keepLease && old.version !== lastRead.version) old = await read()
-      const returned = change(old.value)
-      const to: unknown = isThenable(returned) ? await budget.awaitProgram('change', returned, turn) : returned
-      if (to !== null && typeof to !== 'string')
-        throw badRequest(
-          `change returned ${nameValue(to)}: it must return the new value as a string, or null to delete it.`,
-        )
-      // The same value is still written with a lease: the key may have another one, or none.
-      if (to === old.value && (to === null || lease === undefined)) {
-        await checkHeld(parts.calls, fence, budget.rest())
-        return { ...old }
+
+  async run(): Promise<Updated> {
+    const [turn, key] = [this.#turn, this.#key]
+    try {
+      // Each update reads at once, also one that has to wait. So it fails like any call where the parliament is down,
+      // and never takes a state from before it began for the present one.
+      const first = await this.#read()
+      let hasFollowed = false
+      while (!turn.hasBegun()) {
+        const next = this.#keepLease ? turn.begun.then(() => null) : turn.follow(key)
+        const following = await this.#budget.awaitTurn(next, key)
+        if (following === null) break
+        hasFollowed = true
+        const updated = await this.#follow(following, first)
+        if (updated !== null) return updated
+        this.#budget.checkTurn(key)
       }
-      budget.checkRetry()
-      // Below feature level 4 a read tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed.
-      const lifetime: Lifetime =
-        old.ttlMs === undefined && !keepLease ? given : { kind: 'kept ttl', lease: keepLease ? lastRead.lease : lease }
-      const value: NewValue = to === null ? { kind: 'delete' } : { kind: 'put', text: to }
-      const write = { key, value, lifetime, condition: unchanged(old.version, true), fence }
-      const written = await tryWrite(parts.calls, write, budget.rest())
-      const { ok, decree } = written
-      const ttl = old.ttlMs !== undefined && { ttlMs: old.ttlMs }
-      const now = { decree, ...(ok ? storedIn({ value: to, version: decree, ...ttl }) : written.found) }
-      turn.saw(key, now)
-      if (ok && to !== null && lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
-      if (ok) return now
-      // A failed write tells the present value, so a retry without a pause needs no read.
-      old = (await budget.collided(key)) === 'at once' ? now : await read()
+      if (turn.readsAnew || hasFollowed) await this.#read()
+      return await this.#lead(turn.latest(key) ?? first)
+    } finally {
+      turn.leave()
     }
-  } finally {
-    turn.leave()
   }
+
+  /** Changes a committed state, again and again until no other client has written in between. */
+  async #lead(latest: KeyState): Promise<Updated> {
+    for (let old = latest; ; ) {
+      if (this.#keepLease && old.version !== this.#lastRead.version) old = await this.#read()
+      const ending = await this.#runChange(old.value)
+      if ('error' in ending) throw ending.error
+      const to = ending.result
+      if (this.#isUnchanged(old, to)) return await this.#unchanged(old)
+      this.#budget.checkRetry()
+      const sent = to !== null && !this.#keepLease && this.#calls.takesChains() ? new SentWrite(to, old.ttlMs) : null
+      const writing = this.#write(old, to, unchanged(old.version, true), sent)
+      if (sent !== null) this.#turn.beginChain(this.#key, sent)
+      const written = await writing
+      if (written.ok) return written.state
+      // A failed write tells the present value, so a retry without a pause needs no read.
+      this.#turn.saw(this.#key, written.state)
+      old = (await this.#budget.collided(this.#key)) === 'at once' ? written.state : await this.#read()
+    }
+  }
+
+  /**
+   * Changes the value of a write that may have no answer yet.
+   * @param first what this call has read when it began
+   * @returns null if nothing has come of it, for certain, so that the function may run again
+   */
+  async #follow({ predecessor, hasRoomFor, handOn }: Following, first: KeyState): Promise<Updated | null> {
+    const ending = await this.#runChange(predecessor.value)
+    const to = 'result' in ending && !this.#isUnchanged(predecessor, ending.result) ? ending.result : undefined
+    if (to === undefined) handOn(null)
+    else if (to !== null && predecessor.result === undefined && hasRoomFor(to))
+      return await this.#writeAfter(predecessor, to, handOn)
+    const old = await this.#budget.awaitTurn(predecessor.settled, this.#key)
+    // The predecessor may have passed, and have been overwritten, before this call began.
+    if (old === null || (first.decree > old.decree && first.version !== old.version)) return null
+    if ('error' in ending) throw ending.error
+    if (to === undefined) return await this.#unchanged(old)
+    const { ok, state } = await this.#write(old, to, unchanged(old.version, true), null)
+    return ok ? state : null
+  }
+
+  async #writeAfter(predecessor: SentWrite, to: string, handOn: Following['handOn']): Promise<Updated | null> {
+    const sent = new SentWrite(to, predecessor.ttlMs)
+    const writing = this.#write(predecessor, to, { has: { after: predecessor }, tellsValue: false }, sent)
+    handOn(sent)
+    try {
+      const { ok, state } = await writing
+      return ok ? state : null
+    } catch (error) {
+      // The client may have moved to a priest of an older release. If the refusal has another cause, it comes again.
+      const { code, outcome } = error as ParliamentError
+      if (outcome === 'none' && (code === 'BAD_REQUEST' || code === 'FORBIDDEN')) return null
+      throw error
+    }
+  }
+
+  /** @throws ParliamentError if the call ends before the function does */
+  async #runChange(value: string | null): Promise<Ending<string | null>> {
+    let returned: ReturnType<Change>
+    try {
+      returned = this.#change.call(undefined, value)
+    } catch (error) {
+      return { error }
+    }
+    if (!isThenable(returned)) return endingWith(returned)
+    const ending = Promise.resolve(returned).then(endingWith, (error) => ({ error }))
+    return await this.#budget.awaitProgram('change', ending, this.#turn)
+  }
+
+  /** The same value is still written with a lease: the key may have another one, or none. */
+  #isUnchanged(old: Basis, to: string | null): boolean {
+    return to === old.value && (to === null || this.#lease === undefined)
+  }
+
+  async #unchanged(old: KeyState): Promise<Updated> {
+    await checkHeld(this.#calls, this.#fence, this.#budget.rest())
+    return { ...old }
+  }
+
+  /**
+   * @param sent learns the number and the result of the write
+   * @returns what the key has then; after a failure only if the condition tells that
+   */
+  async #write(old: Basis, to: string | null, condition: Condition, sent: SentWrite | null) {
+    const [key, keepLease, lease] = [this.#key, this.#keepLease, this.#lease]
+    // Below feature level 4 a read tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed.
+    const keeps = old.ttlMs !== undefined || keepLease
+    const lifetime: Lifetime = keeps
+      ? { kind: 'kept ttl', lease: keepLease ? this.#lastRead.lease : lease }
+      : this.#given
+    const value: NewValue = to === null ? { kind: 'delete' } : { kind: 'put', text: to }
+    let committed: KeyState | null = null
+    try {
+      const write = { key, value, lifetime, condition, fence: this.#fence }
+      const written = await tryWrite(this.#calls, write, this.#budget.rest(), sent)
+      const { decree } = written
+      if (!written.ok) return { ok: false, state: { decree, ...written.found } }
+      const ttl = old.ttlMs !== undefined && { ttlMs: old.ttlMs }
+      committed = { decree, ...storedIn({ value: to, version: decree, ...ttl }) }
+      this.#turn.saw(key, committed)
+      if (to !== null && this.#lastRead.lease && (keepLease ?? lease) === undefined) warnOfDroppedLease(key)
+      return { ok: true, state: { ...committed } }
+    } finally {
+      sent?.settle(committed)
+    }
+  }
+
+  async #read(): Promise<KeyState> {
+    const got = await get(this.#calls, this.#key, this.#budget.rest())
+    const state = stateIn(got)
+    this.#lastRead = got
+    this.#turn.saw(this.#key, state)
+    return state
+  }
+}
+
+function endingWith(to: unknown): Ending<string | null> {
+  if (to === null || typeof to === 'string') return { result: to }
+  const advice = 'it must return the new value as a string, or null to delete it'
+  return { error: badRequest(`change returned ${nameValue(to)}: ${advice}.`) }
 }
 
 let hasWarned = false

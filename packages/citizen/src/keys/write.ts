@@ -3,6 +3,7 @@ import {
   attachedPut,
   attachedTransaction,
   type CasCondition,
+  chainedTransaction,
   deleteBody,
   type IncrementResult,
   readCasAnswer,
@@ -12,8 +13,10 @@ import {
   type Transaction,
   type TransactOperation,
 } from '@paxon/law'
+import type { PetitionId } from '../calls/call.js'
 import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
 import type { CallOptions } from '../options.js'
+import type { SentWrite } from './chains.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.js'
 
 // Each write of one key takes this path: a call describes it, `operationOf` chooses the operation of the law, and
@@ -42,9 +45,11 @@ export type Lifetime =
 
 export const PERMANENT: Lifetime = { kind: 'permanent' }
 
+export type Has = { readonly is: string | null } | { readonly version: number }
+
 export interface Condition {
-  /** What the key must have. Null means that it does not exist. */
-  readonly has: { readonly is: string | null } | { readonly version: number }
+  /** What the key must have. Null means that it does not exist. `after` means the version of that write. */
+  readonly has: Has | { readonly after: SentWrite }
   /** Whether a failure tells what the key has instead. The session keeps that answer, however large it is. */
   readonly tellsValue: boolean
 }
@@ -54,32 +59,39 @@ export type Operation =
   | { readonly op: 'delete'; readonly key: string }
   | ({ readonly op: 'cas'; readonly key: string; readonly to: string } & CasCondition)
   | ({ readonly op: 'transact' } & Transaction)
+  | ({ readonly op: 'chained' } & Parameters<typeof chainedTransaction>[0])
 
 /**
  * Chooses the simplest operation that does all that a write asks for. That works at the lowest feature level, and has
  * the most room for its value. Only a transaction can check a lock, or give a key a time to live. It is
  * encoded as `transact2` if its step is an increment or has `ttlMs` or `keepTtl`, and otherwise as `transact`.
+ * @param id of its petition, without which a chained write cannot name its predecessor
  */
-export function operationOf({ key, value, lifetime, condition, fence }: Write): Operation {
+export function operationOf({ key, value, lifetime, condition, fence }: Write, id?: PetitionId): Operation {
+  const has = condition?.has
+  if (has !== undefined && 'after' in has) {
+    const after = id === undefined ? 0 : has.after.seqIn(id)
+    return { op: 'chained', if: [{ key, after }, ...fence.conditions], then: [stepOf(key, value, lifetime)], else: [] }
+  }
   if (fence === NO_FENCE) {
     if (value.kind === 'delete' && condition === null) return { op: 'delete', key }
     if (value.kind === 'put' && condition === null && lifetime.kind === 'permanent')
       return { op: 'put', key, value: value.text, lease: undefined }
     if (value.kind === 'put' && condition === null && lifetime.kind === 'lease')
       return { op: 'put', key, value: value.text, lease: lifetime.lease }
-    if (value.kind === 'put' && condition?.tellsValue && lifetime.kind === 'permanent')
-      return { op: 'cas', key, to: value.text, ...casConditionOf(condition) }
+    if (value.kind === 'put' && has !== undefined && condition?.tellsValue && lifetime.kind === 'permanent')
+      return { op: 'cas', key, to: value.text, ...casConditionOf(has) }
   }
   // Each lock is a condition `{ held, token }`.
   return {
     op: 'transact',
-    if: [...(condition === null ? [] : [{ key, ...condition.has }]), ...fence.conditions],
+    if: [...(has === undefined ? [] : [{ key, ...has }]), ...fence.conditions],
     then: [stepOf(key, value, lifetime)],
     else: condition?.tellsValue ? [{ get: key }] : [],
   }
 }
 
-const casConditionOf = ({ has }: Condition): CasCondition =>
+const casConditionOf = (has: Has): CasCondition =>
   'version' in has ? { ifVersion: has.version } : has.is === null ? { ifAbsent: true } : { if: has.is }
 
 function stepOf(key: string, value: NewValue, lifetime: Lifetime): TransactOperation {
@@ -133,8 +145,16 @@ export function passWrite<Value extends NewValue, T>(
   })
 }
 
-/** The same for a write that may have a condition. It is no async function, which would cost a promise for each key. */
-export function tryWrite(calls: LawCalls, write: Write, limits: CallOptions | undefined): Promise<Written> {
+/**
+ * The same for a write that may have a condition. It is no async function, which would cost a promise for each key.
+ * @param sent learns the number of the write, if it is in a chain
+ */
+export function tryWrite(
+  calls: LawCalls,
+  write: Write,
+  limits: CallOptions | undefined,
+  sent: SentWrite | null = null,
+): Promise<Written> {
   const { fence, condition } = write
   const [operation, begunAt] = [operationOf(write), calls.clock.now()]
   const passing = calls.petition(
@@ -145,6 +165,12 @@ export function tryWrite(calls: LawCalls, write: Write, limits: CallOptions | un
       if (!written.ok && condition === null) throw notHeldError(fence)
       return written
     },
+    sent === null
+      ? undefined
+      : (id) => {
+          sent.id = id
+          return operation.op === 'chained' ? bodyOf(write, operationOf(write, id)) : null
+        },
   )
   if (fence === NO_FENCE || condition === null) return passing
   // The law does not say which condition has failed.
@@ -159,6 +185,7 @@ export function bodyOf(write: Write, operation = operationOf(write)): Uint8Array
   return encode(() => {
     if (operation.op === 'put') return attachedPut(operation.key, operation.value, operation.lease)
     if (operation.op === 'delete') return deleteBody(operation.key)
+    if (operation.op === 'chained') return chainedTransaction(operation)
     return operation.op === 'cas' ? attachedCas(operation.key, operation) : attachedTransaction(operation)
   }, textsOf(write))
 }

@@ -43,7 +43,7 @@ import {
   type RollInForce,
   type RollSeat,
 } from './roll-history.js'
-import { type Answered, Sessions } from './sessions.js'
+import { type Answered, type Session, Sessions } from './sessions.js'
 import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.js'
 import { errorOf, isPromise } from './users-code.js'
 
@@ -613,18 +613,18 @@ export class LawExecutor {
     if (before !== null) return before === 'acknowledged' ? ACKNOWLEDGED : before
     if (this.terms.mode !== 'running') return { kind: 'paused' }
     if (session.isFullFor(petition.seq)) return FULL
-    const answer = this.execute(petition.body, number, session.owner)
+    const answer = this.execute(petition.body, number, session)
     const answered: Answered = { kind: 'answered', number, bytes: answer }
     this.sessions.keep(session, petition.seq, answered)
     return answered
   }
 
-  private execute(body: Uint8Array, number: number, asker: string | null): Uint8Array {
+  private execute(body: Uint8Array, number: number, session: Session): Uint8Array {
     this.requireRevision(number)
     let answer: Uint8Array
     try {
       answer =
-        this.builtIn?.apply(body, number, this.lastTime, asker) ??
+        this.builtIn?.apply(body, number, this.lastTime, session.owner, session) ??
         this.law.apply(this.copied(body), number, this.lastTime)
     } catch (thrown) {
       throw this.breakAt(number, 'threw', thrown)

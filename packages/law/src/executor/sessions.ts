@@ -59,6 +59,11 @@ export class Session {
     return this.answers.get(seq) ?? null
   }
 
+  /** The decree that has carried out a petition. Undefined if none has, or if its answer is no longer kept. */
+  decreeOf(seq: number): number | undefined {
+    return this.answers.get(seq)?.number
+  }
+
   /**
    * Whether there is no room for the answer to this petition. The next petition after the acknowledged ones is accepted
    * even if too many bytes are kept: without its answer the citizen cannot acknowledge any of the others.

@@ -16,13 +16,14 @@ import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/f
 import { leaseEnded } from '../operations/lease-operations.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import { type Question, readQuestion } from '../operations/questions.js'
-import type {
-  Condition,
-  Transact,
-  TransactAnswer,
-  TransactIncrement,
-  TransactOperation,
-  TransactResult,
+import {
+  type EarlierPetitions,
+  type Transact,
+  type TransactAnswer,
+  type TransactIncrement,
+  type TransactOperation,
+  type TransactResult,
+  withVersions,
 } from '../operations/transactions.js'
 import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
 import { incremented } from './counters.js'
@@ -132,11 +133,19 @@ export class KeyValueLaw implements Law {
   /**
    * @param time parliament time in ms
    * @param asker the entry of the rights that asks, for which others' leases have ended; null for the shared secret
+   * @param earlier those of the same session, which a chained write names
    */
-  apply(decree: Uint8Array, number: number, time = 0, asker: string | null = null): Uint8Array {
-    const operation = readOperation(decree, this.level)
-    if (typeof operation === 'string') return encodeJson({ refused: operation })
-    if (operation.op === 'put' && !('lease' in operation)) return this.applyPut(operation, number)
+  apply(
+    decree: Uint8Array,
+    number: number,
+    time = 0,
+    asker: string | null = null,
+    earlier?: EarlierPetitions,
+  ): Uint8Array {
+    const read = readOperation(decree, this.level)
+    if (typeof read === 'string') return encodeJson({ refused: read })
+    if (read.op === 'put' && !('lease' in read)) return this.applyPut(read, number)
+    const operation = read.op === 'transact3' ? withVersions(read, earlier) : read
     const attaches = isAttachedForm(decree)
     const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
     if (typeof answer === 'string') return encodeJson({ refused: answer })
@@ -375,7 +384,8 @@ export class KeyValueLaw implements Law {
     return refusal ?? { ok, results: typeof results === 'string' ? [] : results }
   }
 
-  private holds(condition: Condition): boolean {
+  private holds(condition: Transact['if'][number]): boolean {
+    if ('after' in condition) return false
     if ('held' in condition) return this.leases.isHeld(condition.held, condition.token)
     const entry = this.entries.get(condition.key)
     return 'is' in condition ? (entry?.value ?? null) === condition.is : entry?.version === condition.version

@@ -4,7 +4,7 @@ import { encodeChecked, type Fields, isKey, isValue } from './fields.js'
 import type { LockRequest, ShareRequest } from './lease-operations.js'
 import { type CasCondition, OPERATIONS, type Operation } from './operations.js'
 import { isPlainPut } from './put-json-writer.js'
-import { opFor, type Transaction } from './transactions.js'
+import { opFor, type Transact, type Transaction } from './transactions.js'
 
 /** How clients write operations. The package exports all that this file does. */
 
@@ -52,6 +52,10 @@ export const attachedPut = (key: string, value: string, lease?: number): Uint8Ar
 export const attachedCas = (key: string, change: CasChange): Uint8Array => bodyOf(casOf(key, change), encodeAsking)
 export const attachedTransaction = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL), encodeAsking)
+
+/** A transaction whose conditions may name earlier petitions of its session. It needs feature level 9. */
+export const chainedTransaction = (transaction: Omit<Transact, 'op'>): Uint8Array =>
+  bodyOf({ ...transaction, op: 'transact3' }, encodeAsking)
 
 /** @throws RangeError if the time to live is out of range */
 export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })

@@ -115,6 +115,7 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
   },
   transact: transactionRow('transact'),
   transact2: transactionRow('transact2'),
+  transact3: transactionRow('transact3'),
   lease: {
     level: LEASES_LEVEL,
     read: (fields) => leaseOperationOf('lease', fields),

@@ -1,4 +1,4 @@
-import { EXPIRY_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
+import { CHAINS_LEVEL, EXPIRY_LEVEL, TRANSACTIONS_LEVEL } from '../feature-level.js'
 import { KEY_TTL_MS_MAX, TRANSACTION_SIZE_MAX } from '../limits.js'
 import {
   BAD_KEY,
@@ -17,10 +17,14 @@ import { type Access, namesOf, type Row, reads, writes } from './row.js'
 /** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
 
 /**
- * Each feature level that adds a step, or a field of one, needs an operation of its own. Within a known operation an
+ * Each feature level that adds a condition, a step or a field needs an operation of its own. Within a known operation an
  * older priest would ignore the new field, and tell of success.
  */
-export const TRANSACT_LEVELS = { transact: TRANSACTIONS_LEVEL, transact2: EXPIRY_LEVEL } as const
+export const TRANSACT_LEVELS = {
+  transact: TRANSACTIONS_LEVEL,
+  transact2: EXPIRY_LEVEL,
+  transact3: CHAINS_LEVEL,
+} as const
 type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
 
 /** What a key has (null: no value), or that a lock is held with this token. */
@@ -28,6 +32,15 @@ export type Condition =
   | { readonly key: string; readonly is: string | null }
   | { readonly key: string; readonly version: number }
   | { readonly held: string; readonly token: number }
+
+/**
+ * That the key has the value which an earlier petition of the same session wrote. `after` is the `seq` of that one. The
+ * condition does not hold unless the session still keeps its answer. Only `transact3` has it.
+ */
+export interface ChainCondition {
+  readonly key: string
+  readonly after: number
+}
 
 /** By the field that names the step. Its value is a key. */
 interface Steps {
@@ -69,8 +82,9 @@ export interface Transaction {
   readonly else?: readonly TransactOperation[]
 }
 
-export interface Transact extends Required<Transaction> {
+export interface Transact extends Required<Omit<Transaction, 'if'>> {
   readonly op: keyof typeof TRANSACT_LEVELS
+  readonly if: readonly (Condition | ChainCondition)[]
 }
 
 /** The answer to each operation, in the same form as if it stood alone. */
@@ -166,6 +180,7 @@ const NO_FIELDS = {} as Fields<never>
 const BAD_LISTS = 'a transaction has "then", a list of operations, and may have the lists "if" and "else"'
 const BAD_CONDITION =
   'it is neither "key" with either "is" (a value or null) or "version" (a whole number from 1), nor "held" with "token"'
+const BAD_AFTER = '"after" is a whole number, and goes with none of "is", "version" and "held"'
 const BAD_OPERATION = 'it has not exactly one of "put", "delete", "deletePrefix" and "get"'
 const BAD_BY = '"by" is not a whole number between -(2^53 - 1) and 2^53 - 1'
 const BAD_TTL = `"ttlMs" is not a whole number from 1 to ${KEY_TTL_MS_MAX}`
@@ -209,7 +224,7 @@ export function transactionOf(
   if (size > TRANSACTION_SIZE_MAX)
     return `the transaction has ${size} conditions and operations, and may have ${TRANSACTION_SIZE_MAX}`
   const readStep = (fields: Fields<TransactOperation>) => stepOf(fields, TRANSACT_LEVELS[op])
-  const ifs = readAll('if', conditions, conditionOf)
+  const ifs = readAll('if', conditions, TRANSACT_LEVELS[op] < CHAINS_LEVEL ? conditionOf : anyConditionOf)
   if (typeof ifs === 'string') return ifs
   const thens = readAll('then', then, readStep)
   if (typeof thens === 'string') return thens
@@ -241,6 +256,13 @@ function conditionOf({ key, is, version, held, token }: Fields<Condition>): Cond
   return is === undefined && isVersion(version) ? { key, version } : BAD_CONDITION
 }
 
+function anyConditionOf(fields: Fields<Condition | ChainCondition>): Condition | ChainCondition | Reason {
+  const { key, after, is, version, held } = fields
+  if (after === undefined) return conditionOf(fields)
+  if (!isKey(key)) return BAD_KEY
+  return isWhole(after) && [is, version, held].every((other) => other === undefined) ? { key, after } : BAD_AFTER
+}
+
 function stepOf(fields: Fields<TransactOperation>, level: number): TransactOperation | Reason {
   if (level >= EXPIRY_LEVEL && fields.ttlMs !== undefined && !isTtl(fields.ttlMs)) return BAD_TTL
   const given = STEP_NAMES.filter((name) => fields[name] !== undefined && STEPS[name].level <= level)
@@ -255,6 +277,21 @@ function notOneStep(given: readonly StepName[], level: number): Reason {
   if (later === undefined) return BAD_OPERATION
   const others = STEP_NAMES.filter((name) => name !== later && STEPS[name].level <= level).map((name) => `"${name}"`)
   return `"${later}" goes with none of ${others.slice(0, -1).join(', ')} and ${others.at(-1)}`
+}
+
+/** The earlier petitions of a session. */
+export interface EarlierPetitions {
+  decreeOf(seq: number): number | undefined
+}
+
+/** Turns each `after` into the version that it stands for. One whose decree is not known stays, and does not hold. */
+export function withVersions(transact: Transact, earlier: EarlierPetitions | undefined): Transact {
+  const conditions = transact.if.map((condition) => {
+    if (!('after' in condition)) return condition
+    const version = earlier?.decreeOf(condition.after)
+    return version === undefined ? condition : { key: condition.key, version }
+  })
+  return { ...transact, if: conditions }
 }
 
 export const isTransactAnswer = (fields: Fields<TransactAnswer>): boolean =>

@@ -1,5 +1,5 @@
 import type { Citizen } from '@paxon/citizen'
-import { ATTACHED_LEVEL, attachedPut, isAttachedForm, KeyValueLaw, VALUE_BYTES_MAX } from '@paxon/law'
+import { ATTACHED_LEVEL, attachedPut, isAttachedForm, KeyValueLaw, LATEST_LEVEL, VALUE_BYTES_MAX } from '@paxon/law'
 import { readLedger } from '@paxon/ledger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
@@ -186,7 +186,7 @@ describe('while one priest holds the level', () => {
     gamma.kill()
     await island.pass(2_000)
     void gamma.start()
-    await island.until(() => island.president.status.level === ATTACHED_LEVEL)
+    await island.until(() => island.president.status.level === LATEST_LEVEL)
     expect(gamma.status.level).toBe(HELD.holdLevel)
     gamma.kill()
     await settled(island, citizen.put('a', QUOTES))

@@ -1,3 +1,4 @@
+import { CHAINS_LEVEL } from '@paxon/law'
 import type { Clock, CloseReason, Connection, Door } from '@paxon/messenger'
 import type { Identity, Name } from '@paxon/synod'
 import {
@@ -112,6 +113,8 @@ export class CitizensDoor implements Door {
   private answeredBytes = 0
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
+  /** The feature level that welcomes name. */
+  private level: number | null = null
   private lookedAt = Number.NEGATIVE_INFINITY
   /** An upper bound of the bytes of replies that the network has not taken. `disconnectSlowest` makes it exact. */
   private unreadBytes = 0
@@ -333,6 +336,13 @@ export class CitizensDoor implements Door {
     for (const citizen of this.citizens) if (citizen.version >= ROLL_VERSION) this.welcome(citizen)
   }
 
+  /** Tells citizens the feature level of the law. They need to know none below that of chained writes. */
+  announce(level: number): void {
+    if (level === this.level || level < CHAINS_LEVEL) return
+    this.level = level
+    this.welcomeAgain()
+  }
+
   /** This priest has lost its seat and may be stopped soon. Older citizens learn addresses only when they connect. */
   closeOlder(): void {
     for (const citizen of [...this.citizens])
@@ -350,6 +360,7 @@ export class CitizensDoor implements Door {
       president: member()?.core.presidentName ?? null,
       priests: Object.fromEntries(citizensUrls()),
       ...(this.options.takesAttached && { attached: true }),
+      ...(this.level !== null && { level: this.level }),
       ...(this.options.isLastResort && { lastResort: true }),
     })
   }

@@ -25,7 +25,7 @@ const ROWS: readonly [what: string, roundTrips: number, prepare: () => Promise<C
   ['connecting to a follower, and a get', 4, async () => () => get(citizenAt('follower'))],
   ['connecting to a follower, and a put', 8, async () => () => put(citizenAt('follower'))],
   ['from a put to its event at a follower', 2.5, putAndEvent],
-  ['32 updates of one key by one client', 78, at('president', (one) => Promise.all(times(32, () => update(one))))],
+  ['32 updates of one key by one client', 4, at('president', (one) => Promise.all(times(32, () => update(one))))],
   ['8 clients that want one lock, 3 times each', 65.5, wantedLock],
 ]
 
