@@ -21,6 +21,7 @@ import { Turns } from './keys/turns.js'
 import { HandedLeases } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
+import { OnceQueues } from './locks/once-queues.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
 import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
 import { OrderlyEnd } from './orderly-end.js'
@@ -40,6 +41,7 @@ export interface Parts {
   readonly locks: LockTaker
   readonly named: NamedCalls
   readonly turns: Turns
+  readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
@@ -75,7 +77,8 @@ export function partsFor(given: CitizenOptions): Parts {
   const locks = new LockTaker(calls, clock, leases, watches)
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  return { calls, end, named, search, clock, tls, leases, locks, turns: new Turns(), chance, watches, randomHex }
+  const [turns, onceQueues] = [new Turns(), new OnceQueues(clock)]
+  return { calls, end, named, search, clock, tls, leases, locks, turns, onceQueues, chance, watches, randomHex }
 }
 
 /** A run in virtual time must be the same on each machine, so a citizen with its own clock says only a given name. */

@@ -10,10 +10,11 @@ import { type TransactStep, transact } from '../keys/transactions.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import { repeating } from '../repeating.js'
 import { retryPauseMs } from '../retry-backoff.js'
-import { allOf } from '../signals.js'
+import { allOf, whenAborted } from '../signals.js'
 import type { HeldLock } from './held-lock.js'
 import { checkLockName, type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 import type { LockTaker } from './locks.js'
+import type { OncePlace, OnceQueues, Parting } from './once-queues.js'
 
 /** Options of `runOnce`. */
 export interface RunOnceOptions extends Omit<LockOptions, 'mode' | 'permits' | 'holdMs'> {
@@ -38,7 +39,7 @@ export class ResultNotKept extends ParliamentError {
   readonly done = true
 }
 
-type OnceParts = BudgetParts & { readonly locks: LockTaker }
+type OnceParts = BudgetParts & { readonly locks: LockTaker; readonly onceQueues: OnceQueues }
 
 export type OnceWork<T> = (held: Pick<HeldLock, 'name' | 'token' | 'signal'>) => T | Promise<T>
 
@@ -70,20 +71,71 @@ export async function runOnce<T>(
   work: OnceWork<T>,
   options: RunOnceOptions = {},
 ): Promise<RanOnce<T>> {
-  const { calls, locks } = parts
+  const { calls, onceQueues } = parts
   const { wish, rememberMs } = checked(calls, name, work, options)
+  const before = await noteOf(calls, wish)
+  if (before !== null) return resultIn(name, before)
+  const place = onceQueues.enter(name)
+  let parting: Parting = 'still to do'
+  try {
+    const turn = await lockOrNote(parts, wish, place).catch((error: ParliamentError) => {
+      if (error.code !== 'ABORTED') parting = 'unreachable'
+      throw error
+    })
+    if (turn === null) throw lockedError(name, wish.waitMs)
+    if (typeof turn === 'string') {
+      parting = 'noted'
+      return resultIn(name, turn)
+    }
+    // Work that has lost its lock may never end, and must not hold up the others.
+    whenAborted(turn.signal, () => place.leave('still to do'))
+    const ranOnce = await runUnder(parts, wish, turn, work, rememberMs)
+    parting = 'noted'
+    return ranOnce
+  } finally {
+    place.leave(parting)
+  }
+}
+
+/** @returns null if the work is still to do */
+async function noteOf(calls: LawCalls, { name, limits }: Wish): Promise<string | null> {
+  const { value } = await get(calls, PREFIX + name, limits)
+  return value === RESERVED ? null : value
+}
+
+/** Waits behind the other callers of this citizen, and then for the lock. @returns null if `waitMs` is over */
+async function lockOrNote(
+  { calls, locks, clock }: OnceParts,
+  wish: Wish,
+  place: OncePlace,
+): Promise<HeldLock | string | null> {
+  const giveUpAt = clock.now() + wish.waitMs
+  const leftMs = () => Math.max(0, giveUpAt - clock.now())
+  while (!place.isDue()) {
+    await place.wait(leftMs(), wish.limits.signal)
+    const isLast = leftMs() === 0
+    const note = await noteOf(calls, wish)
+    if (note !== null || (isLast && !place.isDue())) return note
+  }
+  return (await locks.take({ ...wish, waitMs: leftMs() })) ?? (await noteOf(calls, wish))
+}
+
+/** Runs the work unless it is noted by now, and releases the lock. */
+async function runUnder<T>(
+  parts: OnceParts,
+  wish: Wish,
+  held: HeldLock,
+  work: OnceWork<T>,
+  rememberMs: number | undefined,
+): Promise<RanOnce<T>> {
+  const { calls } = parts
+  const { name, token, signal } = held
   const key = PREFIX + name
-  const noted = async () => resultIn<T>(name, (await get(calls, key, wish.limits)).value)
-  const before = await noted()
-  if (before !== null) return before
-  const held = await locks.take(wish)
-  if (held === null) throw lockedError(name, wish.waitMs)
-  const { token, signal } = held
   const fenced = (step: TransactStep, limits: CallOptions) =>
     transact(calls, { if: [{ held: name, token }], then: [step] }, limits)
   try {
-    const meanwhile = await noted()
-    if (meanwhile !== null) return meanwhile
+    const meanwhile = await noteOf(calls, wish)
+    if (meanwhile !== null) return resultIn(name, meanwhile)
     const ttlMs = rememberMs && Math.max(rememberMs, RESERVED_MS_MIN)
     const reserved = signal.aborted ? null : await fenced({ put: key, value: RESERVED, ttlMs }, wish.limits)
     if (!reserved?.ok || signal.aborted)
@@ -194,9 +246,7 @@ async function note(name: string, result: unknown, write: (note: string) => Prom
   })
 }
 
-/** @returns null if the work is still to do */
-function resultIn<T>(name: string, note: string | null): RanOnce<T> | null {
-  if (note === null || note === RESERVED) return null
+function resultIn<T>(name: string, note: string): RanOnce<T> {
   if (Object.hasOwn(WITHOUT_RESULT, note)) {
     const [code, why] = WITHOUT_RESULT[note as keyof typeof WITHOUT_RESULT]
     const message = `The work of ${quoted(name)} is done and is not run again, but its result was not kept: ${why}.`

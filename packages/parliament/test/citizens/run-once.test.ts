@@ -1,5 +1,7 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
-import type { Citizen } from '@paxon/citizen'
+import type { CallEvent, Citizen } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -184,4 +186,114 @@ test('work that returns a list of promises is done only when all of them have su
   expect(await end(ada.runOnce('job', work))).toBe(error)
   expect(ended).toHaveBeenCalled()
   expect(await end(ada.runOnce('job', () => 1))).toEqual({ ran: true, result: 1 })
+})
+
+describe('many callers with one name', () => {
+  const sleep = (island: Island, ms: number) => new Promise<void>((done) => island.clock.after(ms, done))
+  const times = <T>(count: number, make: (index: number) => T) => Array.from({ length: count }, (_, i) => make(i))
+  const codeOf = (call: Promise<unknown>) => call.catch(({ code }) => code)
+
+  test('300 of a new citizen take 6 decrees, and each gets a result of its own', async () => {
+    const { island, end, ada, bob } = await setUp()
+    // A president names its ballot in a decree before the first lease of its term.
+    await end(bob.acquire('other'))
+    await island.pass(100)
+    const before = island.president.status.applied
+    const work = () => sleep(island, 500).then(() => ({ token: 'fresh' }))
+    const all = await settled(island, Promise.all(times(300, () => ada.runOnce('token', work))))
+    await island.pass(100)
+    expect(island.president.status.applied - before).toBe(6)
+    expect(all).toEqual(times(300, (i) => ({ ran: i === 0, result: { token: 'fresh' } })))
+    expect(new Set(all.map(({ result }) => result)).size).toBe(300)
+  })
+
+  test('one of each citizen stands in the queue of the lock', async () => {
+    const { island, end, ada, bob } = await setUp()
+    const all = times(20, (i) => (i % 2 ? bob : ada).runOnce('job', () => sleep(island, 500)))
+    await island.pass(300)
+    expect(await end(ada.lockStatus('job'))).toMatchObject({ holders: [{}], waiting: [{}] })
+    expect((await settled(island, Promise.all(all))).filter(({ ran }) => ran)).toHaveLength(1)
+  })
+
+  test('after a failure the next goes on with its own function, options and async context', async () => {
+    const { end, ada } = await setUp()
+    const context = new AsyncLocalStorage<number>()
+    const call = (i: number) => {
+      const work = async () => {
+        if (i < 2) throw Object.assign(new Error(), { code: `error ${i}` })
+        return [i, context.getStore(), (await ada.lockStatus('job')).holders[0]?.value]
+      }
+      return context.run(i, () => codeOf(ada.runOnce('job', work, { value: `caller ${i}` })))
+    }
+    const result = [2, 2, 'caller 2']
+    const all = await end(Promise.all(times(4, call))).finally(() => context.disable())
+    expect(all).toEqual(['error 0', 'error 1', { ran: true, result }, { ran: false, result }])
+  })
+
+  test('work that always throws costs each caller three reads', async () => {
+    const { end, ada } = await setUp()
+    let reads = 0
+    const listen = (event: unknown) => {
+      if ((event as CallEvent).kind === 'inquiry') reads += 1
+    }
+    subscribe('paxon:call:start', listen)
+    const failing = () => ada.runOnce('job', () => Promise.reject(new Error())).catch(() => {})
+    await end(Promise.all(times(40, failing))).finally(() => unsubscribe('paxon:call:start', listen))
+    expect(reads).toBe(3 * 40 - 1)
+  })
+
+  test('each keeps its own waitMs and signal', async () => {
+    const { island, end, ada } = await setUp()
+    const user = new AbortController()
+    const began = island.clock.now()
+    const told = (options: object) =>
+      codeOf(ada.runOnce('job', () => sleep(island, 3_000), options)).then((said) => [
+        said,
+        Math.round((island.clock.now() - began) / 1_000),
+      ])
+    island.clock.after(2_000, () => user.abort())
+    expect(
+      await end(Promise.all([{}, { waitMs: 0 }, { waitMs: 1_000 }, { signal: user.signal }, {}].map(told))),
+    ).toEqual([
+      [{ ran: true }, 3],
+      ['LOCKED', 0],
+      ['LOCKED', 1],
+      ['ABORTED', 2],
+      [{ ran: false }, 3],
+    ])
+  })
+
+  test('nobody reports LOCKED if the result is there', async () => {
+    const { island, end, ada, bob } = await setUp()
+    await end(bob.acquire('job'))
+    const all = Promise.all([2_000, 1_000].map((waitMs) => ada.runOnce('job', () => 'ada', { waitMs })))
+    await island.pass(500)
+    await end(bob.put('once/job', 'done:"bob"'))
+    expect(await end(all)).toEqual(times(2, () => ({ ran: false, result: 'bob' })))
+    await end(bob.acquire('other'))
+    const lone = ada.runOnce('other', () => 'ada', { waitMs: 1_000 })
+    await island.pass(500)
+    await end(bob.put('once/other', 'done:"bob"'))
+    expect(await end(lone)).toEqual({ ran: false, result: 'bob' })
+  })
+
+  test('work that has lost its lock and hangs does not hold up the others', async () => {
+    const { island, end, ada, bob } = await setUp()
+    void ada.runOnce('job', ({ token }) => bob.freeLock('job', { token }).then(() => new Promise(() => {})))
+    const next = ada.runOnce('job', () => 'next')
+    await island.pass(100)
+    expect(await end(next)).toEqual({ ran: true, result: 'next' })
+  })
+
+  test('in an outage they do not wait for the deadlines of each other', async () => {
+    const { island, end, ada } = await setUp()
+    const work = () => {
+      island.host('alpha').kill()
+      throw new Error()
+    }
+    const began = island.clock.now()
+    const all = await end(Promise.all(times(50, () => codeOf(ada.runOnce('job', work, { deadlineMs: 1_000 })))))
+    expect(all).toEqual([undefined, ...times(49, () => 'UNREACHABLE')])
+    expect(island.clock.now() - began).toBeLessThan(5_000)
+  })
 })
