@@ -251,6 +251,20 @@ describe('a chain of updates', () => {
     expect(change).toHaveBeenCalledTimes(1)
   })
 
+  test('a retry that acknowledges its own predecessor fails, and the update passes in its next turn', async () => {
+    const { world, alpha, citizen } = setUpChains(({ id }, count) =>
+      count === 2 ? errorReply(id, 'OVERLOADED') : undefined,
+    )
+    expect(await world.until(valuesOf(burst(citizen, 2)))).toEqual(['1', '2'])
+    const sent = alpha.asked('petition').map((each) => [each.seq, each.acked, isChained(each)])
+    expect(sent).toEqual([
+      [1, 0, false],
+      [2, 0, true],
+      [2, 1, true],
+      [3, 2, false],
+    ])
+  })
+
   test('a write that moves to the next session does not name the number that its predecessor had in the last', async () => {
     const { world, alpha, citizen } = setUpChains(({ id }, count) =>
       count === 2 ? errorReply(id, 'SESSION_ENDED') : undefined,

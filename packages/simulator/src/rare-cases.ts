@@ -21,6 +21,7 @@ export const RARE_CASES = [
   'a consumer resumes within a split decree',
   'a consumer has a gap',
   'a mirror starts over after a deletion',
+  'an update sees a value that is never committed',
   'atomically runs its function again',
   'a fence refuses atomically',
 ] as const

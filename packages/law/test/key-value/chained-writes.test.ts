@@ -3,9 +3,11 @@ import {
   casBody,
   chainedTransaction,
   encodeEnvelope,
+  endBody,
   jsonPartOf,
   KeyValueLaw,
   LawExecutor,
+  leaseBody,
   levelOfOperation,
   putBody,
   transactBody,
@@ -76,6 +78,19 @@ test('it fails if its predecessor is of another session, acknowledged or forgott
   expect([petition(4, chained(3, 'b')), petition(5, chained(0, 'b')), petition(6, chained(6, 'b'))]).toEqual(
     Array(3).fill(FAILED),
   )
+})
+
+test('it fails if the key has ended in between, with its lease or its time', () => {
+  const { pass, petition } = setUp()
+  const sweep = (time: number) => pass(encodeEnvelope({ kind: 'sweep', time, ballot: [1, 'alpha', 1] }))
+  petition(1, leaseBody(1_000))
+  petition(2, putBody('k', 'a', 3))
+  petition(3, endBody(3))
+  expect(petition(4, chained(2, 'b'))).toEqual(FAILED)
+  sweep(0)
+  petition(5, transactBody({ then: [{ put: 'k', value: 'a', ttlMs: 5 }] }))
+  expect(sweep(100)).toEqual({ kind: 'swept', keys: 1 })
+  expect(petition(6, chained(5, 'b'))).toEqual(FAILED)
 })
 
 test.each([

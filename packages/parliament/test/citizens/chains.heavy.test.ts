@@ -1,6 +1,8 @@
 import type { Citizen, CitizenOptions } from '@paxon/citizen'
+import { KeyValueLaw } from '@paxon/law'
 import { MemoryNetwork } from '@paxon/messenger'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland, SECRET } from '../../../../testing/citizen/rights-island.js'
 import { Island } from '../../../../testing/priest/island.js'
 
 const ROUND_TRIP_MS = 40
@@ -187,6 +189,38 @@ test('a function that hangs holds up the rest of its chain for a second', async 
     return Promise.all([first, ...burst(ada, 8)])
   }
   expect(await roundTrips(updates)).toBe(2 + 1_000 / ROUND_TRIP_MS + 4)
+})
+
+test('a team may chain, and a priest that has replayed the chain has the same history and past', async () => {
+  const island = await RightsIsland.with({ shop: { write: ['n'] } })
+  const [shop, owner] = [island.as('shop', island.president), island.as('shared', island.president)]
+  const change = jest.fn(plusOne)
+  await settled(island, owner.put('n', '0'))
+  const results = await settled(island, Promise.all(times(4, () => shop.update('n', change))))
+  expect(change).toHaveBeenCalledTimes(4)
+  const { follower } = island
+  follower.kill()
+  void follower.start({ secret: SECRET })
+  const reader = island.as('shared', follower)
+  const read = async () => {
+    await reader.get('n')
+    const lines: unknown[] = []
+    for await (const { value, who, operation } of reader.history({ key: 'n' })) lines.push([value, who, operation])
+    return [lines, (await reader.past({ key: 'n' }, { before: results[3]?.decree ?? 0 }).next()).value]
+  }
+  expect(await settled(island, read())).toMatchObject([
+    [['0', null, 'put'], ...times(4, (i) => [`${i + 1}`, 'shop', 'cas'])],
+    { value: '3', lifetime: 'permanent' },
+  ])
+  island.closeCitizens()
+})
+
+test('a subclass of the store, which sees no sessions, gets its updates one by one', async () => {
+  const law = new (class extends KeyValueLaw {})()
+  const apply = jest.spyOn(law, 'apply')
+  const island = await Island.foundedWith({ law }, 'alpha')
+  expect(valuesOf(await settled(island, Promise.all(burst(citizenOf(island, ['alpha']), 3))))).toEqual([1, 2, 3])
+  expect(apply.mock.calls.map(([body]) => JSON.parse(Buffer.from(body).toString()).op)).toEqual(['cas', 'cas', 'cas'])
 })
 
 test('no update is lost or passes twice when the president dies under a chain', async () => {

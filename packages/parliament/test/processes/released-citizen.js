@@ -10,6 +10,8 @@ const LEVELS = ['linearizable', 'decree']
 /** The citizens of all releases count in this key. */
 const COUNTER = 'counter'
 const PAUSE_MS = 100
+/** From 0.8.0 on. */
+const hasPast = 'past' in Citizen.prototype
 
 let order = 'work'
 let counted = 0
@@ -40,6 +42,7 @@ async function work(citizen, prefix) {
     written.push({ key, value, version })
     await expectKept(written.at(-1), LEVELS[n % LEVELS.length])
     await count(citizen)
+    if (hasPast) await countTogether(citizen)
     console.log('a round')
   }
   for (const write of written) await expectKept(write, 'linearizable')
@@ -54,6 +57,14 @@ async function count(citizen) {
     isCounted = swapped.ok
   }
   counted += 1
+}
+
+/** This build chains these updates once the level allows it, while a released client makes them one by one. */
+async function countTogether(citizen) {
+  const updates = [1, 2, 3].map(() => citizen.update(COUNTER, (old) => `${Number(old) + 1}`))
+  const values = new Set((await Promise.all(updates)).map(({ value }) => value))
+  expectSame('the number of different counts', values.size, updates.length)
+  counted += updates.length
 }
 
 // One knows all priests, and one stays with the first.

@@ -118,7 +118,8 @@ export function runOnce(program: Program, chance: Chance): void {
   }
   void program.repeat(chance, () => {
     const name = `job${Math.floor(scene.world.scheduler.now / 2_000)}`
-    return program.call(`runOnce ${name}`, once(name))
+    const callers = chance.pick([1, 1, 2, 4])
+    return Promise.all(Array.from({ length: callers }, () => program.call(`runOnce ${name}`, once(name))))
   })
 }
 

@@ -1,4 +1,4 @@
-import type { HeldLock, HeldLocks, WriteOptions } from '@paxon/citizen'
+import type { HeldLock, HeldLocks, Updated, WriteOptions } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
 import { Attempt, fenceObjection, type Lock, objectionToAttempts } from './attempts.js'
@@ -8,6 +8,9 @@ import { type Call, OwnError, type Program } from './program.js'
 export const CELLS = 'cells/'
 /** Keys that are written once. The consumer handles their changes. */
 export const ORDERS = 'orders/'
+
+/** More updates than one chain takes. */
+const BURST_MAX = 36
 
 export const drawCell = (chance: Chance): string => `${CELLS}${chance.integer(1, 3)}`
 
@@ -23,12 +26,8 @@ export async function writeOnce(program: Program, chance: Chance, lock?: HeldLoc
   // The lock itself in the place of the options fences a write too.
   const options =
     lock !== undefined && chance.happens(0.3) ? lock : { ...program.limits(chance), ...(lock && { lock }) }
-  await chance.pick([plain, plain, plain, update, update, update, atomically, atomically, atomically, bulk])(
-    program,
-    chance,
-    options,
-    lock,
-  )
+  const writes = [plain, plain, plain, update, update, updates, atomically, atomically, atomically, bulk]
+  await chance.pick(writes)(program, chance, options, lock)
 }
 
 const plain: Write = (program, chance, options, lock) => {
@@ -49,24 +48,47 @@ const plain: Write = (program, chance, options, lock) => {
   })
 }
 
-const update: Write = (program, chance, options, lock) => {
+const update: Write = (program, chance, options, lock) => updateOf(drawCell(chance), program, chance, options, lock)
+
+/** Updates of one key that begin at about the same time, and so form chains. Each may be aborted by itself. */
+const updates: Write = (program, chance, options, lock) => {
   const key = drawCell(chance)
-  const deletes = chance.happens(0.1)
+  const count = Math.round(chance.logBetween(2, BURST_MAX))
+  const one = async () => {
+    if (chance.happens(0.2)) await program.wait(chance.logBetween(0.1, 100))
+    const own = chance.happens(0.5) ? options : { ...program.limits(chance), ...(lock && { lock }) }
+    if (!program.isEnding) await updateOf(key, program, chance, own, lock)
+  }
+  return Promise.all(Array.from({ length: count }, one))
+}
+
+function updateOf(key: string, program: Program, chance: Chance, options: WriteOptions, lock: Lock | undefined) {
+  const does = chance.happens(0.2) ? chance.pick(['deletes', 'changes nothing'] as const) : 'writes'
   const attempts: Attempt[] = []
-  return program.call<{ readonly decree: number }>(`update ${key}`, (call) => {
+  return program.call<Updated>(`update ${key}`, (call) => {
     program.mustSettle(call)
+    program.reaches('an update sees a value that is never committed', (replay) =>
+      attempts.some(
+        ({ reads }) => typeof reads.get(key) === 'string' && replay.writesOf(key, reads.get(key) ?? null).length === 0,
+      ),
+    )
     program.check(call, (replay) => {
-      const [last, { result }] = [attempts.at(-1), call]
-      if (!deletes || last === undefined || result === undefined) return objectionToAttempts(replay, call, attempts)
-      if (last.reads.get(key) !== null) return last.objection(replay, [result.decree])
-      return last.wereTrueTogether(replay, call.after) ? null : 'the key was there throughout the call'
+      const [last, { result, error }] = [attempts.at(-1), call]
+      const seen = last?.reads.get(key)
+      const isUnchanged = does === 'changes nothing' || (does === 'deletes' && seen === null)
+      if (error instanceof OwnError || (result !== undefined && isUnchanged)) {
+        if (!last?.wereTrueTogether(replay, call.after))
+          return `it rests on ${seen}, which the key never had during the call`
+        if (result !== undefined && result.value !== seen) return `its function has seen ${seen}`
+      } else if (result !== undefined && does === 'deletes') return last?.objection(replay, [result.decree]) ?? null
+      return objectionToAttempts(replay, call, attempts)
     })
     const change = async (old: string | null) => {
       const attempt = new Attempt(`${call.tag}-${attempts.length}`, lock)
-      const to = deletes ? null : attempt.value
+      const to = does === 'writes' ? attempt.value : does === 'deletes' ? null : old
       attempts.push(attempt)
       attempt.reads.set(key, old)
-      attempt.writes.set(key, to)
+      if (does !== 'changes nothing') attempt.writes.set(key, to)
       await program.stumble(chance, options.signal)
       attempt.mayPass = true
       return to

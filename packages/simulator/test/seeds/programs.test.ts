@@ -1,5 +1,7 @@
 import { Citizen } from '@paxon/citizen'
+import { KeyValueLaw } from '@paxon/law'
 import { Attempt } from '../../../citizen/src/keys/attempt.js'
+import { SentWrite } from '../../../citizen/src/keys/chains.js'
 import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
 import { KeyMirror } from '../../../citizen/src/watches/mirror.js'
 import { drawPlan, failureText, type Plan, simulate, simulatePrograms } from '../../src/index.js'
@@ -127,11 +129,36 @@ describe('a planted bug is found:', () => {
 
   test('update writes without looking whether the key has changed', async () => {
     jest.spyOn(Citizen.prototype, 'update').mockImplementation(async function (this: Citizen, key, change, options) {
-      const value = await change((await this.get(key, options)).value)
+      const old = await this.get(key, options)
+      const value = await change(old.value)
+      if (value === old.value) return old
       const { decree } = await (value === null ? this.delete(key, options) : this.put(key, value, options))
       return value === null ? { decree, value, version: null } : { decree, value, version: decree }
     })
     expect(await firstComplaint(only({ jobs: ['write'], lifeMs: 1e9 }))).toMatch(/lost an update/)
+  })
+
+  test('a chained write passes after any answer to its predecessor, whoever has written the key', async () => {
+    const law: { holds(condition: object): boolean } = Object(KeyValueLaw.prototype)
+    const { apply } = KeyValueLaw.prototype
+    const { holds } = law
+    jest.spyOn(KeyValueLaw.prototype, 'apply').mockImplementation(function (this: KeyValueLaw, body, ...rest) {
+      const isChained = Buffer.from(body).includes('"after"')
+      if (isChained) Object(this).holds = (each: object) => 'version' in each || holds.call(this, each)
+      const answer = apply.call(this, body, ...rest)
+      delete Object(this).holds
+      return answer
+    })
+    expect(await firstComplaint(only({ jobs: ['write'], lifeMs: 1e9 }))).toMatch(/update .* lost an update/)
+  })
+
+  test('an update that throws or changes nothing counts on a predecessor that has failed', async () => {
+    const { settle } = SentWrite.prototype
+    jest.spyOn(SentWrite.prototype, 'settle').mockImplementation(function (this: SentWrite, result) {
+      settle.call(this, result ?? { decree: Number.MAX_SAFE_INTEGER, value: this.value, version: 1 })
+    })
+    const flaws = { ...CAREFUL, throws: 0.3, 'is slow': 0.05 }
+    expect(await firstComplaint(only({ jobs: ['write'], flaws, lifeMs: 1e9 }))).toMatch(/which the key never had/)
   })
 
   test('a mirror names a decree whose state it does not have yet', async () => {
