@@ -50,6 +50,14 @@ export const LOADS = {
     inFlight: 1,
     operationOf: oneLock,
   },
+  'update-32': { title: 'updates of one key, 32 in flight', beside: ['etcd'], inFlight: 32, operationOf: updates },
+  'update-wanted': {
+    title: 'updates of one key, 4 in flight by each of 8 clients',
+    beside: ['etcd'],
+    clients: 8,
+    inFlight: 4,
+    operationOf: updates,
+  },
   'get-256': {
     title: 'linearizable reads, 256 in flight',
     beside: ['etcd', 'put-256'],
@@ -136,6 +144,11 @@ function freeLocks(client) {
 /** @type {OperationOf} */
 function oneLock(client) {
   return async () => (await client.queueFor('wanted')).release()
+}
+
+/** @type {OperationOf} */
+function updates(client) {
+  return () => client.update('counter', (value) => `${Number(value ?? 0) + 1}`)
 }
 
 /** @type {OperationOf} */

@@ -14,6 +14,7 @@ import { withClients } from '../turns.js'
  * @property {(call: () => Promise<unknown>, calls?: number) => Promise<number>} count gives the median round trips of
  *   calls that are made one by one. If a call gives a number, that is the time up to which it counts.
  * @property {number} roundTripMs
+ * @property {number} quietMs a minute, unless the run is tiny
  * @typedef {(tools: Tools) => Promise<number>} Row
  */
 
@@ -28,7 +29,7 @@ const lock = (client) => client.lock('free', () => performance.now())
 /** @type {Call} */
 const lockFive = (client) => client.lock(['a', 'b', 'c', 'd', 'e'], () => {})
 
-/** @type {Record<string, [title: string, Row]>} */
+/** @type {Record<string, [title: string, Row, unit?: 'count']>} */
 const ROWS = {
   put: ['`put` at the president', at('president', put)],
   'put-follower': ['`put` at a follower', at('follower', put)],
@@ -39,6 +40,7 @@ const ROWS = {
   'update-follower': ['`update` at a follower', at('follower', update)],
   lock: ['a free lock at the president, until its work begins', at('president', lock)],
   'lock-follower': ['a free lock at a follower, until its work begins', at('follower', lock)],
+  'lock-rare': ['a free lock at the president after a quiet minute, until its work begins', rareLock],
   locks: ['a list of 5 free locks at the president, taken and released', at('president', lockFive, 3)],
   'connect-get': [
     'connecting to a follower, and a `get`',
@@ -50,6 +52,8 @@ const ROWS = {
   ],
   event: ['from a `put` to its event at a follower', putAndEvent],
   updates: ['32 updates of one key by one client, in all', manyUpdates],
+  once: ['300 calls of `runOnce` with one name by one client, in all', manyOnce],
+  'once-decrees': ['the same in decrees, not round trips', decreesOfManyOnce, 'count'],
   'lock-wanted': ['a lock that 8 clients want, for each grant', wantedLock],
 }
 
@@ -60,9 +64,10 @@ export const scenario = {
   cases: Object.keys(ROWS),
   full: { rounds: 1, size: 60, parallel: 1 },
   tiny: { size: 2 },
-  canRun: (side, name) => side !== 'etcd' || name !== 'locks',
+  canRun: (side, name) => side !== 'etcd' || !['locks', 'once', 'once-decrees'].includes(name),
   async measure(run) {
     const roundTripMs = run.plan.size
+    const quietMs = run.plan.isTiny ? 0 : 60_000
     /** @type {Tools['count']} */
     async function count(call, calls = 7) {
       const took = []
@@ -77,14 +82,23 @@ export const scenario = {
     }
     const sides = await run.startAll({ roundTripMs })
     for (const name of run.plan.cases) {
-      const [title, row] = entryOf(ROWS, name)
+      const [title, row, unit = 'trips'] = entryOf(ROWS, name)
       const tripsAt = async (/** @type {import('../measure.js').Side} */ side) => {
         const urls = { president: await urlOf(side, 'president'), follower: await urlOf(side, 'follower') }
-        return await row({ open: (role) => side.connect({ at: urls[role], learn: false }), count, roundTripMs })
+        return await row({
+          open: (role) => side.connect({ at: urls[role], learn: false }),
+          count,
+          roundTripMs,
+          quietMs,
+        })
       }
-      const options = { cases: [name], isTogether: run.plan.parallel > 1, stuckMs: 60_000 + 1_000 * roundTripMs }
+      const options = {
+        cases: [name],
+        isTogether: run.plan.parallel > 1,
+        stuckMs: 60_000 + quietMs + 5_000 * roundTripMs,
+      }
       await run.inTurns(
-        async (side) => ({ [title]: [await withClients(entryOf(sides, side), tripsAt), 'trips'] }),
+        async (side) => ({ [title]: [await withClients(entryOf(sides, side), tripsAt), unit] }),
         options,
       )
     }
@@ -130,8 +144,42 @@ async function putAndEvent({ open, count }) {
 /** @param {Tools} tools */
 async function manyUpdates({ open, count }) {
   const client = await open('president')
-  await put(client)
+  await Promise.all([put(client), update(client), update(client)])
   return await count(() => Promise.all(times(32, () => update(client))), 1)
+}
+
+/** A client gives up its idle lease meanwhile, and has to begin another. @param {Tools} tools */
+async function rareLock({ open, roundTripMs, quietMs }) {
+  const clients = await Promise.all(times(5, () => open('president')))
+  const tripsOf = async (/** @type {import('../measure.js').Client} */ client, /** @type {number} */ i) => {
+    await client.lock(`rare/${i}`, () => {})
+    await sleep(quietMs + 10 * i * roundTripMs)
+    const begin = performance.now()
+    return ((await client.lock(`rare/${i}`, () => performance.now())) - begin) / roundTripMs
+  }
+  return median(await Promise.all(clients.map(tripsOf)))
+}
+
+let onceNames = 0
+
+/** An earlier lock has opened the client's session. @param {Tools['open']} open */
+async function prepareOnce(open) {
+  const [client, name] = [await open('president'), `token/${++onceNames}`]
+  await lock(client)
+  return { client, burst: () => Promise.all(times(300, () => client.runOnce(name, () => 'fresh'))) }
+}
+
+/** @param {Tools} tools */
+async function manyOnce({ open, count }) {
+  return await count((await prepareOnce(open)).burst, 1)
+}
+
+/** @param {Tools} tools */
+async function decreesOfManyOnce({ open }) {
+  const { client, burst } = await prepareOnce(open)
+  const before = await client.position()
+  await burst()
+  return (await client.position()) - before
 }
 
 /** @param {Tools} tools */

@@ -7,7 +7,7 @@ import { cut, delaySyncs, drop, mendLinks, narrow, PEER_PORT } from './hosts.js'
  * @property {Host[]} all the president, and then the followers
  * @property {Host} president
  * @property {Host} follower the first one
- * @property {Host} last the last follower. No fault keeps it from a majority, so etcd's client uses it.
+ * @property {Host} last the last follower. No fault keeps it from a majority, so etcd's client uses it by default.
  * @property {Host} clients where the clients run
  * @property {import('./writer.js').Writer} writer
  * @property {number} n
@@ -23,6 +23,7 @@ import { cut, delaySyncs, drop, mendLinks, narrow, PEER_PORT } from './hosts.js'
  * @property {true} [marksLast] `last` has `--last-resort`, which etcd lacks
  * @property {true} [isOutage] no lock can be expected to outlast it
  * @property {true} [usesPresident] etcd's client stays at the leader, where Paxon's is too
+ * @property {'follower' | 'last'} [writerAt] where the writer of either system is when the fault begins
  * @property {true} [probesFollower] the result says whether `follower` claims to be ready, and whether it is of use
  */
 
@@ -95,11 +96,11 @@ export const FAULTS = {
     seconds: 20,
     strike: ({ president, n }) => delaySyncs(president, n),
   },
-  'no-dial-out': {
+  ...atBothFollowers('no-dial-out', {
     title: 'a follower cannot dial out',
     probesFollower: true,
     strike: ({ all, follower }) => drop([follower], all, `tcp dport ${PEER_PORT}`),
-  },
+  }),
   hub: {
     title: 'of five priests, only one follower reaches a majority',
     priests: 5,
@@ -111,10 +112,10 @@ export const FAULTS = {
     marksLast: true,
     strike: ({ all }) => drop(all.slice(0, -1), all.slice(0, -1)),
   },
-  chain: {
+  ...atBothFollowers('chain', {
     title: 'the link between the president and one follower is cut',
     strike: ({ president, follower }) => cut([president], [follower]),
-  },
+  }),
   'deaf-president': {
     title: 'packets from the followers to the president are dropped',
     strike: ({ all, president }) => drop(all, [president]),
@@ -142,6 +143,17 @@ export const FAULTS = {
       }
     },
   },
+}
+
+/**
+ * A fault of one follower matters most to the clients of that one, so both places are measured.
+ * @param {string} name @param {Fault} fault @returns {Record<string, Fault>}
+ */
+function atBothFollowers(name, fault) {
+  return {
+    [name]: { ...fault, title: `${fault.title}; the client is at that follower`, writerAt: 'follower' },
+    [`${name}-aside`]: { ...fault, title: `${fault.title}; the client is at the other`, writerAt: 'last' },
+  }
 }
 
 /** @param {Scene} scene */

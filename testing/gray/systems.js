@@ -19,6 +19,7 @@ import { PEER_PORT } from './hosts.js'
  * @property {(key: string, value: string) => Promise<unknown>} putAside through another connection
  * @property {(host: Host) => void} [connectAside] where that begins, if its client can find the president itself
  * @property {(president: Host, member: Host) => void} [route] tells a client that finds no member itself which to use
+ * @property {(host: Host) => unknown} moveWriter the next puts go to this host, and may go on to others if it fails
  * @property {AbortSignal} [lock] the signal of a lock that a third client holds
  * @property {() => Promise<Host | undefined>} president
  * @property {() => number} elections how many were won so far
@@ -40,16 +41,22 @@ export async function startPaxon(hosts, folder, clone) {
   const { urls: at, access } = served
   const { Citizen } = await libraryOf(clone)
   const [writer, holder] = [1, 2].map(() => new Citizen({ at, ...access }))
-  let another
+  let [putter, another] = [writer]
   function through(host, use) {
     const citizen = new Citizen({ at: `wss://${addressOf(host)}`, learn: false, deadlineMs: PROBE_MS, ...access })
     return use(citizen).finally(() => citizen.close())
   }
   return {
-    put: (key, value) => writer.put(key, value),
+    put: (key, value) => putter.put(key, value),
     putAside: (key, value) => another.put(key, value),
     connectAside(host) {
       another = new Citizen({ at: `wss://${addressOf(host)}`, ...access })
+    },
+    async moveWriter(host) {
+      const first = `wss://${addressOf(host)}`
+      const moved = new Citizen({ at: [first, ...at.filter((url) => url !== first)], spread: false, ...access })
+      await moved.put('first', '')
+      putter = moved
     },
     lock: (await holder.acquire('gray')).signal,
     president: () => writer.status().then(({ president }) => hosts.find(({ name }) => name === president)),
@@ -95,12 +102,15 @@ export function startEtcd(hosts, folder, program) {
     JSON.parse(await request(`${clientUrl(host)}/v3/${path}`, { body, ms, ca }))
   const putAt = (host, key, value, ms) => call(host, 'kv/put', { key: btoa(key), value: btoa(value) }, ms)
   let [leader, member] = hosts
+  let mayMove = false
   return {
     // etcd drops a proposal that cannot reach the leader, so the client has to try again.
     async put(key, value) {
       const end = Date.now() + DEADLINE_MS
       for (let ms = 1_000; Date.now() < end; ms *= 2) {
-        if (await succeeds(putAt(member, key, value, Math.max(1, Math.min(ms, end - Date.now()))))) return
+        const tried = member
+        if (await succeeds(putAt(tried, key, value, Math.max(1, Math.min(ms, end - Date.now()))))) return
+        if (mayMove && member === tried) member = hosts[(hosts.indexOf(tried) + 1) % hosts.length]
         await sleep(100)
       }
       throw new Error('The put has reached its deadline.')
@@ -109,6 +119,10 @@ export function startEtcd(hosts, folder, program) {
     route(president, host) {
       leader = president
       member = host
+    },
+    moveWriter(host) {
+      member = host
+      mayMove = true
     },
     async president() {
       const statuses = await Promise.all(hosts.map((host) => call(host, 'maintenance/status', {})))

@@ -38,6 +38,7 @@ async function runTrial({ fault: name, etcd, clone, limit, folder }) {
   await system.putAside('first', '')
   await fault.prepare?.(scene)
   if (!fault.usesPresident) system.route?.(president, scene.last)
+  if (fault.writerAt) await system.moveWriter(scene[fault.writerAt])
   const figures = await measure(fault, scene, system, limit)
 
   await mendAll(hosts, clients)
