@@ -200,7 +200,7 @@ export const PAST_FAULTS = [
     name: 'restore-other-cluster',
     fix: 'e4bbd68b',
     harm: 'loses data',
-    edit: ['deploy/kubernetes/restore.sh', 'each.equals(key))) ? 0 : 1)', 'each.equals(key))) ? 0 : 0)'],
+    edit: ['deploy/kubernetes/restore.sh', 'isSame ? 0 : 1', 'isSame ? 0 : 0'],
     test: ['checks/restore-script.heavy.test.ts', 'the charter of another cluster'],
   },
 ]

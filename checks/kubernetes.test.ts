@@ -21,7 +21,8 @@ const inRunbook = (start: string) => new RegExp(`\`(kubectl ${start}[^\`]*)\``).
  * `scale up` in its place, a controller starts the priests meanwhile.
  */
 const KUBECTL = `#!/usr/bin/env bash
-real() { PATH=$REAL_PATH kubectl "$@"; }
+where=(); while [[ $1 == --* ]]; do where+=("$1"); shift; done
+real() { PATH=$REAL_PATH kubectl "\${where[@]}" "$@"; }
 [[ $1 == exec ]] || { real "$@"; exit; }
 [[ $CUT != 'scale up' ]] || real scale statefulset parliament --replicas=3 >&2
 shift; [[ $1 == -i ]] && shift

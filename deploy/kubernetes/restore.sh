@@ -32,6 +32,15 @@ trap 'exit 130' INT TERM
 
 field() { kubectl get statefulset parliament -o "jsonpath={$1}"; }
 
+# Another terminal may switch the context or its namespace meanwhile, so each call names both. A pod has no context.
+context=$(command kubectl config current-context 2>/dev/null || true)
+where=(${context:+"--context=$context"})
+kubectl() { command kubectl ${where[@]+"${where[@]}"} "$@"; }
+namespace=$(field .metadata.namespace)
+where+=("--namespace=$namespace")
+target="context ${context:-(none)}, namespace $namespace"
+line="kubectl$(printf ' %q' "${where[@]}")"
+
 # Starts a pod with the image, the user and the restrictions of a priest, and with this volume at /data.
 open_volume() {
   has_pod=true
@@ -65,23 +74,33 @@ if [[ $1 == --fetch ]]; then
 fi
 
 charter=${PARLIAMENT_CHARTER:-charter}
-namespace=$(field .metadata.namespace)
-# In a pod, kubectl has no context.
-target="context $(kubectl config current-context 2>/dev/null || echo '(none)'), namespace $namespace"
 parliament restore "$@" --charter "$charter" --dir "$work/restored" --json | tee "$work/backup.json"
 tar -C "$work" -czf "$work/restored.tgz" restored
 
-# The priests have the same names in every cluster, so only the authority tells staging from production.
+# The priests have the same names in every cluster, so only the charter's own authority tells staging from production.
+# That is the one whose key it has, since ca.crt may also have others that both trust. The Secret only passes a pipe.
 secret=$(field '.spec.template.spec.volumes[?(@.name=="charter")].secret.secretName')
-kubectl get secret "$secret" -o 'jsonpath={.data.ca\.crt}' >"$work/theirs"
-node -e '
-  const [, ours, theirs] = process.argv
-  const keysIn = (text) => (text.match(/-+BEGIN CERTIFICATE-+[^-]+-+END CERTIFICATE-+/g) ?? [])
-    .map((pem) => new crypto.X509Certificate(pem).publicKey)
-  const known = keysIn(atob(fs.readFileSync(theirs, "utf8")))
-  process.exit(keysIn(fs.readFileSync(ours, "utf8")).some((key) => known.some((each) => each.equals(key))) ? 0 : 1)
-' "$charter/ca.crt" "$work/theirs" ||
-  fail "$charter is not the charter of the parliament in $target: it shares no authority with the Secret $secret. \
+kubectl get secret "$secret" -o json | node -e '
+  // The message of an error could quote the Secret, so none is printed.
+  const orNull = (read) => { try { return read() } catch { return null } }
+  const data = orNull(() => JSON.parse(fs.readFileSync(0)).data)
+  const [ours, theirs] = [
+    (name) => fs.readFileSync(path.join(process.argv[1], name), "utf8"),
+    (name) => Buffer.from(data[name], "base64").toString(),
+  ].map((read) => {
+    const textOf = (name) => orNull(() => read(name).trim())
+    const keyIn = (name) => orNull(() => crypto.createPublicKey(textOf(name))) ?? []
+    const keys = ["ca.key", "ca.key.new"].flatMap(keyIn)
+    // Step 3 of a rotation overwrites the old key, and a copy may have no key. "init" has written the first certificate.
+    const lacksKey = keys.length === 0 || (keys.length === 1 && textOf("ca.crt.new") !== null)
+    return { keys, own: [...keys, ...(lacksKey ? ["ca.crt", "ca.crt.new"].flatMap(keyIn) : [])], secret: textOf("secret") }
+  })
+  const owns = (one, other) => one.keys.some((key) => other.own.some((each) => each.equals(key)))
+  const hasKeys = ours.keys.length + theirs.keys.length > 0
+  const isSame = hasKeys ? owns(ours, theirs) || owns(theirs, ours) : ours.secret && ours.secret === theirs.secret
+  process.exit(isSame ? 0 : 1)
+' -- "$charter" ||
+  fail "$charter is not the charter of the parliament in $target: it shares no authority of its own with the Secret $secret. \
 Point kubectl at the cluster that you mean, or use the charter of this one"
 
 replicas=$(field .spec.replicas)
@@ -111,7 +130,7 @@ fi
 state='Keep the priests stopped.'
 kubectl scale statefulset parliament --replicas=0
 kubectl wait --for=delete --timeout=5m pod -l app=parliament,part=priest ||
-  fail 'a priest may still run. If its node is dead, see to it that the machine is off, and run "kubectl delete node NAME"'
+  fail "a priest may still run. If its node is dead, see to it that the machine is off, and run: $line delete node NAME"
 for ((n = 0; n < count; n++)); do
   [[ $(field .spec.replicas) == 0 ]] || fail 'something has scaled the priests up again: suspend your GitOps controller'
   open_volume "data-parliament-$n"
@@ -121,4 +140,4 @@ for ((n = 0; n < count; n++)); do
 done
 close_volume
 kubectl scale statefulset parliament --replicas="$count"
-echo 'Once the pods run, check them with: kubectl exec parliament-0 -- parliament health --wait 5m'
+echo "Once the pods run, check them with: $line exec parliament-0 -- parliament health --wait 5m"
