@@ -106,8 +106,9 @@ async function operate(machines, follow) {
   await command(A, 'put', 'flags/dark', 'first')
   await follow('Back up 1')
   const { decree } = JSON.parse(await command(A, 'delete', 'flags/dark', '--json'))
-  match(await follow('Get deleted keys back 1'), new RegExp(`^${decree}\t.*deleted`, 'm'))
-  match(await follow('Get deleted keys back 2', { DECREE: decree }), /wrote 1 key/)
+  const undone = await follow('Get deleted keys back 1', { DECREE: decree })
+  match(undone, new RegExp(`^${decree}\t.*deleted`, 'm'))
+  match(undone, /wrote 1 key/)
 
   await command(A, 'put', 'flags/dark', 'a mistake')
   match(await follow('Choose the backup 1'), /^\/backups\/extra\/parliament-/m)

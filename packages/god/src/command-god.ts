@@ -95,7 +95,7 @@ function sendCommand(
   leftMs: number,
   { resolve, reject }: { readonly resolve: () => void; readonly reject: (error: ParliamentError) => void },
 ): void {
-  const unknown = (why: string) => reject(new ParliamentError('OUTCOME_UNKNOWN', `god ${why}: see parliament status`))
+  const unknown = (why: string) => reject(new ParliamentError('OUTCOME_UNKNOWN', `god ${why}: see "parliament status"`))
   const cancelTimeout = clock.after(leftMs, () => {
     unknown(`did not say within ${deadlineMs} ms whether "${command}" was done`)
     connection.terminate()

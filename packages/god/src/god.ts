@@ -294,7 +294,10 @@ export class God {
     const { dismissMs } = this.times
     if (await waitUntil(clock, dismissMs, DISMISS_POLL_MS, () => this.links.size === 0)) return
     const left = this.connected.join(', ')
-    throw new ParliamentError('OUTCOME_UNKNOWN', `${left} did not leave within ${dismissMs} ms: see parliament status`)
+    throw new ParliamentError(
+      'OUTCOME_UNKNOWN',
+      `${left} did not leave within ${dismissMs} ms: see "parliament status"`,
+    )
   }
 
   /** Ends god. The priests go on without it. */
@@ -666,7 +669,7 @@ class PresenceRequests {
 
   request(name: Name, what: 'absent' | 'present', answer: PresenceAnswer): void {
     const connection = this.connectionOf(name)
-    if (connection === undefined) return answer(`no priest ${name} is connected to god: see parliament status`)
+    if (connection === undefined) return answer(`no priest ${name} is connected to god: see "parliament status"`)
     const cancelTimeout = this.clock.after(this.answerMs, () => {
       this.pending.delete(request)
       answer(`${name} did not answer within ${this.answerMs} ms: see its log`, true)

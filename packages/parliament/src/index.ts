@@ -17,6 +17,7 @@ export async function run(argv: readonly string[]): Promise<number> {
   // Arguments may be secrets, so only the name of a command is taken.
   const names = COMMANDS.map(commandName)
   runningCommand.name = ['parliament', ...argv.filter((word) => names.includes(word)).slice(0, 1)].join(' ')
+  runningCommand.reach = {}
   try {
     const plain = await plainCall(argv)
     if (plain !== null) return await runCommand(plain.command, plain.flags, plain.args, plain.program)

@@ -1,6 +1,8 @@
 import { ParliamentError } from '@paxon/wire'
 import type { Command } from './define-command.js'
 import { warn } from './output/print-and-exit-codes.js'
+import { runningCommand } from './running-command.js'
+import { reachingFlags } from './settings/reaching-flags.js'
 import { resolveSettings } from './settings/settings.js'
 import { variableWarnings } from './settings/variables.js'
 
@@ -37,6 +39,8 @@ export async function runCommand(
     Object.assign(resolved.values, await supply?.(value, resolved))
   }
   for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
+  // For other commands, such as `serve`, the same flags mean something else.
+  if ('url' in resolved.values || command.usage === 'found') runningCommand.reach = reachingFlags(flags, resolved)
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]
     return arg === undefined ? [] : [[name, arg] as const]

@@ -1,2 +1,9 @@
-/** What the connections of this process call themselves at the priests, such as `parliament lock`. */
-export const runningCommand = { name: 'parliament' }
+import type { ShellFlags } from '@paxon/wire'
+
+/** The command that this process runs. */
+export const runningCommand = {
+  /** What its connections call themselves at the priests, such as `parliament lock`. */
+  name: 'parliament',
+  /** The flags with which another command reaches the same parliament. */
+  reach: {} as ShellFlags,
+}

@@ -1,7 +1,12 @@
+import { readFileSync, rmSync } from 'node:fs'
+import { OwnWrites } from '@paxon/citizen'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 import { forCommandLine } from '../src/output/advice.js'
+import { undoLine } from '../src/output/undo-line.js'
+import { runningCommand } from '../src/running-command.js'
 import { noPriestFound } from '../src/settings/priests.js'
+import { reachingFlags } from '../src/settings/reaching-flags.js'
 
 test('an error names an option to a program, and the flag for it on the command line', async () => {
   const island = await Island.founded('alpha')
@@ -28,4 +33,26 @@ test('a step in the place of the options, and a value that is no text, are refus
   await expect(citizen.put('a', object)).rejects.toThrow('json()')
   await expect(citizen.cas('a', { ifAbsent: true, to: object })).rejects.toThrow('json()')
   await expect(citizen.put(object, 'a')).rejects.toThrow(/must be a string\.$/)
+})
+
+test('no flag of a line has the secret of a URL, and the lines that a library names get the flags too', () => {
+  const values = { url: { at: ['wss://a:1'], secret: 'hush' }, at: ['wss://a:1'], charter: null }
+  const messageFor = (flags: Record<string, string[]>, url: string) => {
+    runningCommand.reach = reachingFlags(flags, { values, origins: { url } })
+    return forCommandLine('see "parliament status"')
+  }
+  expect(messageFor({}, 'PARLIAMENT_URL')).toBe('see "parliament status --at wss://a:1"')
+  expect(messageFor({ config: ['a.json'] }, 'url in a.json')).toBe('see "parliament status --config a.json"')
+  expect(messageFor({ url: ['paxon://:hush@a:1'] }, '--url')).toBe('see "parliament status --url URL"')
+  runningCommand.reach = {}
+})
+
+test('a long list of decrees goes into a file', () => {
+  const own = new OwnWrites()
+  own.decrees.push(9, 5, 7, 6)
+  expect(undoLine({ prefix: '' }, own)).toBe('parliament undo --all --decrees 5-7,9')
+  for (let decree = 11; decree < 1_000; decree += 2) own.decrees.push(decree)
+  const [, file = ''] = /^parliament undo a --decrees-file (\S+)$/.exec(undoLine({ key: 'a' }, own) ?? '') ?? []
+  expect(readFileSync(file, 'utf8')).toMatch(/^5-7,9,11,.*,999\n$/)
+  rmSync(file)
 })

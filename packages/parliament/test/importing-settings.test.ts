@@ -92,7 +92,7 @@ test.each([
   ['app.yaml', '# why\n---\na: 1\n---\n# none\n---\na: 3\nb: |\n  ---\n', '---\n'],
   ['app.properties', 'a=1\r\n#---\r\n#----\r\n!--- \r\na=3\r\nb=\\\r\n#---\r\n', '#---'],
 ])('--document chooses one of those in %s, where an empty one counts', async (name, text, b) => {
-  const keysOf = async (document: number) => (await read(text, name, { document })).keys
+  const keysOf = async (document: number) => (await read(text, name, { documents: new Set([document]) })).keys
   expect([await keysOf(1), await keysOf(2), await keysOf(3)]).toEqual([{ a: '1' }, {}, { a: '3', b }])
   await expect(keysOf(4)).rejects.toThrow(/no document 4.* 3/)
 })
@@ -100,8 +100,62 @@ test.each([
 test('the documents of a properties file are read as one, with a note; other formats have none', async () => {
   const notes = [expect.stringContaining('--document')]
   expect(await read('a=1\n#---\na=2', 'app.properties')).toEqual({ keys: { a: '2' }, notes })
-  await expect(read('a=1', 'app.env', { document: 1 })).rejects.toThrow(/--document/)
+  await expect(read('a=1', 'app.env', { documents: new Set([1]) })).rejects.toThrow(/--document/)
 })
+
+const choosing = (...numbers: number[]) => ({ documents: new Set(numbers), isSync: true })
+const PROFILE = 'spring.config.activate.on-profile'
+const SHARED = 'time=5s\nhosts[0].name=a\nhosts[1].name=b\nports=1,2\ntags[0]=x\n'
+const PROFILES = `#---\n${PROFILE}=dev\nfake=true\n#---\n${PROFILE}=prod\nhosts[0].ip=c\nports[0]=3\ntags=\n`
+
+test('later documents are laid over earlier ones, where a list replaces a list', async () => {
+  const notes = [expect.stringMatching(/left out document 2 of 3$/)]
+  expect(await read(SHARED + PROFILES, 'app.properties', choosing(1, 3))).toEqual({
+    keys: { time: '5s', [PROFILE]: 'prod', 'hosts[0].ip': 'c', 'ports[0]': '3', tags: '' },
+    notes,
+  })
+  const yaml =
+    'db: {a: 1, b: 2}\nl: [{x: 1, y: [2]}, 3]\nm: [1]\nn: 1\n---\nz: 1\n---\ndb: {b: 3}\nl: [{y: [4]}]\nm: []\nn:'
+  expect(await read(yaml, 'app.yaml', choosing(1, 3))).toEqual({
+    keys: { 'db/a': '1', 'db/b': '3', 'l/0/y/0': '4' },
+    notes: [...notes, expect.stringContaining('skipped')],
+  })
+})
+
+test.each([
+  ['app.properties', SHARED + PROFILES],
+  ['app.yaml', 'a: 1\n---\nspring.profiles: dev\n---\nspring: {config.activate: {on-profile: [prod]}}'],
+])('a profile alone of %s is read with a note on the shared settings', async (name, text) => {
+  expect((await read(text, name, choosing(3))).notes).toEqual([expect.stringMatching(/1, 2 of 3.*--document 1,3 /)])
+})
+
+test('a sync does not mix profiles unasked, and a plain import warns of it', async () => {
+  await expect(read(SHARED + PROFILES, 'app.properties', { isSync: true })).rejects.toThrow(/2, 3.*--document 1,3$/)
+  expect(await read(SHARED + PROFILES, 'app.properties')).toMatchObject({
+    keys: { fake: 'true', 'hosts[1].name': 'b' },
+    notes: [expect.stringContaining('warning')],
+  })
+  expect((await read('a=1\n#---\nb=2', 'app.properties', { isSync: true })).keys).toEqual({ a: '1', b: '2' })
+})
+
+test.each([
+  ['# Shop\r\n#---\r\na=1\r\n#---\r\nb=2\r\n#---\r\nc=3', 3, 2],
+  ['a=1\n# dev\n#---\nb=2', 1, 3],
+  ['a=1\n#---\n\n# dev\nb=2', 2, 2],
+  ['#---\na=1\n#---\nb=2', 2, 1],
+  ['a=1\n#---\n#---\nb=2', 2, 2],
+])('in %j, Spring has another document %d, because of line %d', async (text, number, line) => {
+  await expect(read(text, 'app.properties', choosing(number))).rejects.toThrow(`line ${line}`)
+  const { notes } = await read(text, 'app.properties', { documents: new Set([number]) })
+  expect(notes.at(-1)).toContain('Spring does not count')
+})
+
+test.each(['a=1\n# why\n\n#---\nb=2', 'a=1\n! why\n#---\nb=2', 'a=1\n#---\nb=2\n#---\nc=3\n# why\n#---\nd=4'])(
+  'in %j, Spring has the same document 2',
+  async (text) => {
+    expect((await read(text, 'app.properties', choosing(2))).keys).toEqual({ b: '2' })
+  },
+)
 
 const doubling = (first: string, next: (alias: string) => string) =>
   Array.from({ length: 28 }, (_, i) => `a${i}: &a${i} ${i === 0 ? first : next(`*a${i - 1}`)}`).join('\n')

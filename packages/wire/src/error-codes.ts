@@ -123,9 +123,11 @@ export const hideCredentials = (given: string): string => showInvisible(withoutC
 /** Hides each URL of a parliament in a text, also one that is cut off before its `@`, or was taken for a path. */
 export const withoutUrls = (text: string): string => text.replace(/paxon:[/\\]{1,2}\w[^\s"']*/gi, 'paxon://********')
 
-function withoutCredentials(text: string): string {
+/** @param isAddress otherwise it may be a key such as `users/ada@example.org`, and needs `//` or `NAME:` to be one */
+function withoutCredentials(text: string, isAddress = true): string {
   const given = withoutUrls(text)
-  const at = given.lastIndexOf('@')
+  const sign = given.lastIndexOf('@')
+  const at = isAddress || /^[^/:]*:|\/\//.test(given.slice(0, Math.max(0, sign))) ? sign : -1
   const slashes = given.indexOf('//')
   const scheme = slashes >= 0 && slashes < at ? given.slice(0, slashes + 2) : ''
   const withoutUser = at < 0 ? given : `${scheme}********${given.slice(at)}`
@@ -140,13 +142,6 @@ export const showInvisible = (text: string): string =>
 const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Cs}\p{DI}\p{Z}]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
-/**
- * A word of a command that a person may copy from a message into a shell.
- * @example shellWord('./my island') // → "'./my island'"
- */
-export const shellWord = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`
-
 /** How much of a text an error shows. */
 const SHOWN_CHARS_MAX = 60
 
@@ -154,7 +149,7 @@ const SHOWN_CHARS_MAX = 60
 export function quoted(text: string): string {
   // The sign that marks a password stands behind it, so all of the text is searched. Escapes cost more, and wait for
   // the cut, which leaves room for a character of two halves.
-  const beginning = showInvisible(withoutCredentials(text).slice(0, SHOWN_CHARS_MAX + 1))
+  const beginning = showInvisible(withoutCredentials(text, false).slice(0, SHOWN_CHARS_MAX + 1))
   return `"${beginning.slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
 }
 

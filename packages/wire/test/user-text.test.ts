@@ -1,4 +1,15 @@
-import { cleanText, fileJson, fileText, hideCredentials, listOf, shellWord } from '../src/index.js'
+import { execFileSync } from 'node:child_process'
+import {
+  cleanText,
+  commandLine,
+  fileJson,
+  fileText,
+  hideCredentials,
+  listOf,
+  quoted,
+  shellWord,
+  showInvisible,
+} from '../src/index.js'
 
 const utf16 = (text: string) => Buffer.from(text, 'utf16le')
 
@@ -48,6 +59,27 @@ test('a file that is not JSON is refused with the line of the mistake', () => {
 test('errors show characters that cannot be seen, and no password', () => {
   expect(hideCredentials('ws://me:pw@alpha:1\r\n')).toBe('ws://********@alpha:1\\r\\n')
   expect(hideCredentials('a b\u00A0\u200B\uD83D🏛')).toBe('a b\\u{a0}\\u{200b}\\u{d83d}🏛')
+})
+
+test('a key with a mail address is quoted whole, and an address without its password', () => {
+  expect(['users/ada@example.org', 'ada@example.org', 'me:p/w@alpha', 'a ws://me@alpha'].map(quoted)).toEqual([
+    '"users/ada@example.org"',
+    '"ada@example.org"',
+    '"********@alpha"',
+    '"a ws://********@alpha"',
+  ])
+})
+
+test.each([
+  ['sh', ['', "it's $HOME", '=ls', '~', '*', '`id`', 'a\nb', '-\t%s\\n"!\'', '\u001b[2J', 'grün\u00a0🏛', 'a\r']],
+  ['bash', ['a\n\n', '\n']],
+])('%s gets each word of a line as it was meant', (shell, words) => {
+  const line = commandLine('undo', words, { at: ['a b', '-c'], prefix: true, all: false, dir: null })
+  expect(showInvisible(line)).toBe(line)
+  const got = execFileSync(shell, ['-c', `parliament() { printf '%s\\0' "$@"; }; ${line}`], { encoding: 'utf8' })
+  const flags = ['--at', 'a b', '--at=-c', '--prefix']
+  const expected = shell === 'sh' ? [...flags, '--', ...words] : [...words, ...flags]
+  expect(got.split('\0')).toEqual(['undo', ...expected, ''])
 })
 
 test('a word of a command can be copied into a shell', () => {

@@ -3,6 +3,7 @@ import {
   type Got,
   type HistoryChange,
   type HistoryReach,
+  isInOneBurst,
   ParliamentError,
   type Span,
 } from '@paxon/citizen'
@@ -73,21 +74,9 @@ export async function readFolderPast(
   return { ...kept.result, reach: await history.reach() }
 }
 
-/** Changes of one author with less time between them may be parts of one import or deletion. */
-const BURST_SECONDS = 2
-
-/** Only for short differences, so each month may have 31 days. NaN without a date. */
-function secondsOf(change: HistoryChange | undefined): number {
-  const [year, month = 0, day = 0, hour = 0, minute = 0, second = 0] = change?.time?.split(/[-T:Z]/).map(Number) ?? []
-  return ((((Number(year) * 12 + month) * 31 + day) * 24 + hour) * 60 + minute) * 60 + second
-}
-
 /** The decrees that have come in quick succession with the change at this place. */
 export function burstAround({ changes }: Past, place: number): Span {
-  const isClose = (at: number) => {
-    const [later, earlier] = [changes[at], changes[at + 1]]
-    return later?.who === earlier?.who && secondsOf(later) - secondsOf(earlier) < BURST_SECONDS
-  }
+  const isClose = (at: number) => isInOneBurst(changes[at + 1], changes[at])
   let [latest, oldest] = [place, place]
   while (isClose(latest - 1)) latest--
   while (isClose(oldest)) oldest++

@@ -4,6 +4,7 @@ import { badRequest, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { needsAttaching } from '../calls/body-forms.js'
 import { checkKeys, checkText, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
+import { type NotingOptions, OWN_WRITES } from '../plans/own-writes.js'
 import { refuseLock, type WriteOptions } from './fence.js'
 import { transact } from './transactions.js'
 import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.js'
@@ -53,10 +54,10 @@ export async function writeAll(
   calls: LawCalls,
   entries: Pairs,
   condition: Condition | null,
-  options?: PutAllOptions,
+  options?: PutAllOptions & NotingOptions,
 ): Promise<PutAll & { readonly skipped: number }> {
   const { fence } = termsOf('putAll', options)
-  const { onProgress = () => {} } = options ?? {}
+  const { onProgress = () => {}, [OWN_WRITES]: own } = options ?? {}
   if (typeof onProgress !== 'function')
     throw badRequest(`onProgress is ${nameValue(onProgress)}: it must be a function.`)
   const writeOf = (key: string, text: string): Write => ({
@@ -83,10 +84,12 @@ export async function writeAll(
     try {
       const { ok, decree } = await tryWrite(calls, writeOf(key, value), limits)
       if (ok) result.decree = Math.max(result.decree, decree)
+      if (ok) own?.decrees.push(decree)
       result[ok ? 'written' : 'skipped'] += 1
       onProgress(result.written + result.skipped)
     } catch (error) {
       failures.push(error)
+      if (isUnknown(error)) own?.unknown.push({ key })
     }
     underWay.writes -= 1
     underWay.chars -= chars
@@ -102,8 +105,7 @@ export async function writeAll(
   }
   while (underWay.writes > 0) await nextEnd()
   if (failures.length === 0) return result
-  const isUnknown = failures.some((error) => error instanceof ParliamentError && error.outcome === 'unknown')
-  if (result.written === 0 && !isUnknown) throw failures[0]
+  if (result.written === 0 && !failures.some(isUnknown)) throw failures[0]
   throw halfway(failures[0], `At least ${result.written} of the ${all.size} keys are written`)
 }
 
@@ -144,13 +146,18 @@ function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) =>
 }
 
 /** Deletes keys with a prefix until a decree leaves none. */
-export async function deletePrefix(calls: LawCalls, prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
+export async function deletePrefix(
+  calls: LawCalls,
+  prefix: string,
+  options?: WriteOptions & NotingOptions,
+): Promise<PrefixDeleted> {
   const { lock } = termsOf('deletePrefix', options).fence
   checkText('prefix', prefix)
   checkKeys('the prefix', { prefix }, ['prefix'])
   if (prefix === '')
     throw badRequest('prefix is empty, which would delete all keys: see whether a variable is not set.')
   const steps = [{ deletePrefix: prefix }] as const
+  const own = options?.[OWN_WRITES]
   let deleted = 0
   try {
     for (;;) {
@@ -160,12 +167,16 @@ export async function deletePrefix(calls: LawCalls, prefix: string, options?: Wr
         { ...limitsIn(options), lock },
       )
       deleted += results[0].deleted
+      if (results[0].deleted > 0) own?.decrees.push(decree)
       if (!results[0].more) return { decree, deleted }
     }
   } catch (error) {
+    if (isUnknown(error)) own?.unknown.push({ prefix })
     throw deleted === 0 ? error : halfway(error, `At least ${deleted} keys are deleted`)
   }
 }
+
+const isUnknown = (error: unknown): boolean => error instanceof ParliamentError && error.outcome === 'unknown'
 
 /** Gives the error the outcome `unknown`, since `none` would say that no key has changed. */
 const halfway = (error: unknown, done: string): unknown =>

@@ -246,6 +246,10 @@ async function note(name: string, result: unknown, write: (note: string) => Prom
   })
 }
 
+/** Whether `runOnce` has written this. */
+export const isNote = (key: string, value: string): boolean =>
+  key.startsWith(PREFIX) && (value.startsWith(DONE) || value === RESERVED || Object.hasOwn(WITHOUT_RESULT, value))
+
 function resultIn<T>(name: string, note: string): RanOnce<T> {
   if (Object.hasOwn(WITHOUT_RESULT, note)) {
     const [code, why] = WITHOUT_RESULT[note as keyof typeof WITHOUT_RESULT]

@@ -2,6 +2,8 @@ import { EXPIRY_LEVEL, FIRST_LEVEL } from '@paxon/law'
 import { badRequest } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import type { Got } from '../keys/results.js'
+import { progressIn } from '../lasting/backlog.js'
+import { isNote } from '../locks/run-once.js'
 
 // A plan says how keys become equal to a wanted state. `import --sync`, `undo` and the console make one, show it, and
 // write it. These functions use only the public calls of a citizen.
@@ -26,6 +28,9 @@ export const LEFT_OUT = {
   wasExpiring: 'had a lease or a TTL',
   mayHaveBeenExpiring: 'may have had a lease or a TTL',
   changedLater: 'was changed later',
+  changedBetween: 'was changed by another decree in between',
+  cursor: 'is the cursor of a consumer',
+  note: 'is a note of runOnce',
 } as const
 
 export interface Plan {
@@ -35,17 +40,36 @@ export interface Plan {
   readonly leftOut: readonly { readonly key: string; readonly why: keyof typeof LEFT_OUT }[]
 }
 
-/** The first and the last of some decrees. */
-export interface Span {
-  readonly from: number
-  readonly to: number
-}
-
 export interface PlanOptions {
   readonly signal?: AbortSignal | undefined
 }
 
 export const isExpiring = ({ lease, ttlMs }: Got): boolean => lease !== undefined || ttlMs !== undefined
+
+export type ProgressKind = 'cursor' | 'note'
+
+/** No cursor is longer, even with quotation marks and its count. */
+const CURSOR_CHARS_MAX = 80
+
+/**
+ * Tells the keys in which programs note how far they are. If one is deleted or moved, work is skipped or done twice.
+ * @returns null for any other key
+ */
+export function progressKind(key: string, value: string | null): ProgressKind | null {
+  if (value === null) return null
+  if (isNote(key, value)) return 'note'
+  return value.length <= CURSOR_CHARS_MAX && progressIn(value) !== null ? 'cursor' : null
+}
+
+/** The longest text with which all these keys begin. It ends with a whole character. */
+export function commonPrefix(keys: Iterable<string>): string {
+  let common: string | undefined
+  for (const key of keys) {
+    common ??= key
+    while (!key.startsWith(common)) common = common.slice(0, -1)
+  }
+  return common?.replace(/[\uD800-\uDBFF]$/, '') ?? ''
+}
 
 /** So much is read together. */
 const GROUP_KEYS = 512

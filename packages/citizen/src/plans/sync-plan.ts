@@ -1,5 +1,13 @@
 import type { Citizen } from '../citizen.js'
-import { isExpiring, type Plan, type PlannedChange, type PlanOptions, readEach, type SeenKey } from './plan.js'
+import {
+  isExpiring,
+  type Plan,
+  type PlannedChange,
+  type PlanOptions,
+  progressKind,
+  readEach,
+  type SeenKey,
+} from './plan.js'
 
 /**
  * A key that has the wanted value is asked for its lease or TTL only to tell of it. That takes several times as long as
@@ -8,22 +16,29 @@ import { isExpiring, type Plan, type PlannedChange, type PlanOptions, readEach, 
 export const EQUAL_KEYS_READ_MAX = 10_000
 
 /**
- * Plans to make the permanent keys with a prefix equal to `wanted`.
- * @param wanted all of its keys begin with the prefix
+ * Plans to make the permanent keys with a prefix equal to the input. It leaves cursors and the notes of `runOnce`, both
+ * in the store and in the input.
+ * @param input all of its keys begin with the prefix
  */
 export async function planSync(
   citizen: Pick<Citizen, 'get' | 'page' | 'status'>,
   prefix: string,
-  wanted: ReadonlyMap<string, string>,
+  input: ReadonlyMap<string, string>,
   { signal }: PlanOptions = {},
 ): Promise<Plan> {
+  const leftOut = new Map<string, Plan['leftOut'][number]['why']>()
+  for (const [key, value] of input) {
+    const kind = progressKind(key, value)
+    if (kind !== null) leftOut.set(key, kind)
+  }
+  const wanted = leftOut.size === 0 ? input : new Map([...input].filter(([key]) => !leftOut.has(key)))
   const differing = new Map<string, number>()
   const unchanged: SeenKey[] = []
   for (let after: string | null | undefined; after !== null; ) {
     const { entries, next } = await citizen.page({ prefix }, { after, signal })
     for (const { key, value, version } of entries)
       if (value === wanted.get(key)) unchanged.push({ key, version })
-      else differing.set(key, value.length)
+      else if (!leftOut.has(key)) differing.set(key, value.length)
     after = next
   }
   const changes: PlannedChange[] = []
@@ -34,12 +49,12 @@ export async function planSync(
   }
   const equalToRead = unchanged.length <= EQUAL_KEYS_READ_MAX ? unchanged.splice(0) : []
   const lengths = [...differing, ...equalToRead.map(({ key }) => [key, wanted.get(key)?.length ?? 0] as const)]
-  const leftOut: Plan['leftOut'][number][] = []
   for await (const [key, got] of readEach(citizen, lengths, { signal })) {
     const [{ value: before, version }, after] = [got, wanted.get(key) ?? null]
-    if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
+    const why = isExpiring(got) ? 'expiring' : progressKind(key, before)
+    if (why !== null) leftOut.set(key, why)
     else if (before !== after) changes.push({ key, version, before, after })
     else if (before !== null) unchanged.push({ key, version })
   }
-  return { changes, unchanged, leftOut }
+  return { changes, unchanged, leftOut: Array.from(leftOut, ([key, why]) => ({ key, why })) }
 }

@@ -1,50 +1,70 @@
 import { badRequest, ParliamentError } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
+import type { HistoryChange } from '../watches/history.js'
 import type { PastEntry } from '../watches/past.js'
 import type { Watched } from '../watches/watch.js'
+import { joined, type Span } from './own-writes.js'
 import {
+  commonPrefix,
   isExpiring,
   type Plan,
   type PlannedChange,
   type PlanOptions,
+  type ProgressKind,
+  progressKind,
   readEach,
   type SeenKey,
-  type Span,
 } from './plan.js'
 
-/** A key that the span has changed. */
-interface Touched {
-  /** As the span has left it. Null: deleted. */
-  readonly value: string | null
-  /** Of the last value that is known. */
-  length: number
-  isChangedLater: boolean
-  /** As it was before the span. */
-  earlier?: PastEntry
+export interface UndoPlan extends Plan {
+  /** The first and the last change that it undoes; null if there is none. */
+  readonly ends: readonly [HistoryChange, HistoryChange] | null
 }
 
+/** A key that the given decrees have changed. */
+interface Touched {
+  /** The first of them that has changed it. */
+  readonly first: number
+  /** The last other decree that changed it before that one; 0 if none has since the given decrees began. */
+  readonly since: number
+  /** As they have left it. Null: deleted. */
+  value: string | null
+  /** Of the last value that is known. */
+  length: number
+  /** Another decree has changed it after `first`. */
+  isChangedLater: boolean
+  /** One of the given decrees has then changed it again. */
+  isChangedBetween: boolean
+  /** As it was just before `first`. Undefined: absent. */
+  earlier?: Pick<PastEntry, 'value' | 'lifetime'> | undefined
+}
+
+/** Each earlier state costs a priest a reading of its snapshot and of its ledger. */
+export const PAST_STATES_MAX = 32
+
 /**
- * Plans to put the keys that these decrees have changed back to what they were before the first of them.
+ * Plans to put each key that these decrees have changed back to what it was before the first of those changes. Over a
+ * prefix, it brings a cursor or a note of `runOnce` back as it was deleted, and otherwise leaves it.
  * @throws ParliamentError STATE_GONE if the history does not reach so far back; BAD_REQUEST if a decree has not passed
  */
 export async function planUndo(
   citizen: Pick<Citizen, 'get' | 'history' | 'past' | 'status'>,
   what: Watched,
-  span: Span,
+  decrees: Span | readonly Span[],
   { signal }: PlanOptions = {},
-): Promise<Plan> {
-  const touched = await touchedBy(citizen, what, span, signal).catch((cause: unknown) => {
+): Promise<UndoPlan> {
+  const spans = joined([decrees].flat())
+  const from = spans[0]?.from ?? 1
+  const { touched, moved, ends } = await touchedBy(citizen, what, spans, signal).catch((cause: unknown) => {
     if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
-    const message = `Decree ${span.from} is older than the history or the last restore, so it cannot be undone: take the keys from a backup.`
+    const message = `Decree ${from} is older than the history or the last restore, so it cannot be undone: take the keys from a backup.`
     throw new ParliamentError('STATE_GONE', message, 'none', { cause })
   })
-  for await (const entry of citizen.past(what, { before: span.from, signal })) {
-    const own = touched.get(entry.key)
-    if (own !== undefined) own.earlier = entry
-  }
+  await readEarlier(citizen, what, from, touched, signal)
   const changes: PlannedChange[] = []
   const unchanged: SeenKey[] = []
   const leftOut: Plan['leftOut'][number][] = []
+  for (const [key, why] of moved) if (!touched.has(key)) leftOut.push({ key, why })
   const lengths = [...touched].map(([key, { length }]) => [key, length] as const)
   for await (const [key, got] of readEach(citizen, lengths, { signal })) {
     const own = touched.get(key)
@@ -53,12 +73,13 @@ export async function planUndo(
     // A key that is back already counts as unchanged, so that an undo can be repeated after an interruption.
     if (before === after && lifetime === 'permanent' && !isExpiring(got)) unchanged.push({ key, version })
     else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
+    else if (own?.isChangedBetween) leftOut.push({ key, why: 'changedBetween' })
     else if (!isAsLeft(own, before)) leftOut.push({ key, why: 'changedLater' })
     else if (lifetime === 'unknown') leftOut.push({ key, why: 'mayHaveBeenExpiring' })
     else if (lifetime !== 'permanent') leftOut.push({ key, why: 'wasExpiring' })
     else changes.push({ key, version, before, after })
   }
-  return { changes, unchanged, leftOut }
+  return { changes, unchanged, leftOut, ends }
 }
 
 /**
@@ -69,16 +90,67 @@ const isAsLeft = (touched: Touched | undefined, value: string | null): boolean =
   touched?.value === value && (value !== null || !touched.isChangedLater)
 
 /** It reads on to the present, since no version tells that a deleted key was written and deleted again. */
-async function touchedBy(citizen: Pick<Citizen, 'history'>, what: Watched, { from, to }: Span, signal?: AbortSignal) {
+async function touchedBy(
+  citizen: Pick<Citizen, 'history'>,
+  what: Watched,
+  spans: readonly Span[],
+  signal?: AbortSignal,
+) {
   const touched = new Map<string, Touched>()
-  const history = citizen.history(what, { after: from - 1, signal })
-  for await (const { decree, key, value } of history) {
-    const length = value?.length ?? 0
-    const own = touched.get(key)
-    if (decree <= to) touched.set(key, { value, length, isChangedLater: false })
-    else if (own !== undefined) Object.assign(own, { length, isChangedLater: true })
+  /** The cursors and notes that the given decrees have written. Those writes count like those of other decrees. */
+  const moved = new Map<string, ProgressKind>()
+  const lastByOthers = new Map<string, number>()
+  let ends: UndoPlan['ends'] = null
+  let at = 0
+  const history = citizen.history(what, { after: (spans[0]?.from ?? 1) - 1, signal })
+  for await (const change of history) {
+    const { decree, key, value } = change
+    while (decree > (spans[at]?.to ?? decree)) at += 1
+    const isGiven = decree >= (spans[at]?.from ?? Number.POSITIVE_INFINITY)
+    const kind = isGiven && what.key === undefined ? progressKind(key, value) : null
+    if (kind !== null) {
+      moved.set(key, kind)
+      touched.delete(key)
+    }
+    const [own, length] = [touched.get(key), value?.length ?? 0]
+    if (isGiven && kind === null) {
+      ends = [ends?.[0] ?? change, change]
+      const [first, since] = [own?.first ?? decree, own?.since ?? lastByOthers.get(key) ?? 0]
+      const isChangedLater = own?.isChangedLater ?? false
+      touched.set(key, { first, since, value, length, isChangedLater, isChangedBetween: isChangedLater })
+    } else if (own !== undefined) Object.assign(own, { length, isChangedLater: true })
+    else if (at < spans.length) lastByOthers.set(key, decree)
   }
-  const { to: last } = await history.reach()
+  const [{ to: last }, to] = [await history.reach(), spans.at(-1)?.to ?? 0]
   if (to > last) throw badRequest(`Decree ${to} has not passed: the last one is ${last}.`)
-  return touched
+  return { touched, moved, ends }
+}
+
+/**
+ * Fills in `earlier`. The state before the first decree has it for most keys. What others have written since then must
+ * come from a later state, because the history does not tell whether it had a lease or a TTL.
+ */
+async function readEarlier(
+  citizen: Pick<Citizen, 'past'>,
+  what: Watched,
+  from: number,
+  touched: ReadonlyMap<string, Touched>,
+  signal?: AbortSignal,
+): Promise<void> {
+  const read = async (topic: Watched, before: number) => {
+    for await (const entry of citizen.past(topic, { before, signal })) {
+      const own = touched.get(entry.key)
+      if (own !== undefined && own.since < before && before <= own.first) own.earlier = entry
+    }
+  }
+  await read(what, from)
+  // The map has the keys in the order of `first`, so each state serves as many of them as possible.
+  let open = [...touched].filter(([, { since }]) => since > 0)
+  for (let states = 1; open[0] !== undefined && states < PAST_STATES_MAX; states++) {
+    const before = open[0][1].first
+    const keys = open.filter(([, { since }]) => since < before).map(([key]) => key)
+    await read(what.key === undefined ? { prefix: commonPrefix(keys) } : what, before)
+    open = open.filter(([, { since }]) => since >= before)
+  }
+  for (const [, own] of open) own.earlier = { value: '', lifetime: 'unknown' }
 }

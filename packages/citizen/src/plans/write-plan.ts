@@ -2,7 +2,8 @@ import { attachedTransaction, type Condition, TRANSACTION_SIZE_MAX } from '@paxo
 import { ParliamentError, quoted } from '@paxon/wire'
 import type { Citizen } from '../citizen.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
-import type { Plan, PlannedChange, PlanOptions, SeenKey, Span } from './plan.js'
+import type { OwnWrites, Span } from './own-writes.js'
+import type { Plan, PlannedChange, PlanOptions, SeenKey } from './plan.js'
 
 /** What one decree of a plan does. */
 export interface PlanPart {
@@ -24,18 +25,20 @@ export interface PlanWritten {
 export interface WritePlanOptions extends PlanOptions {
   /** Called after each decree, so that it has also told what is written if a later one fails. */
   readonly onProgress?: ((written: PlanWritten) => void) | undefined
+  /** Gets each decree that passes, and the keys of one whose outcome is unknown. */
+  readonly own?: OwnWrites | undefined
 }
 
 /**
  * Divides a plan into as few transactions as its order allows. Deletions come last, so that a reader never misses both
- * the old and the new name of a setting.
+ * the old and the new name of a setting. Values that shrink come first, and make room for the others.
  * @throws ParliamentError TOO_LARGE
  */
 export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
   const parts: { changes: PlannedChange[]; checks: SeenKey[]; bytes: number }[] = []
   const hasRoom = (part: (typeof parts)[number], items: number, bytes: number) =>
     part.changes.length + part.checks.length + items <= TRANSACTION_SIZE_MAX && part.bytes + bytes <= BODY_BYTES_MAX
-  for (const change of changes.toSorted((a, b) => Number(a.after === null) - Number(b.after === null))) {
+  for (const change of changes.toSorted((a, b) => placeOf(a) - placeOf(b))) {
     const bytes = bytesOf({ changes: [change], checks: [change] })
     if (bytes > BODY_BYTES_MAX)
       throw new ParliamentError(
@@ -61,6 +64,9 @@ export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
   return parts
 }
 
+const placeOf = ({ before, after }: PlannedChange): number =>
+  after === null ? 2 : after.length < (before?.length ?? 0) ? 0 : 1
+
 /**
  * Passes the parts one after the other, and stops at the first conflict.
  * @throws ParliamentError, with the outcome `unknown` if some keys may have changed
@@ -68,19 +74,24 @@ export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
 export async function writePlan(
   citizen: Pick<Citizen, 'get' | 'transact'>,
   parts: readonly PlanPart[],
-  { signal, onProgress }: WritePlanOptions = {},
+  { signal, onProgress, own }: WritePlanOptions = {},
 ): Promise<PlanWritten> {
   const changes: PlannedChange[] = []
   let decrees: Span | null = null
   let from: number | undefined
   for (const part of parts) {
     const { ok, decree } = await citizen.transact(transactionOf(part), { signal }).catch((cause: unknown) => {
-      if (changes.length === 0 || !(cause instanceof ParliamentError)) throw cause
-      const done = `At least ${changes.length} of the changes have passed, and the rest can be done by doing it again.`
+      if (!(cause instanceof ParliamentError)) throw cause
+      if (cause.outcome === 'unknown') own?.unknown.push(...part.changes.map(({ key }) => ({ key })))
+      if (changes.length === 0) throw cause
+      const isFinal = cause.code === 'REFUSED_BY_LAW' || cause.code === 'FORBIDDEN'
+      const rest = isFinal ? 'is refused: undo those, or remove the cause' : 'can be done by doing it again'
+      const done = `At least ${changes.length} of the changes have passed, and the rest ${rest}.`
       throw new ParliamentError(cause.code, `${done} ${cause.message}`, 'unknown', { cause })
     })
     if (!ok) return { changes, decrees, conflict: { key: await firstChanged(citizen, part.checks, signal) } }
     changes.push(...part.changes)
+    own?.decrees.push(decree)
     from ??= decree
     decrees = { from, to: decree }
     onProgress?.({ changes, decrees, conflict: null })

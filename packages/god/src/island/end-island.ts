@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import type { Clock } from '@paxon/messenger'
-import { ParliamentError } from '@paxon/wire'
+import { commandLine, ParliamentError } from '@paxon/wire'
 import { commandGod } from '../command-god.js'
 import { waitUntil } from '../wait.js'
 import { hasGod, pidOfGod } from './folders.js'
@@ -39,7 +39,7 @@ export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIsl
     )
   if (!hasGod(disk, dir)) {
     const island = new Island({ ...options, size: null, port: null, restarts: false, launch: null })
-    const late = `not all in ${dir} had ended within ${deadlineMs} ms: see "parliament status", or run "parliament down" again`
+    const late = `not all in ${dir} had ended within ${deadlineMs} ms: see "${commandLine('status', [], { dir })}", or run "${commandLine('down', [], { dir })}" again`
     return await withDeadline(island.endAll(RECONNECT_MS), clock, deadlineMs, late)
   }
   try {

@@ -1,7 +1,7 @@
 import { accessSync, constants, existsSync, mkdirSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Disk, lockedDescriptor, lockHolder } from '@paxon/ledger'
-import { ParliamentError, shellWord } from '@paxon/wire'
+import { commandLine, ParliamentError } from '@paxon/wire'
 
 type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder' | 'keepOutOfGit'>
 
@@ -25,7 +25,7 @@ export function lockIsland(disk: Locks, dir: string): () => void {
   if (unlock !== null) return unlock
   throw new ParliamentError(
     'USAGE',
-    `a parliament is already running in ${dir}: end it with "parliament down --dir ${shellWord(dir)}", or give another --dir`,
+    `a parliament is already running in ${dir}: end it with "${commandLine('down', [], { dir })}", or give another --dir`,
   )
 }
 

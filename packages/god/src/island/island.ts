@@ -2,7 +2,7 @@ import { join, resolve } from 'node:path'
 import type { Disk } from '@paxon/ledger'
 import type { Clock, Network } from '@paxon/messenger'
 import type { Founding, Name } from '@paxon/synod'
-import { KILL_AFTER_MS, ParliamentError, shellWord, stretch } from '@paxon/wire'
+import { commandLine, KILL_AFTER_MS, ParliamentError, shellWord, stretch } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { chamberPages, PRIEST_CHANGES, type PriestChange } from '../chamber-server.js'
 import { God } from '../god.js'
@@ -375,7 +375,7 @@ export class Island {
     else if (!staysOwn && port !== 0)
       throw new ParliamentError(
         'USAGE',
-        `god's port in ${this.dir} stays ${own} while priests are running there (${running.join(', ')}): leave out --port, or end them first with "parliament down --dir ${shellWord(this.dir)}"`,
+        `god's port in ${this.dir} stays ${own} while priests are running there (${running.join(', ')}): leave out --port, or end them first with "${commandLine('down', [], { dir: this.dir })}"`,
       )
   }
 

@@ -3,6 +3,7 @@ import { MEMORY_MAX_LEAST } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
+import { withUndoLine } from '../output/undo-line.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import {
@@ -131,7 +132,9 @@ const remove = writing({
 async function deletePrefix(values: Values<typeof citizenSettings>, prefix: string): Promise<Written> {
   if (prefix === '')
     throw new ParliamentError('USAGE', 'an empty prefix would delete all keys: see whether a variable is not set')
-  const { decree, deleted } = await asCitizen(values, (citizen, signal) => citizen.deletePrefix(prefix, { signal }))
+  const { decree, deleted } = await asCitizen(values, (citizen, signal) =>
+    withUndoLine({ prefix }, (noting) => citizen.deletePrefix(prefix, { signal, ...noting })),
+  )
   const line = `decree ${decree}: no key begins with ${shown(prefix)} any more, ${deleted} deleted`
   return { result: { decree, result: { deleted } }, line, ok: true }
 }

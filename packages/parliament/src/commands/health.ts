@@ -2,6 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Access, askPriest, type PriestAnswer } from '@paxon/god'
 import { type HealthReport, isAtWork, judgeHealth, ParliamentError, progressOf, type Trial } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { withReach } from '../output/advice.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
@@ -60,7 +61,7 @@ export const health = command({
     const look = () => examine(addresses, access, countdown(values.deadline), founders)
     const report = await (values.wait === null ? look() : untilAtWork(look, waitMs))
     if (addresses.guessed) sayGuessed()
-    print(json, report, report.text)
+    print(json, report, withReach(report.text))
     // Scripts expect one line, and find the sections in the JSON.
     if (!json && process.stderr.isTTY)
       for (const section of new Set([report, ...report.problems].flatMap(({ runbook }) => runbook ?? [])))

@@ -4,8 +4,9 @@ import type { Citizen } from '@paxon/citizen'
 import { BackupSource } from '@paxon/god'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
-import { countedPlaceOf, ParliamentError, quoted, shellWord } from '@paxon/wire'
+import { countedPlaceOf, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
@@ -71,7 +72,7 @@ const printFromPriest = (values: Values<typeof historySettings>, key: string, pr
     const { from, to, since } = await changes.reach()
     if (from > 1 && values.after === null)
       printNote(
-        `for a value that was written before decree ${from} and replaced since, run "parliament export ${withoutControls(shellWord(key))} --before DECREE" with the decree that has replaced it${values.prefix ? '' : '; that also prints longer keys which begin like this one'}`,
+        `for a value that was written before decree ${from} and replaced since, run "${advice('export', [key], { before: 'DECREE' })}" with the decree that has replaced it${values.prefix ? '' : '; that also prints longer keys which begin like this one'}`,
       )
     if (from > to) return `the history begins after decree ${from - 1}`
     return `the history has decrees ${from} to ${to}${since === null ? '' : `, since ${since}`}`

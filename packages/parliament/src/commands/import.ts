@@ -1,11 +1,13 @@
-import type { Citizen } from '@paxon/citizen'
+import { type Citizen, commonPrefix } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { putAbsent } from '../importing/put-absent.js'
 import { FORMATS, type Format, isPipe, readEntries } from '../importing/read-entries.js'
-import { isFolder, sync } from '../importing/sync.js'
+import { isFolder, isSetting, sync } from '../importing/sync.js'
+import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
+import { withUndoLine } from '../output/undo-line.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, readOrRefuse, type Settings, type Values, value } from '../settings/settings.js'
 import { oneOf, path, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
@@ -16,6 +18,11 @@ const settings = {
     default: null,
     isFlagOnly: true,
   }),
+  'strip-prefix': value<string | null>(
+    'a text to take from the beginning of each key first, such as the prefix of an export',
+    (given) => given,
+    { default: null, isFlagOnly: true },
+  ),
   format: value<Format | null>(
     'list (what list --json prints), object (JSON), yaml, env, properties, consul or etcd',
     oneOf(FORMATS),
@@ -33,9 +40,9 @@ const settings = {
       isFlagOnly: true,
     },
   ),
-  document: value<number | null>(
-    'which document of a YAML or .properties file to read, from 1',
-    wholeNumber(1, 1_000_000),
+  document: value<readonly number[] | null>(
+    'which document of a YAML or .properties file to read, from 1; with a list such as 1,3, later ones win',
+    documentsFrom,
     { default: null, isFlagOnly: true },
   ),
   sync: {
@@ -60,17 +67,17 @@ export const importKeys = command({
     ['import flags.json --dry-run', 'show what {"dark":"on"} would write'],
     ['import app.json --separator /', '{"db":{"port":80}} becomes the key db/port'],
     ['import shop.yaml --prefix shop/ --sync', 'at each deploy: afterwards shop/ has what the file has'],
+    ['import keys.jsonl --strip-prefix staging/ --prefix shop/ --sync', 'make shop/ equal to an export of staging/'],
     ['import < keys.jsonl', 'what list --json has printed, or consul kv export'],
     ['import keys.jsonl --if-absent', 'bring back deleted keys from an export, and overwrite nothing'],
   ],
-  run: async (call) => {
-    const { values, json } = call
-    const { file: given = '-' } = call.args
+  run: async ({ values, json, args: { file: given = '-' } }) => {
     const file = given === '-' ? null : readOrRefuse({ read: () => path(given) }, 'the file', [given])
     if (file === null && process.stdin.isTTY)
       throw new ParliamentError('USAGE', 'stdin is a terminal: name a file, or pipe the keys into the command')
     const { format, document } = values
     const prefix = partOfKeys('--prefix', values.prefix) ?? ''
+    const stripPrefix = partOfKeys('--strip-prefix', values['strip-prefix']) ?? ''
     const separator = partOfKeys('--separator', values.separator)
     if (separator !== null && format !== null && format !== 'object' && format !== 'yaml')
       throw new ParliamentError(
@@ -78,21 +85,34 @@ export const importKeys = command({
         `--separator is for a JSON object or YAML, not for --format ${format}: give one`,
       )
     checkSync(values, prefix, separator)
-    const entries = await readEntries(file, { format, prefix, separator, document, onNote: printNote })
-    noteDoubledPrefix(prefix, entries)
+    let isExport = false
+    const entries = await readEntries(file, {
+      ...{ format, prefix, stripPrefix, separator, documents: document && new Set(document), isSync: values.sync },
+      onNote: printNote,
+      onExport: () => {
+        isExport = true
+      },
+    })
+    const isDoubled = noteDoubledPrefix(prefix, entries)
     if (values.sync) {
-      if (entries.size === 0)
+      if (![...entries.keys()].some((key) => isSetting(key, entries)))
         throw new ParliamentError(
           'USAGE',
-          `nothing was written, since ${file ?? 'stdin'} has no keys: to delete all under the prefix, use "parliament delete --prefix"`,
+          `nothing was written, since ${file ?? 'stdin'} has no keys${entries.size === 0 ? '' : ' but cursors and notes'}; to delete all under the prefix: ${advice('delete', [prefix], { prefix: true })}`,
         )
+      const lineToStrip = (stripped: string) =>
+        advice('import', file === null ? [] : [file], {
+          ...{ 'strip-prefix': stripped, prefix, format, separator, document: document?.join(',') ?? null },
+          ...{ sync: true, yes: values.yes, 'dry-run': values['dry-run'], json },
+        })
       const wish = {
         prefix,
         entries,
         isPiped: isPipe(file),
         isDryRun: values['dry-run'],
         isConfirmed: values.yes,
-        call,
+        json,
+        lineToStrip: stripPrefix === '' && (isExport || isDoubled) ? lineToStrip : null,
       }
       return await asCitizen(values, (citizen, signal, onServed) => sync(citizen, wish, signal, onServed))
     }
@@ -109,9 +129,11 @@ export const importKeys = command({
         if (written === 1) onServed()
         show(`writing ${keys}: ${Math.floor((100 * written) / entries.size)} %`)
       }
-      const options = { signal, onProgress }
-      const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
-      const written = await writing.finally(() => show(''))
+      const written = await withUndoLine({ prefix: prefix || sharedPrefix(entries) }, (noting) => {
+        const options = { signal, onProgress, ...noting }
+        const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
+        return writing.finally(() => show(''))
+      })
       if (prefix !== '') await noteOtherKeys(citizen, prefix, entries, signal, isFolder(prefix, separator))
       return written
     })
@@ -122,6 +144,16 @@ export const importKeys = command({
     return EXIT.DONE
   },
 })
+
+function documentsFrom(text: string): number[] {
+  const numbers = text.split(',').map(wholeNumber(1, 1_000_000))
+  if (numbers.every((number, at) => number > (numbers[at - 1] ?? 0))) return numbers
+  throw new RangeError('name each document once, in the order of the file, as in 1,3')
+}
+
+/** An entry of the rights may not undo over all keys. This ends before any character that no argument can have. */
+const sharedPrefix = (entries: ReadonlyMap<string, string>): string =>
+  commonPrefix(entries.keys()).split(/[\p{Cc}\uFFFD]/u, 1)[0] ?? ''
 
 function checkSync(values: Values<typeof settings>, prefix: string, separator: string | null): void {
   const refusal = (message: string) => new ParliamentError('USAGE', message)
@@ -137,14 +169,15 @@ function checkSync(values: Values<typeof settings>, prefix: string, separator: s
     )
 }
 
-/** What `export` and `list` print has whole keys. */
-function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>): void {
+/** What `export` and `list` print has whole keys. @returns whether these have the prefix twice */
+function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>): boolean {
   const [first] = entries.keys()
-  if (prefix === '' || first === undefined) return
-  for (const key of entries.keys()) if (!key.startsWith(prefix, prefix.length)) return
+  if (prefix === '' || first === undefined) return false
+  for (const key of entries.keys()) if (!key.startsWith(prefix, prefix.length)) return false
   printNote(
-    `warning: all keys of the input have the prefix already, so they get it twice, as in ${quoted(first)}: if that is not meant, leave out --prefix and --sync`,
+    `warning: all keys of the input have the prefix already, so they get it twice, as in ${quoted(first)}: if that is not meant, give it as --strip-prefix too`,
   )
+  return true
 }
 
 /** `--prefix config` is mostly meant as `config/`. */

@@ -1,5 +1,5 @@
 import { isKeptOutOfGit } from '@paxon/ledger'
-import { shellWord } from '@paxon/wire'
+import { commandLine } from '@paxon/wire'
 import { manifestThatPacks } from '../charter/packing.js'
 import { writeCharter } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
@@ -49,7 +49,7 @@ export const init = command({
       'Copy it to each machine, and start the priest there, with the same line at every start:',
       ...serveLines({ dir: charter, founders }),
       'Then found the parliament, once and from anywhere:',
-      `  parliament found --charter ${shellWord(charter)}`,
+      `  ${commandLine('found', [], { charter })}`,
     ]
     print(
       json,

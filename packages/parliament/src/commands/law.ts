@@ -1,5 +1,6 @@
 import type { Citizen, PriestStatus } from '@paxon/citizen'
 import { type Command, command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings, savingDeadlineOf, savingSettings } from '../settings/priests.js'
 
@@ -11,7 +12,7 @@ const pause = command({
   run: async ({ values, origins, json }) => {
     const deadlineMs = savingDeadlineOf({ values, origins })
     const { decree } = await asCitizen(values, (citizen, signal) => citizen.pauseLaw({ signal, deadlineMs }))
-    const next = 'Restart every priest with the new law, and then run "parliament law resume".'
+    const next = `Restart every priest with the new law, and then run "${advice('law resume')}".`
     print(json, { decree, isPaused: true }, `The law is paused at decree ${decree}, and its state is saved.\n${next}`)
     return EXIT.DONE
   },
@@ -35,7 +36,7 @@ const resume = command({
     print(
       json,
       { decree, isPaused: false, revision, previousRevision },
-      `${what}: ${changeText(previousRevision, revision)}. "parliament health" shows whether every priest runs the law.`,
+      `${what}: ${changeText(previousRevision, revision)}. "${advice('health')}" shows whether every priest runs the law.`,
     )
     return EXIT.DONE
   },

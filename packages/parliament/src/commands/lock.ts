@@ -3,6 +3,7 @@ import type { Citizen, HeldLock } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
@@ -112,7 +113,7 @@ function sayLocked(name: string, { values, json }: Call<typeof settings>): numbe
   if (json) print(true, { error: { code: 'LOCKED', message: `others hold ${name}`, outcome: 'none' } }, '')
   else
     process.stderr.write(
-      `parliament: others hold ${withoutControls(name)}: see parliament lock ${withoutControls(name)} --show\n`,
+      `parliament: others hold ${withoutControls(name)}: see ${advice('lock', [name], { show: true })}\n`,
     )
   return EXIT.NOT_MET
 }

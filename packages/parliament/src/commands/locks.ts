@@ -2,6 +2,7 @@ import type { ListedLock, LockWaiter } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { type ClientIdentity, clientLabel, LEASES_NAMED_MAX, ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -104,7 +105,8 @@ export const unlock = command({
     const whose = `token ${token}${lease === null ? '' : ` and lease ${lease}`}`
     if (freed > 0 || json)
       print(json, result, `decree ${decree}: ${shown(name)} was taken from ${holdersText(freed)} with ${whose}`)
-    else process.stderr.write(`parliament: nobody holds ${withoutControls(name)} with ${whose}: see parliament locks\n`)
+    else
+      process.stderr.write(`parliament: nobody holds ${withoutControls(name)} with ${whose}: see ${advice('locks')}\n`)
     return freed > 0 ? EXIT.DONE : EXIT.NOT_MET
   },
 })

@@ -1,56 +1,107 @@
-import { planUndo, type Span } from '@paxon/citizen'
-import { ParliamentError, quoted } from '@paxon/wire'
+import { burstBeside, type Citizen, planUndo, type Span, type UndoPlan, type Watched } from '@paxon/citizen'
+import { fileText, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
-import { carryOut, printPlan } from '../importing/carry-out.js'
+import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
+import { advice } from '../output/advice.js'
+import { printNote } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
-import { flag, type Settings, value } from '../settings/settings.js'
-import { keyArgument, wholeNumber } from '../settings/value-parsers.js'
+import { flag, type Settings, type Values, value } from '../settings/settings.js'
+import { fileBytes, keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
+
+/** Enough for the largest import, even if no two of its decrees are neighbours. */
+export const DECREES_FILE_BYTES_MAX = 32 * 1024 * 1024
 
 const settings = {
-  decrees: value<Span | null>('the decree to undo, or the first and the last one, such as 17-19', spanFrom, {
+  decrees: value<readonly Span[] | null>('the decree to undo, a span such as 17-19, or a list: 17-19,23', spansFrom, {
     default: null,
     isFlagOnly: true,
   }),
+  'decrees-file': value<string | null>('a file with such a list', path, { default: null, isFlagOnly: true }),
   prefix: { ...flag('undo the changes of all keys that begin with <key>'), isFlagOnly: true },
+  all: { ...flag('undo the changes of all keys, and name none'), isFlagOnly: true },
   'dry-run': flag('write nothing, and print the plan with its values'),
   ...citizenSettings,
 } satisfies Settings
 
 export const undo = command({
-  usage: 'undo <key>',
+  usage: 'undo [key]',
   describe: 'put keys back to what they were before some decrees, unless they have been changed since',
   settings,
   args: { key: 'the key, UTF-8' },
   examples: [
     ['undo flags/dark --decrees 17', 'undo the write that "parliament history flags/dark" shows as decree 17'],
     ['undo flags/ --prefix --decrees 17-19 --dry-run', 'show what would come back after a deletion in three decrees'],
+    ['undo --all --decrees 17-19,23', 'undo these four decrees, and leave what 20 to 22 have written'],
   ],
-  run: async (call) => {
-    const { decrees, prefix, 'dry-run': isDryRun } = call.values
-    const key = keyArgument(call.args.key ?? '')
-    if (key === '') throw new ParliamentError('USAGE', 'the key is empty: see whether a variable is not set')
-    if (decrees === null)
-      throw new ParliamentError('USAGE', '--decrees is missing: "parliament history" shows the number of each change')
-    const topic = prefix ? { prefix: key } : { key }
-    return await asCitizen(call.values, async (citizen, signal, onServed) => {
-      const plan = await planUndo(citizen, topic, decrees, { signal })
+  run: async ({ values, args, json }) => {
+    const topic = topicFrom(args.key, values)
+    const decrees = decreesFrom(values, topic)
+    return await asCitizen(values, async (citizen, signal, onServed) => {
+      const plan = await planUndo(citizen, topic, decrees, { signal }).catch((error: unknown) => {
+        if (!(values.all && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
+        const instead = 'In place of --all, give each of your prefixes with --prefix, one after the other.'
+        throw new ParliamentError(error.code, `${error.message} ${instead}`, 'none', { cause: error })
+      })
       onServed()
-      if (plan.changes.length + plan.unchanged.length + plan.leftOut.length === 0)
-        throw new ParliamentError(
-          'BAD_REQUEST',
-          `nothing was written, since --decrees has no change of ${prefix ? 'a key under ' : ''}${quoted(key)}: look at "parliament history"${prefix ? '' : ', or add --prefix'}`,
-        )
-      const job = { plan, topic, call }
-      if (isDryRun) return await printPlan(job)
-      const isRefused =
-        plan.changes.length + plan.unchanged.length === 0 || plan.leftOut.some(({ why }) => why === 'changedLater')
+      if (plan.changes.length + plan.unchanged.length + plan.leftOut.length === 0) throw noChange(topic)
+      await noteBurst(citizen, topic, plan, signal)
+      const job = { plan, topic, json }
+      if (values['dry-run']) return await printPlan(citizen, job, signal)
+      const isRefused = plan.changes.length + plan.unchanged.length === 0 || plan.leftOut.some(isConflict)
       return await carryOut(citizen, job, signal, { isRefused })
     })
   },
 })
 
-function spanFrom(text: string): Span {
-  const [from = 0, to = from, more] = text.split('-').map(wholeNumber(1, Number.MAX_SAFE_INTEGER))
-  if (more !== undefined || to < from) throw new RangeError('write one decree, or the first and the last, as in 17-19')
-  return { from, to }
+function topicFrom(given: string | undefined, { prefix, all }: Values<typeof settings>): Watched {
+  if (all && (given !== undefined || prefix)) throw usage('--all is for all keys: leave out the key and --prefix')
+  if (all) return { prefix: '' }
+  if (given === undefined) throw usage('<key> is missing: name a key, a prefix with --prefix, or give --all')
+  if (given === '') throw usage('the key is empty: see whether a variable is not set')
+  return prefix ? { prefix: keyArgument(given) } : { key: keyArgument(given) }
 }
+
+function decreesFrom({ decrees, 'decrees-file': file }: Values<typeof settings>, topic: Watched): readonly Span[] {
+  if (decrees !== null && file !== null) throw usage('--decrees and --decrees-file exclude each other: give one')
+  if (decrees !== null) return decrees
+  if (file === null) throw usage(`--decrees is missing; to see the number of each change: ${historyLine(topic)}`)
+  try {
+    return spansFrom(fileText(fileBytes(file, DECREES_FILE_BYTES_MAX)))
+  } catch (error) {
+    if (error instanceof RangeError) throw usage(`${file} is no list of decrees: ${error.message}`)
+    const { code } = error as NodeJS.ErrnoException
+    throw usage(`${file} cannot be read (${code}); to find the decrees again: ${historyLine(topic)}`)
+  }
+}
+
+function spansFrom(text: string): Span[] {
+  const decreeFrom = wholeNumber(1, Number.MAX_SAFE_INTEGER)
+  const items = text.trim().split(/,\s*|\r?\n|\r/)
+  return items.map((item) => {
+    const [from = 0, to = from, more] = item.split('-').map(decreeFrom)
+    if (more !== undefined || to < from)
+      throw new RangeError('write a decree, a span such as 17-19, or a list: 17-19,23')
+    return { from, to }
+  })
+}
+
+/** Whoever gives one decree of an import would otherwise take the part that comes back for the whole. */
+async function noteBurst(citizen: Citizen, topic: Watched, { ends, changes }: UndoPlan, signal: AbortSignal) {
+  if (topic.key !== undefined || ends === null || changes.length === 0) return
+  const { from, to } = await burstBeside(citizen, topic, ends, { signal })
+  if (from < ends[0].decree || to > ends[1].decree)
+    printNote(
+      `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. If no command has printed this line, see whether the others belong to it: ${historyLine(topic, from - 1)}`,
+    )
+}
+
+function noChange(topic: Watched): ParliamentError {
+  const what = topic.key === undefined ? `a key under ${quoted(topic.prefix)}` : quoted(topic.key)
+  const look = `${topic.key === undefined ? '' : 'add --prefix, or '}look at ${historyLine(topic)}`
+  return new ParliamentError('BAD_REQUEST', `nothing was written, since --decrees has no change of ${what}: ${look}`)
+}
+
+const historyLine = ({ key, prefix }: Watched, after: number | null = null): string =>
+  advice('history', [key ?? prefix], { prefix: key === undefined, after })
+
+const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)

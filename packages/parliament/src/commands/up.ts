@@ -1,7 +1,7 @@
 import { join, resolve } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
-import { type ErrorCode, isOutage, ParliamentError, shellWord } from '@paxon/wire'
+import { commandLine, type ErrorCode, isOutage, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { afterEnding, noteEnding, type Step } from '../ending-note.js'
@@ -219,17 +219,16 @@ function readyText(
 ): string {
   const width = Math.max(...priests.map(({ name }) => name.length))
   const hasDefaultPorts = priests.some(({ url }) => url === `ws://127.0.0.1:${ISLAND_PORT + 1}`)
-  const by = secret === null ? '' : ` --secret-file ${shellWord(secret)}`
   // Without --at a command looks into ./island first, so the default ports alone might lead it to another parliament.
   const isFound = hasDefaultPorts && resolve(dir) === resolve(ISLAND)
-  const at = `${isFound ? '' : ` --at ${priests[0]?.url ?? ''}`}${by}`
+  const reach = { at: isFound ? null : (priests[0]?.url ?? null), 'secret-file': secret }
   return [
     `Parliament ${parliament} is ready.`,
     ...priests.map(({ name, url }) => `  ${name.padEnd(width)}  ${url}  ledger and log in ${join(dir, name)}`),
     `  ${'god'.padEnd(width)}  ${god}`,
     ...(chamber === null ? [] : [`See it at work: ${chamber}`]),
     'Try, in another terminal, in this folder:',
-    ...[...tries, 'status'].map((words) => `  npx parliament ${words}${at}`),
+    ...[...tries, 'status'].map((words) => `  npx ${commandLine(words, [], reach)}`),
     'Ctrl-C ends it; the ledgers stay.',
   ].join('\n')
 }

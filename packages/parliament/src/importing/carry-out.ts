@@ -1,33 +1,45 @@
 import {
   type Citizen,
   LEFT_OUT,
+  OwnWrites,
   type Plan,
   type PlannedChange,
+  type PlanPart,
   type PlanWritten,
   partsOf,
-  type Span,
+  type Watched,
   writePlan,
 } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { ParliamentError, quoted, shellWord } from '@paxon/wire'
-import type { Call } from '../define-command.js'
-import { counted, EXIT, print, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
-import type { citizenSettings } from '../settings/priests.js'
+import { ParliamentError, quoted } from '@paxon/wire'
+import { advice } from '../output/advice.js'
+import {
+  counted,
+  EXIT,
+  print,
+  printFailure,
+  printLines,
+  printNote,
+  progressLine,
+} from '../output/print-and-exit-codes.js'
+import { noteUnknown, spanText, undoLine } from '../output/undo-line.js'
+import { lackOfRoom } from './room.js'
 
 // What `import --sync` and `undo` do with a plan, and what they print.
 
-/** A plan, and the command that has made it. */
 export interface Job {
   readonly plan: Plan
-  readonly topic: { readonly key: string } | { readonly prefix: string }
-  readonly call: Pick<Call<typeof citizenSettings>, 'values' | 'origins' | 'json'>
+  readonly topic: Watched
+  /** `--json` */
+  readonly json: boolean
 }
 
 const LEFT_OUT_NAMED_MAX = 20
 
 /** For `--dry-run`. Only this shows values, since the output of a deploy is often kept in a log. */
-export async function printPlan({ plan, call: { json } }: Job): Promise<number> {
+export async function printPlan(citizen: Citizen, { plan, json }: Job, signal: AbortSignal): Promise<number> {
   const parts = partsOf(plan)
+  const tooLarge = await whyTooLarge(citizen, parts, signal)
   const changes = parts.flatMap((part) => part.changes)
   function* lines() {
     for (const change of changes) {
@@ -39,6 +51,7 @@ export async function printPlan({ plan, call: { json } }: Job): Promise<number> 
   }
   await printLines(lines())
   noteLeftOut(plan)
+  if (tooLarge !== null) printNote(`this would be refused, since ${tooLarge}`)
   const { written, deleted } = countsOf(changes)
   printNote(
     `would write ${counted(written, 'key')} and delete ${deleted} in ${counted(parts.length, 'decree')}; ${plan.unchanged.length} unchanged`,
@@ -60,28 +73,40 @@ export async function carryOut(
   signal: AbortSignal,
   { findConflict = async () => null, isRefused = false }: Judging = {},
 ): Promise<number> {
-  const { plan, call } = job
+  const { plan, json } = job
   const parts = partsOf(plan)
+  const tooLarge = await whyTooLarge(citizen, parts, signal)
+  if (tooLarge !== null) throw new ParliamentError('REFUSED_BY_LAW', `nothing was written, since ${tooLarge}`, 'none')
   noteLeftOut(plan)
   if (parts.length > 1)
     printNote(
-      `the ${plan.changes.length} changes take ${parts.length} decrees, so readers may see a part of them. Deletions come last; after an interruption, run the command again`,
+      `the ${plan.changes.length} changes take ${parts.length} decrees, so readers may see a part of them. Deletions come last`,
     )
-  const show = progressLine(call.json)
+  const show = progressLine(json)
+  const own = new OwnWrites()
   let done: PlanWritten = { changes: [], decrees: null, conflict: null }
   const onProgress = (written: PlanWritten) => {
     done = written
     show(`writing: ${Math.floor((100 * written.changes.length) / plan.changes.length)} %`)
   }
   try {
-    done = await writePlan(citizen, parts, { signal, onProgress }).finally(() => show(''))
+    done = await writePlan(citizen, parts, { signal, onProgress, own }).finally(() => show(''))
     const key = done.conflict === null && done.decrees !== null ? await findConflict().catch(notChecked) : null
     if (key !== null) done = { ...done, conflict: { key } }
   } catch (error) {
-    if (done.decrees !== null) printNote(`to undo what is known to have passed: ${undoLine(job, done.decrees)}`)
-    throw error
+    if (done.decrees === null && own.unknown.length === 0) throw error
+    return await printStopped(job, done, own, error)
   }
-  return await printWritten(job, done, done.conflict === null && !isRefused)
+  return await printWritten(job, done, own, done.conflict === null && !isRefused)
+}
+
+/** @returns null if the plan fits under the memory limits */
+async function whyTooLarge(citizen: Citizen, parts: readonly PlanPart[], signal: AbortSignal): Promise<string | null> {
+  const lack = await lackOfRoom(citizen, parts, signal)
+  if (lack === null) return null
+  const { prefix, limitBytes, peakBytes } = lack
+  const raise = advice('decree limit', [`${Math.ceil(peakBytes / 2 ** 20)}MiB`], { prefix })
+  return `${prefix === null ? 'the store' : `the keys under ${quoted(prefix)}`} would take ${peakBytes} bytes before the deletions, which come last. That is ${peakBytes - limitBytes} more than the limit of ${limitBytes}. Delete keys first, or raise the limit: ${raise}`
 }
 
 function notChecked(cause: unknown): never {
@@ -90,21 +115,13 @@ function notChecked(cause: unknown): never {
   throw new ParliamentError(cause.code, message, 'unknown', { cause })
 }
 
-async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritten, ok: boolean): Promise<number> {
-  const { unchanged, leftOut } = job.plan
+async function printWritten(job: Job, done: PlanWritten, own: OwnWrites, ok: boolean): Promise<number> {
+  const { decrees, conflict } = done
   const exit = ok ? EXIT.DONE : decrees === null ? EXIT.NOT_DONE : EXIT.UNKNOWN
-  const counts = { ...countsOf(changes), unchanged: unchanged.length }
-  const undo = decrees && undoLine(job, decrees)
-  if (job.call.json) {
-    process.exitCode = exit
-    const keys = changes.map((change) => ({ action: actionOf(change), key: change.key }))
-    const result = { ok, ...counts, changes: keys, leftOut, decrees, undo }
-    print(true, { decree: decrees?.to ?? 0, result }, '')
-  } else if (ok || decrees !== null) {
-    const by = decrees === null ? '' : ` in decree${decrees.from < decrees.to ? 's' : ''} ${spanOf(decrees)}`
-    const summary = `wrote ${counted(counts.written, 'key')} and deleted ${counts.deleted}${by}; ${counts.unchanged} unchanged`
-    await printLines([...changes.map(lineOf), summary, ...(undo === null ? [] : [`to undo it: ${undo}`])], exit)
-  }
+  const undo = undoLine(job.topic, own)
+  process.exitCode = exit
+  if (job.json) print(true, resultOf(job, done, ok, undo), '')
+  else if (ok || decrees !== null) await printLines(linesOf(job, done, own, undo), exit)
   if (conflict !== null)
     printNote(
       `${decrees === null ? 'nothing was written' : 'the keys are not all as planned'}, since somebody has changed ${conflict.key === null ? 'a key' : quoted(conflict.key)} meanwhile: look at it, and run the command again`,
@@ -112,30 +129,55 @@ async function printWritten(job: Job, { changes, decrees, conflict }: PlanWritte
   return exit
 }
 
+/** After a failure that has left some changes behind, or may have. */
+async function printStopped(job: Job, done: PlanWritten, own: OwnWrites, error: unknown): Promise<number> {
+  const undo = undoLine(job.topic, own)
+  process.exitCode = EXIT.UNKNOWN
+  noteUnknown(job.topic, own)
+  // Whoever reads why it has failed may not see stdout.
+  if (undo !== null && !process.stdout.isTTY) printNote(`to undo what is known to have passed: ${undo}`)
+  if (!job.json && undo !== null) await printLines(linesOf(job, done, own, undo), EXIT.UNKNOWN)
+  const { decree, result } = resultOf(job, done, false, undo)
+  const unknown = own.unknown.map(({ key }) => key)
+  return printFailure(error, job.json, { decree, result: { ...result, unknown } })
+}
+
+function resultOf({ plan }: Job, { changes, decrees }: PlanWritten, ok: boolean, undo: string | null) {
+  const counts = { ...countsOf(changes), unchanged: plan.unchanged.length }
+  const keys = changes.map((change) => ({ action: actionOf(change), key: change.key }))
+  return { decree: decrees?.to ?? 0, result: { ok, ...counts, changes: keys, leftOut: plan.leftOut, decrees, undo } }
+}
+
+/** A write for each line would take a large part of the whole command. */
+const LINES_AT_ONCE = 1_000
+
+function* linesOf({ plan }: Job, { changes, decrees }: PlanWritten, { spans }: OwnWrites, undo: string | null) {
+  for (let at = 0; at < changes.length; at += LINES_AT_ONCE)
+    yield changes
+      .slice(at, at + LINES_AT_ONCE)
+      .map(lineOf)
+      .join('\n')
+  const { written, deleted } = countsOf(changes)
+  const which = spans.length > 1 ? 'some of the decrees' : decrees?.from === decrees?.to ? 'decree' : 'decrees'
+  const by = decrees === null ? '' : ` in ${which} ${spanText(decrees)}`
+  yield `wrote ${counted(written, 'key')} and deleted ${deleted}${by}; ${plan.unchanged.length} unchanged`
+  if (undo !== null) yield `to undo it: ${undo}`
+}
+
+/** Whether an undo leaves a key because of a write that it was not given. */
+export const isConflict = ({ why }: Plan['leftOut'][number]): boolean =>
+  why === 'changedLater' || why === 'changedBetween'
+
 function noteLeftOut({ leftOut, changes, unchanged }: Plan): void {
   for (const { key, why } of leftOut.slice(0, LEFT_OUT_NAMED_MAX))
     printNote(`${withoutControls(key)} is left as it is, since it ${LEFT_OUT[why]}`)
   if (leftOut.length > LEFT_OUT_NAMED_MAX)
     printNote(`${leftOut.length} keys in all are left as they are: --json names all of them`)
-  if (changes.length + unchanged.length > 0 && leftOut.some(({ why }) => why === 'changedLater'))
+  if (changes.length + unchanged.length > 0 && leftOut.some(isConflict))
     printNote(
       'so old and new values are mixed: check keys that belong together, or widen --decrees to the later changes',
     )
 }
-
-/** It repeats the flags that name the parliament, but not `--url`, which has the secret. */
-function undoLine({ topic, call: { values, origins } }: Job, decrees: Span): string {
-  const flags = (['charter', 'at', 'dir', 'secret-file', 'tls-ca'] as const)
-    .filter((name) => origins[name] === `--${name}`)
-    .flatMap((name) => [values[name] ?? []].flat().flatMap((value) => [`--${name}`, shellWord(value)]))
-  if (origins.url === '--url') flags.push('--url', 'URL')
-  const [key, kind] = 'key' in topic ? [topic.key, []] : [topic.prefix, ['--prefix']]
-  const rest = [...kind, '--decrees', spanOf(decrees), ...flags]
-  const words = key.startsWith('-') ? [...rest, '--', shellWord(key)] : [shellWord(key), ...rest]
-  return withoutControls(`parliament undo ${words.join(' ')}`)
-}
-
-const spanOf = ({ from, to }: Span): string => (from === to ? `${from}` : `${from}-${to}`)
 
 const actionOf = ({ before, after }: PlannedChange): string =>
   after === null ? 'delete' : before === null ? 'add' : 'change'

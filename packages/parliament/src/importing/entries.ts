@@ -17,27 +17,43 @@ export const SHORT_CHARS = BODY_BYTES_MAX / 8
  */
 export class ImportEntries {
   readonly text: string
-  readonly all = new Map<string, string>()
+  /** Those of the document that is being read, until {@link endLayers} has been called. */
+  all = new Map<string, string>()
   /** How many of them had a TTL or a lease where they come from. */
   expiring = 0
   /** The nested settings without a value: `null`, `{}` and `[]`. */
   skipped: { readonly first: string; count: number } | null = null
   private readonly prefix: string
+  private readonly stripped: string
   /** Where each key of `all` stands in the text, in the same order. */
-  private readonly offsets: number[] = []
+  private offsets: number[] = []
+  /** The settings of this document, each with its keys. A whole list is one setting. Null unless there are layers. */
+  private layer: Map<string, string[]> | null = null
+  /** The settings of the earlier documents, each with its keys and values. */
+  private readonly below = new Map<string, (readonly [string, string])[]>()
 
-  /** @param prefix is put before each key */
-  constructor(text: string, prefix: string) {
+  /** @param prefix is put before each key, in the place of `stripped` */
+  constructor(text: string, prefix: string, stripped = '') {
     this.text = text
     this.prefix = prefix
+    this.stripped = stripped
     // The markers are valid lines of a properties file, in which the second side would win.
     const conflict = text.search(/^<{7} /m)
     if (conflict >= 0 && /^>{7} /m.test(text.slice(conflict)))
       throw this.fault(conflict, 'has a merge conflict', 'resolve it, and remove its markers')
   }
 
-  add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse'): void {
-    const key = this.prefix + name
+  /** @param setting the name of the outermost list that has the key, or else its own */
+  add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse', setting = name): void {
+    if (!name.startsWith(this.stripped)) {
+      const advice = 'give a --strip-prefix that all keys have, or export only the keys with that prefix'
+      throw this.fault(
+        offset,
+        `has the key ${quoted(name)}, which does not begin with ${quoted(this.stripped)},`,
+        advice,
+      )
+    }
+    const key = this.prefix + name.slice(this.stripped.length)
     if (key === '') throw this.fault(offset, 'has an empty key', 'give it a name')
     if (Buffer.byteLength(key) > KEY_BYTES_MAX)
       throw this.fault(offset, `has the key ${quoted(key)} of more than ${KEY_BYTES_MAX} bytes`, 'shorten it')
@@ -55,9 +71,39 @@ export class ImportEntries {
     if (this.all.size === IMPORT_KEYS_MAX) throw tooManyKeys()
     this.all.set(key, value)
     this.offsets.push(offset)
+    this.keysOf(setting)?.push(key)
   }
 
-  skip(name: string): void {
+  /** Begins a document whose settings replace those of the earlier ones. */
+  beginLayer(): void {
+    for (const [setting, keys] of this.layer ?? []) {
+      this.below.delete(setting)
+      this.below.set(
+        setting,
+        keys.map((key) => [key, this.all.get(key) ?? '']),
+      )
+    }
+    this.layer = new Map()
+    this.all = new Map()
+    this.offsets = []
+  }
+
+  /** Lays the documents over each other, in `all`. */
+  endLayers(): void {
+    if (this.layer === null) return
+    this.beginLayer()
+    this.all = new Map([...this.below.values()].flat())
+    if (this.all.size > IMPORT_KEYS_MAX) throw tooManyKeys()
+  }
+
+  private keysOf(setting: string): string[] | undefined {
+    if (this.layer?.has(setting) === false) this.layer.set(setting, [])
+    return this.layer?.get(setting)
+  }
+
+  /** A setting without a value also replaces that of an earlier document. */
+  skip(name: string, setting = name): void {
+    this.keysOf(setting)
     this.skipped ??= { first: name, count: 0 }
     this.skipped.count += 1
   }
@@ -72,9 +118,6 @@ export const tooManyKeys = (): RangeError =>
 
 export const tooManyBytes = (where = ''): RangeError =>
   new RangeError(`has more than ${IMPORT_BYTES_MAX / 2 ** 20} MiB${where}: import it in several parts`)
-
-export const noSuchDocument = (wanted: number, count: number): RangeError =>
-  new RangeError(`has no document ${wanted}: give --document from 1 to ${count}`)
 
 const fits = (key: string, value: string): boolean =>
   Buffer.byteLength(value) <= VALUE_BYTES_MAX && attachedPut(key, value).length <= BODY_BYTES_MAX

@@ -1,8 +1,9 @@
 import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
-import { fileText } from '@paxon/wire'
+import { fileText, placeIn } from '@paxon/wire'
 import { after } from '../settings/json-input.js'
-import { type ImportEntries, noSuchDocument } from './entries.js'
+import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
+import type { ImportEntries } from './entries.js'
 
 // Reads what `java.util.Properties.load` reads. The libraries properties-file and dot-properties differ from it in some
 // continued lines.
@@ -13,6 +14,9 @@ const BREAK_AND_INDENT = /\r?\n?[ \t\f]*/y
 const SEPARATOR = /[ \t\f]*[=:]?[ \t\f]*/y
 /** A line that divides the documents of Spring. For Java it is a comment. */
 const DIVIDER = /(?<![^\r\n])[#!]---[ \t\f]*(?![^\r\n])/y
+const LINE_END = /\r?\n?/y
+/** Where the name of a list ends, as in `hosts[0].port`. */
+const INDEX = /\[\d{0,9}\]/
 /** Before any other letter a backslash is dropped. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
 /** A longer entry is too long whatever its escapes are. */
@@ -25,23 +29,100 @@ export function propertiesText(bytes: Uint8Array): string {
   return text.startsWith('\xEF\xBB\xBF') ? fileText(bytes) : text
 }
 
-/** @param document null for all of them. @throws RangeError as {@link ImportEntries} does */
-export function readProperties(entries: ImportEntries, document: number | null, onNote?: (note: string) => void): void {
+interface Choice {
+  /** Null for all of them. */
+  readonly documents?: ReadonlySet<number> | null
+  /** What may be another profile than was meant is refused, and not only noted. */
+  readonly isSync?: boolean
+  readonly onNote?: (note: string) => void
+}
+
+/** @throws RangeError as {@link ImportEntries} does */
+export function readProperties(entries: ImportEntries, { documents: chosen = null, isSync, onNote }: Choice): void {
   const { text } = entries
-  let count = 1
+  const documents: Document[] = []
+  const spring = new SpringCount(text)
+  let [count, isMiscounted] = [1, false]
+  const take = (line: string, at: number) => {
+    const keyEnd = keyEndIn(line)
+    const isWanted = chosen?.has(count) ?? true
+    let document = documents.at(-1)
+    if (document?.number !== count) {
+      document = { number: count, hasProfile: false }
+      documents.push(document)
+      if (chosen?.has(count)) entries.beginLayer()
+    }
+    document.hasProfile ||= namesProfile(line.slice(0, keyEnd))
+    const springsNumber = spring.entry()
+    isMiscounted ||= chosen !== null && springsNumber !== count && (isWanted || chosen.has(springsNumber))
+    if (isWanted) addLine(entries, line, keyEnd, at)
+  }
   for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at)) {
     DIVIDER.lastIndex = at
-    if (DIVIDER.test(text)) count += 1
-    const isComment = text[at] === '#' || text[at] === '!'
-    at = isComment ? after(REST_OF_LINE, text, at) : readEntry(entries, at, (document ?? count) === count)
+    const isDivider = DIVIDER.test(text)
+    if (isDivider) count += 1
+    at = text[at] === '#' || text[at] === '!' ? spring.comment(at, isDivider) : readEntry(entries, at, take)
   }
-  if (document !== null && document > count) throw noSuchDocument(document, count)
-  if (document === null && count > 1)
+  entries.endLayers()
+  if (chosen !== null) checkChoice(chosen, documents, count, onNote)
+  const doubt = isMiscounted ? miscounted(text, spring.firstIgnored) : chosen === null ? mixed(documents) : null
+  if (doubt !== null && isSync) throw new RangeError(doubt)
+  if (doubt !== null) onNote?.(`warning: the file ${doubt}`)
+  else if (chosen === null && count > 1)
     onNote?.(`read all ${count} documents of the file as one; --document N chooses one`)
 }
 
+const miscounted = (text: string, at: number): string =>
+  `has a divider in ${placeIn(text, at)} that Spring does not count, since a comment or an empty document is next to it. So --document means other settings for Spring: remove that divider or that comment, and count again`
+
+function mixed(documents: readonly Document[]): string | null {
+  const ofProfiles = documents.filter(({ hasProfile }) => hasProfile)
+  const last = ofProfiles.at(-1)
+  if (last === undefined || documents.length === 1) return null
+  const example = documents.filter((each) => !each.hasProfile || each === last).map(({ number }) => number)
+  return `names a profile in ${documentsText(ofProfiles)}, so its documents do not all belong together: choose the shared ones and those of your profile, as in --document ${example.join(',')}`
+}
+
+/**
+ * Counts documents as Spring Boot does. For it, a divider is a comment if it directly follows a comment with the same
+ * sign, or if a comment comes before the next setting. And an empty document has no number.
+ */
+class SpringCount {
+  /** Where the first divider stands that begins no document for Spring. */
+  firstIgnored = Number.POSITIVE_INFINITY
+  private readonly text: string
+  private count = 0
+  /** Where the divider stands that the next setting would make count. */
+  private open: number | null = null
+  /** The sign of the last comment, and where the line after it begins. */
+  private last = { sign: '', next: -1 }
+
+  constructor(text: string) {
+    this.text = text
+  }
+
+  /** @returns the number of the document that has this setting */
+  entry(): number {
+    if (this.open !== null || this.count === 0) this.count += 1
+    this.open = null
+    return this.count
+  }
+
+  /** @returns the end of its line */
+  comment(at: number, isDivider: boolean): number {
+    const [sign, end] = [this.text.charAt(at), after(REST_OF_LINE, this.text, at)]
+    const divides = isDivider && !(this.last.sign === sign && this.last.next === at)
+    const counts = divides && this.count > 0
+    const ignored = this.open ?? (isDivider && !counts ? at : null)
+    if (ignored !== null) this.firstIgnored = Math.min(this.firstIgnored, ignored)
+    this.open = counts ? at : null
+    if (!divides) this.last = { sign, next: after(LINE_END, this.text, end) }
+    return end
+  }
+}
+
 /** A line that ends with an odd number of backslashes goes on in the next. @returns the end of the last line */
-function readEntry(entries: ImportEntries, at: number, isWanted: boolean): number {
+function readEntry(entries: ImportEntries, at: number, take: (line: string, at: number) => void): number {
   const { text } = entries
   let line = ''
   for (let from = at; ; ) {
@@ -53,20 +134,25 @@ function readEntry(entries: ImportEntries, at: number, isWanted: boolean): numbe
       throw entries.fault(at, 'has too long an entry', `a value may have ${VALUE_BYTES_MAX} bytes`)
     if (line === '') return end
     if (backslashes % 2 === 0 || end === text.length) {
-      if (isWanted) addLine(entries, line, at)
+      take(line, at)
       return end
     }
     from = after(BREAK_AND_INDENT, text, end)
   }
 }
 
-function addLine(entries: ImportEntries, line: string, at: number): void {
+function keyEndIn(line: string): number {
+  let end = 0
+  while (end < line.length && !' \t\f=:'.includes(line.charAt(end))) end += line[end] === '\\' ? 2 : 1
+  return end
+}
+
+function addLine(entries: ImportEntries, line: string, keyEnd: number, at: number): void {
   const unescaped = (part: string) =>
     part.replace(/\\(u[\da-fA-F]{4}|.)/gs, (_, code: string) => {
       if (code === 'u') throw entries.fault(at, 'has \\u without four hex digits', 'write a backslash as \\\\')
       return code.length > 1 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (ESCAPES[code] ?? code)
     })
-  let keyEnd = 0
-  while (keyEnd < line.length && !' \t\f=:'.includes(line.charAt(keyEnd))) keyEnd += line[keyEnd] === '\\' ? 2 : 1
-  entries.add(unescaped(line.slice(0, keyEnd)), unescaped(line.slice(after(SEPARATOR, line, keyEnd))), at, 'replace')
+  const name = unescaped(line.slice(0, keyEnd))
+  entries.add(name, unescaped(line.slice(after(SEPARATOR, line, keyEnd))), at, 'replace', name.split(INDEX, 1)[0])
 }

@@ -15,10 +15,16 @@ interface Reading {
   readonly format: Format | null
   /** Is put before each key. */
   readonly prefix: string
+  /** Is taken from the beginning of each key first. */
+  readonly stripPrefix?: string
   /** Joins the names of nested settings. Unless the format is `yaml`, it is `object` then. */
   readonly separator?: string | null
-  /** Which one of a YAML or properties file is read, from 1. */
-  readonly document?: number | null
+  /** Which documents of a YAML or properties file are read, from 1. Later ones are laid over earlier ones. */
+  readonly documents?: ReadonlySet<number> | null
+  /** For `--sync`, which refuses documents that may be those of another profile. */
+  readonly isSync?: boolean
+  /** Hears that the input is the export of a store, whose keys are whole. */
+  readonly onExport?: () => void
   /** Hears what was guessed, and what the file has that is not read. */
   readonly onNote?: (note: string) => void
 }
@@ -54,10 +60,10 @@ export const isPipe = (file: string | null): boolean =>
   !(file === null ? statOf(0) : statSync(file, { bigint: true, throwIfNoEntry: false }))?.isFile()
 
 async function yamlEntriesIn(bytes: Uint8Array, reading: Reading): Promise<ReadonlyMap<string, string>> {
-  const entries = new ImportEntries(fileText(bytes), reading.prefix)
+  const entries = new ImportEntries(fileText(bytes), reading.prefix, reading.stripPrefix)
   if (entries.text.trim() === '') throw new RangeError('is empty: if it may have no keys, write {}')
   const { readYaml } = await import('./yaml-format.js')
-  readYaml(entries, reading.separator ?? '/', reading.document ?? null)
+  readYaml(entries, reading.separator ?? '/', reading.documents ?? null, reading.onNote)
   return withNotes(entries, reading)
 }
 
@@ -67,11 +73,15 @@ export function entriesIn(
   reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null },
   extension = '',
 ): ReadonlyMap<string, string> {
-  const { format, prefix, separator = null, document = null } = reading
-  if (document !== null && (format !== 'properties' || separator !== null))
+  const { format, prefix, stripPrefix, separator = null, documents = null } = reading
+  if (documents !== null && (format !== 'properties' || separator !== null))
     throw new RangeError('is read as a format without documents: leave --document out, or give --format yaml')
   const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
-  const entries = new ImportEntries(format === 'env' || format === 'properties' ? text : bareJson(text), prefix)
+  const entries = new ImportEntries(
+    format === 'env' || format === 'properties' ? text : bareJson(text),
+    prefix,
+    stripPrefix,
+  )
   const first = entries.text.trimStart().charAt(0)
   // In a pipe this mostly means that the command before has failed.
   if (first === '' && format !== 'list' && format !== 'env' && format !== 'properties')
@@ -79,12 +89,13 @@ export function entriesIn(
   let read = format ?? 'env'
   try {
     if (separator !== null) readJson(entries, 'object', separator)
-    else if (format === 'properties') readProperties(entries, document, reading.onNote)
+    else if (format === 'properties') readProperties(entries, reading)
     else if (format === 'env' || (format === null && !'{['.includes(first))) readEnv(entries)
     else read = readJson(entries, format, null)
   } catch (error) {
     throw (format === null && error instanceof RangeError && otherFormatError(entries.text, extension)) || error
   }
+  if (['list', 'consul', 'etcd'].includes(read)) reading.onExport?.()
   if (format === null && separator === null && read !== extension) reading.onNote?.(`guessed --format ${read}`)
   return withNotes(entries, reading)
 }

@@ -1,7 +1,7 @@
-import { type Citizen, type Plan, planSync } from '@paxon/citizen'
+import { type Citizen, commonPrefix, LEFT_OUT, type Plan, planSync, progressKind } from '@paxon/citizen'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { counted, printNote } from '../output/print-and-exit-codes.js'
-import { carryOut, type Job, printPlan } from './carry-out.js'
+import { carryOut, printPlan } from './carry-out.js'
 
 /** What `import --sync` was asked to do. */
 export interface Sync {
@@ -12,7 +12,9 @@ export interface Sync {
   readonly isDryRun: boolean
   /** `--yes` */
   readonly isConfirmed: boolean
-  readonly call: Job['call']
+  readonly json: boolean
+  /** Gives the same command with `--strip-prefix`. Null unless the keys of the input may still have their old prefix. */
+  readonly lineToStrip: ((stripped: string) => string) | null
 }
 
 /** Whether a prefix covers only what lies below it: `app` would also cover `apple/`. */
@@ -21,32 +23,66 @@ export const isFolder = (prefix: string, separator: string | null): boolean =>
 
 /** Makes the keys with the prefix equal to the entries. @returns the exit code */
 export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, onServed: () => void): Promise<number> {
-  const { prefix, entries, call } = wish
+  const { prefix, entries, json } = wish
   const makePlan = () => planSync(citizen, prefix, entries, { signal })
-  const job = { plan: await makePlan(), topic: { prefix }, call }
+  const job = { plan: await makePlan(), topic: { prefix }, json }
   onServed()
+  const mistake = keptPrefix(job.plan, wish)
   const doubt = wish.isConfirmed ? null : doubtAbout(job.plan, wish)
   if (wish.isDryRun) {
-    if (doubt !== null) printNote(`this needs --yes, since ${doubt}`)
-    return await printPlan(job)
+    if (mistake !== null) printNote(`this would be refused, since ${mistake}`)
+    else if (doubt !== null) printNote(`this needs --yes, since ${doubt}`)
+    return await printPlan(citizen, job, signal)
   }
+  if (mistake !== null) throw new ParliamentError('USAGE', `nothing was written, since ${mistake}`)
   if (doubt !== null)
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
   // No transaction can check that a prefix has no further keys.
   const findConflict = async () => firstDiffering(job.plan, await makePlan(), entries)
-  const lacking = job.plan.leftOut.find(({ key }) => entries.has(key))
+  const lacking = job.plan.leftOut.find(({ key }) => isSetting(key, entries))
   const exit = await carryOut(citizen, job, signal, { findConflict, isRefused: lacking !== undefined })
   if (lacking !== undefined)
     printNote(
-      `the prefix does not equal the input, since ${quoted(lacking.key)} will expire: delete such keys, and run the command again`,
+      `the prefix does not equal the input, since ${quoted(lacking.key)} ${lacking.why === 'expiring' ? 'will expire: delete such keys' : `${LEFT_OUT[lacking.why]}: give the setting another name`}, and run the command again`,
     )
   return exit
 }
+
+/** Whether the input has this key, and not as a cursor or a note. */
+export const isSetting = (key: string, entries: Sync['entries']): boolean =>
+  entries.has(key) && progressKind(key, entries.get(key) ?? null) === null
 
 /** A key of the input that has got a lease or a TTL since the first plan is a conflict too. */
 function firstDiffering(first: Plan, second: Plan, entries: Sync['entries']): string | null {
   const told = new Set(first.leftOut.map(({ key }) => key))
   return (second.changes[0] ?? second.leftOut.find(({ key }) => entries.has(key) && !told.has(key)))?.key ?? null
+}
+
+/** An export has whole keys. Below another prefix they replace every key by one that no program reads. */
+function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip }: Sync): string | null {
+  const present = changes.filter(({ before }) => before !== null)
+  if (lineToStrip === null || unchanged.length > 0 || present.length === 0) return null
+  if (present.some(({ after }) => after !== null)) return null
+  const [first = ''] = entries.keys()
+  const names = Array.from(entries.keys(), (key) => key.slice(prefix.length))
+  const stripped = oldPrefixOf(names, prefix, new Set(present.map(({ key }) => key.slice(prefix.length))))
+  const what = `it would delete every key under ${quoted(prefix)}, and write keys such as ${quoted(first)}. If that is meant, delete the old keys first`
+  return stripped === undefined
+    ? `${what}. Otherwise export only the keys with one prefix, and name that with --strip-prefix`
+    : `${what}. Otherwise give the same input to: ${lineToStrip(stripped)}`
+}
+
+/** Of the folders that have all these names, the one that leaves most of the present names, or else is as deep. */
+function oldPrefixOf(names: readonly string[], prefix: string, present: ReadonlySet<string>): string | undefined {
+  const common = commonPrefix(names)
+  if (common.startsWith(prefix)) return prefix
+  const depth = prefix.split('/').length - 1
+  const folders = Array.from(common.matchAll(/\//g), ({ index }, at) => ({
+    folder: common.slice(0, index + 1),
+    found: names.filter((name) => present.has(name.slice(index + 1))).length,
+    distance: Math.abs(at + 1 - depth),
+  }))
+  return folders.sort((a, b) => b.found - a.found || a.distance - b.distance)[0]?.folder
 }
 
 function doubtAbout({ changes, unchanged }: Plan, { prefix, isPiped }: Sync): string | null {

@@ -1,7 +1,8 @@
 import { quoted } from '@paxon/wire'
 import { Composer, isAlias, isMap, isScalar, isSeq, Lexer, type ParsedNode, Parser, visit } from 'yaml'
 import { JSON_DEPTH_MAX } from '../settings/json-input.js'
-import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, noSuchDocument, tooManyBytes } from './entries.js'
+import { checkChoice, type Document, namesProfile } from './documents.js'
+import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } from './entries.js'
 
 /** The parser keeps a tree of the whole text, which can take several hundred times its size. */
 export const YAML_BYTES_MAX = 1024 * 1024
@@ -16,18 +17,28 @@ type Members = Map<string, { readonly at: number; readonly value: ParsedNode | n
 
 /**
  * Reads a mapping like nested JSON. Each scalar stays as it was typed.
- * @param document null for the only one. Empty ones count, so that no number changes when a profile is emptied.
+ * @param chosen the numbers of its documents; null for the only one
  * @throws RangeError as `entries` does
  */
-export function readYaml(entries: ImportEntries, separator: string, document: number | null): void {
+export function readYaml(
+  entries: ImportEntries,
+  separator: string,
+  chosen: ReadonlySet<number> | null,
+  onNote?: (note: string) => void,
+): void {
   if (Buffer.byteLength(entries.text) > YAML_BYTES_MAX)
     throw new RangeError(`has more than ${YAML_BYTES_MAX / 2 ** 20} MiB of YAML: divide it, or convert it to JSON`)
-  const root = rootOf(entries, document)
-  if (root !== undefined) new YamlTree(entries, separator, root).addMembers(root, '', 1)
+  const size = { nodes: 0, chars: 0 }
+  for (const root of rootsOf(entries, chosen, onNote)) {
+    if (chosen !== null) entries.beginLayer()
+    new YamlTree(entries, separator, root, size).addMembers(root, '', 1)
+  }
+  entries.endLayers()
 }
 
-function rootOf(entries: ImportEntries, document: number | null): ParsedNode | undefined {
-  let root: ParsedNode | undefined
+function rootsOf(entries: ImportEntries, chosen: ReadonlySet<number> | null, onNote?: (note: string) => void) {
+  const roots: ParsedNode[] = []
+  const documents: Document[] = []
   let count = 0
   // The library's own search for equal keys takes quadratic time, and its messages may quote a secret.
   for (const {
@@ -41,15 +52,29 @@ function rootOf(entries: ImportEntries, document: number | null): ParsedNode | u
         adviceFor(entries.text),
       )
     count += 1
-    if (contents === null || isNull(contents) || (document ?? count) !== count) continue
-    if (root !== undefined)
-      throw entries.fault(contents.range[0], 'has a second document', 'choose one with --document N')
+    if (contents === null || isNull(contents)) continue
+    documents.push({ number: count, hasProfile: hasProfile(contents, '') })
+    if (chosen?.has(count) === false) continue
+    if (chosen === null && roots.length > 0)
+      throw entries.fault(
+        contents.range[0],
+        'has a second document',
+        'choose one with --document N, or layers as in --document 1,3',
+      )
     if (!isMap(contents)) throw entries.fault(contents.range[0], 'has no mapping', 'write lines such as "colour: blue"')
-    root = contents
+    roots.push(contents)
   }
-  if (document !== null && document > count) throw noSuchDocument(document, count)
-  return root
+  if (chosen !== null) checkChoice(chosen, documents, count, onNote)
+  return roots
 }
+
+/** Spring takes nested names and names with dots alike. */
+const hasProfile = (node: unknown, path: string): boolean =>
+  isMap(node) &&
+  node.items.some(({ key, value }) => {
+    const name = `${path}${isScalar(key) ? key.source : ''}`
+    return isMap(value) ? /^spring/i.test(name) && hasProfile(value, `${name}.`) : namesProfile(name)
+  })
 
 function adviceFor(text: string): string {
   if (/^```/m.test(text)) return 'remove the fence of Markdown around it'
@@ -73,11 +98,12 @@ class YamlTree {
   private readonly separator: string
   /** What each alias stands for. */
   private readonly targets = new Map<unknown, ParsedNode | undefined>()
-  /** Of the tree with its aliases written out, which a few lines can make enormous. */
-  private readonly size = { nodes: 0, chars: 0 }
+  /** Of all trees with their aliases written out, which a few lines can make enormous. */
+  private readonly size: { nodes: number; chars: number }
 
-  constructor(entries: ImportEntries, separator: string, root: ParsedNode) {
+  constructor(entries: ImportEntries, separator: string, root: ParsedNode, size: YamlTree['size']) {
     this.entries = entries
+    this.size = size
     this.separator = separator
     const anchors = new Map<string, ParsedNode>()
     visit(root, {
@@ -94,16 +120,17 @@ class YamlTree {
     })
   }
 
-  /** @returns how many members it has */
-  addMembers(collection: ParsedNode, path: string, depth: number): number {
+  /** @param list the name of the outermost list around them. @returns how many members it has */
+  addMembers(collection: ParsedNode, path: string, depth: number, list?: string): number {
     const members = this.membersOf(collection, depth)
     for (const [name, { at, value }] of members) {
       const [key, node] = [path + name, this.resolved(value)]
       this.size.chars += key.length + (isScalar(node) ? node.source.length : 0)
       if (this.size.chars > IMPORT_BYTES_MAX) throw tooManyBytes(' once its aliases and keys are written out')
-      if (node === null || isNull(node)) this.entries.skip(key)
-      else if (isScalar(node)) this.entries.add(key, node.source, at)
-      else if (this.addMembers(node, key + this.separator, depth + 1) === 0) this.entries.skip(key)
+      if (node === null || isNull(node)) this.entries.skip(key, list)
+      else if (isScalar(node)) this.entries.add(key, node.source, at, 'refuse', list)
+      else if (this.addMembers(node, key + this.separator, depth + 1, list ?? (isSeq(node) ? key : undefined)) === 0)
+        this.entries.skip(key, list)
     }
     return members.size
   }

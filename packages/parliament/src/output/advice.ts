@@ -1,9 +1,22 @@
+import { commandLine, type ShellFlags } from '@paxon/wire'
+import { runningCommand } from '../running-command.js'
+
+/** A line that the user may paste into a shell, for the parliament that this command has reached. */
+export const advice = (command: string, args: readonly string[] = [], flags: ShellFlags = {}): string =>
+  commandLine(command, args, { ...flags, ...runningCommand.reach })
+
+/** The whole lines that messages name, such as those of the libraries, which know no flags. */
+const BARE_LINE = /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?)"/g
+
+/** Lets each of them go to the parliament that this command has reached. */
+export const withReach = (text: string): string => text.replace(BARE_LINE, (_, words: string) => `"${advice(words)}"`)
+
 /**
  * The errors of the libraries speak of their options and calls. This gives the flags and commands for them instead.
  * @example forCommandLine('give another port with the option `listen`') // → 'give another port with --listen'
  */
 export const forCommandLine = (message: string): string =>
-  message
+  withReach(message)
     .replace(/the option `(\w+)`/g, (_, option: string) =>
       option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
     )

@@ -1,14 +1,14 @@
 import { statSync } from 'node:fs'
 import type { Restored } from '@paxon/god'
 import { KeyValueLaw } from '@paxon/law'
-import { shellWord } from '@paxon/wire'
+import { commandLine, shellWord } from '@paxon/wire'
 import type { Charter } from '../charter/charter.js'
 import { hostText } from '../charter/hosts.js'
 import { warn } from './print-and-exit-codes.js'
 
 /** The command that starts each founder. */
 export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>) =>
-  founders.map((each) => `  parliament serve --charter ${shellWord(dir)} --host ${shellWord(hostText(each, founders))}`)
+  founders.map((each) => `  ${commandLine('serve', [], { charter: dir, host: hostText(each, founders) })}`)
 
 /**
  * Says how an island that was written is started.
@@ -24,13 +24,13 @@ export function howToStart(
   const lawFlag = law.name === KeyValueLaw.NAME ? '' : ` --law ${lawFile === null ? 'FILE' : shellWord(lawFile)}`
   const numbers = `Its decrees have numbers above ${decree}.`
   if (charter === null)
-    return `${numbers} Start it with "parliament up --dir ${shellWord(dir)}${lawFlag}".${ownerAdvice(dir)}`
+    return `${numbers} Start it with "${commandLine('up', [], { dir })}${lawFlag}".${ownerAdvice(dir)}`
   if (isCompose) return `${numbers} Nothing has changed yet: go on with docs/operations/COMPOSE.md#put-it-in-place.`
   return [
     `${numbers}${ownerAdvice(dir)}`,
     `To replace the old parliament, stop all its priests, and copy ${dir} to each machine.`,
     'Then run this on each, with the same --host and --dir as "serve" has there:',
-    `  parliament adopt ${shellWord(dir)} --charter ${shellWord(charter.dir)}`,
+    `  ${commandLine('adopt', [dir], { charter: charter.dir })}`,
     `When all have done so, start the priests as usual${lawFlag && `, with${lawFlag}`}, and do not run "found".`,
     'docs/operations/COMPOSE.md has these lines for Compose, and docs/operations/BACKUP.md for systemd and Kubernetes.',
   ].join('\n')

@@ -1,5 +1,6 @@
 import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
+import { advice } from './advice.js'
 
 /** What `status` says below its table about a law of the user's own. */
 export function lawTexts(lines: readonly StatusLine[]): string[] {
@@ -9,7 +10,7 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   const { isPaused, inForce, memory, revisionInForce = 1 } = latest
   const all = [...new Set([...(inForce ?? []), ...laws.flatMap(({ commands = [] }) => commands)])]
   const texts: string[] = []
-  if (isPaused) texts.push('The law is paused, and carries out no command until "parliament law resume" is run.')
+  if (isPaused) texts.push(`The law is paused, and carries out no command until "${advice('law resume')}" is run.`)
   else if (inForce !== undefined) {
     const unused = all.filter((command) => !inForce.includes(command))
     texts.push(`Commands in force: ${inForce.join(', ') || 'none'}.`)
@@ -31,7 +32,9 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
     const { usedBytes, limitBytes, usedPercent } = memory
     texts.push(`The state of the law takes ${megabytes(usedBytes)} of ${megabytes(limitBytes)} (${usedPercent}%).`)
     if (usedPercent >= STORE_WARN_PERCENT)
-      texts.push('At 100% commands that add to it are refused: raise the limit with "parliament decree limit".')
+      texts.push(
+        `At 100% commands that add to it are refused: raise the limit with "${advice('decree limit', ['SIZE'])}".`,
+      )
   }
   return texts.map((text) => showInvisible(text))
 }

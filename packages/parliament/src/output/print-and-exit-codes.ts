@@ -207,12 +207,13 @@ const drained = (): Promise<void> => new Promise((resolve) => process.stdout.onc
 
 /**
  * Prints why a command failed: as JSON on stdout with `--json`, else as a sentence on stderr.
+ * @param more further fields of that JSON
  * @returns the exit code
  */
-export function printFailure(error: unknown, json: boolean): number {
+export function printFailure(error: unknown, json: boolean, more: object = {}): number {
   const { code, message: said, outcome } = asParliamentError(error)
   const message = forCommandLine(withoutUrls(said))
-  if (json) print(true, { error: { code, message, outcome } }, '')
+  if (json) print(true, { error: { code, message, outcome }, ...more }, '')
   // What a message quotes may have come with a line end, as from a script that was saved on Windows.
   else
     process.stderr.write(

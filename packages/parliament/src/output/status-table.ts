@@ -11,6 +11,7 @@ import {
   standingOf,
 } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
+import { advice } from './advice.js'
 import { wrap } from './wrap.js'
 
 const HEADS = [
@@ -150,7 +151,7 @@ function isSpare(line: StatusLine, all: readonly StatusLine[]): boolean {
 /** Says that a change of the roll has not ended; null where there is none. */
 export function changeText(lines: readonly StatusLine[]): string | null {
   const change = changeOf(rollOf(lines))
-  return change && `A ${change.text}: "parliament roll" says why.`
+  return change && `A ${change.text}: "${advice('roll')}" says why.`
 }
 
 /** The feature level of its parliament. Priests of the first release name none. */

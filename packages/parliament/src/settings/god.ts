@@ -1,7 +1,7 @@
 import { hasGod, nodeRandomHex, readIsland } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { systemClock, WebSocketNetwork } from '@paxon/messenger'
-import { cleanText, ParliamentError, shellWord } from '@paxon/wire'
+import { cleanText, commandLine, ParliamentError } from '@paxon/wire'
 import { charter } from './charter.js'
 import { islandDir } from './priests.js'
 import { list, type Resolved, type Settings, value } from './settings.js'
@@ -85,7 +85,7 @@ export function godOf(dir: string): string {
   if (!isGodGone(dir)) return island.god
   throw new ParliamentError(
     'UNREACHABLE',
-    `god is not running in ${dir}: start it with "parliament up --dir ${shellWord(dir)}", or name another with --god`,
+    `god is not running in ${dir}: start it with "${commandLine('up', [], { dir })}", or name another with --god`,
   )
 }
 

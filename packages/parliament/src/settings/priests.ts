@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { AuthenticatedNetwork, isOfTls, platformMac, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { ParliamentError, shellWord } from '@paxon/wire'
+import { commandLine, ParliamentError } from '@paxon/wire'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
 import { runningCommand } from '../running-command.js'
@@ -96,7 +96,7 @@ export function sayGuessed(): void {
 export const otherIslandFound = (folder: string): ParliamentError =>
   new ParliamentError(
     'WRONG_PARLIAMENT',
-    `no priest of the island in ${folder} answers, and another island uses its ports: name that one with --dir or --at, or start this one at free ports, "parliament up --dir ${shellWord(folder)} --port 0"`,
+    `no priest of the island in ${folder} answers, and another island uses its ports: name that one with --dir or --at, or start this one at free ports, "${commandLine('up', [], { dir: folder, port: 0 })}"`,
   )
 
 /**
@@ -127,7 +127,7 @@ export async function priestAddresses(values: {
   if (names.size === 0)
     throw new ParliamentError(
       'USAGE',
-      `the priests in ${folder} have no address yet: start them with parliament up --dir ${shellWord(folder)}`,
+      `the priests in ${folder} have no address yet: start them with ${commandLine('up', [], { dir: folder })}`,
     )
   return { urls: [...names.keys()], names, guessed: false, folder, parliament: island.parliament }
 }

@@ -1,9 +1,10 @@
-import { type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
+import { burstBeside, type Citizen, partsOf, planSync, planUndo, type Span, writePlan } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TestGod } from '../../../../testing/priest/test-god.js'
+import { lackOfRoom } from '../../src/importing/room.js'
 import { sync } from '../../src/importing/sync.js'
 
 /** The plans of `import --sync` and `undo`, against a real priest. */
@@ -28,7 +29,7 @@ async function stateOf(prefix: string) {
 }
 
 /** @returns what is left out, and why */
-async function undo(prefix: string, span: Span) {
+async function undo(prefix: string, span: Span | Span[]) {
   const plan = await planUndo(citizen, { prefix }, span)
   expect(await writePlan(citizen, partsOf(plan))).toMatchObject({ conflict: null })
   return plan.leftOut.map(({ key, why }) => `${key.slice(prefix.length)} ${why}`).sort()
@@ -96,14 +97,14 @@ test.each([
     const [stdout, stderr] = [process.stdout, process.stderr].map((each) =>
       jest.spyOn(each, 'write').mockReturnValue(true),
     )
-    const call = { values: {}, origins: {}, json: true } as Parameters<typeof sync>[1]['call']
     const wish = {
       prefix,
       entries: under(prefix, { a: '1' }),
       isPiped: false,
       isDryRun: false,
       isConfirmed: false,
-      call,
+      json: true,
+      lineToStrip: null,
     }
     expect(await sync(citizen, wish, new AbortController().signal, () => {})).toBe(exit)
     process.exitCode = undefined
@@ -144,6 +145,106 @@ test('undo leaves a key that is written while the past is read, and refuses decr
     return yield* past(...given)
   })
   expect(await undo(key, { from: decree, to: decree })).toEqual([' changedLater'])
+})
+
+const only = ({ decree }: { decree: number }): Span => ({ from: decree, to: decree })
+
+test('undo of a list takes back each of its writes, and none of those between them', async () => {
+  const prefix = newFolder()
+  const put = (name: string, value: string, options = {}) => citizen.put(prefix + name, value, options)
+  await citizen.putAll(under(prefix, { own: 'old', after: 'old', between: 'old', before: 'old', gone: 'old' }))
+  const own = [await put('own', 'new'), await put('after', 'new'), await put('between', 'new')]
+  await citizen.putAll(under(prefix, { added: 'other', after: 'other', between: 'other', before: 'other' }))
+  await citizen.delete(`${prefix}gone`)
+  await put('due', 'other', { ttlMs: 600_000 })
+  for (const name of ['between', 'before', 'gone', 'due']) own.push(await put(name, 'newer'))
+  await put('late', 'other')
+  own.push(await put('late', 'newer'))
+  expect(await undo(prefix, own.map(only).reverse())).toEqual([
+    'after changedLater',
+    'between changedBetween',
+    'due wasExpiring',
+  ])
+  const others = { added: 'other', after: 'other', before: 'other', late: 'other' }
+  expect(await stateOf(prefix)).toEqual(under(prefix, { own: 'old', between: 'newer', due: 'newer', ...others }))
+})
+
+test('undo reads 32 earlier states at most, and names the keys that would need more', async () => {
+  const prefix = newFolder()
+  const own = [await citizen.put(prefix, 'new')]
+  for (let n = 1; n <= 32; n++) {
+    await citizen.put(prefix + n, 'other')
+    own.push(await citizen.put(prefix + n, 'new'))
+  }
+  expect(await undo(prefix, own.map(only))).toEqual(['32 mayHaveBeenExpiring'])
+  expect([...(await stateOf(prefix)).values()].filter((value) => value === 'other')).toHaveLength(31)
+})
+
+const cursorAt = (place: string) => `p${'0'.repeat(32)}.${place}`
+
+test('a sync leaves cursors and notes, in the store and in its input', async () => {
+  await citizen.runOnce('job', () => 1)
+  await citizen.putAll(under('once/', { mailer: cursorAt('9+2'), setting: 'done' }))
+  const input = under('once/', { mailer: cursorAt('5'), new: cursorAt('5'), other: 'done:', a: '1' })
+  const { changes, leftOut } = await planSync(citizen, 'once/', input)
+  expect(changes.map(({ key }) => key)).toEqual(['once/a', 'once/setting'])
+  expect(leftOut.map(({ key, why }) => `${key} ${why}`).sort()).toEqual([
+    'once/job note',
+    'once/mailer cursor',
+    'once/new cursor',
+    'once/other note',
+  ])
+})
+
+test('undo over a prefix only brings a cursor back as it was deleted, and undo of the key rewinds it', async () => {
+  const prefix = newFolder()
+  await citizen.putAll(under(prefix, { moved: cursorAt('1'), deleted: cursorAt('1') }))
+  const { decree: from } = await citizen.put(`${prefix}setting`, '1')
+  await citizen.putAll(under(prefix, { moved: cursorAt('2'), deleted: cursorAt('2'), added: cursorAt('2') }))
+  const span = { from, to: (await citizen.delete(`${prefix}deleted`)).decree }
+  expect(await undo(prefix, span)).toEqual(['added cursor', 'moved cursor'])
+  expect([...(await stateOf(prefix)).values()]).toEqual(Array(3).fill(cursorAt('2')))
+  expect((await planUndo(citizen, { key: `${prefix}moved` }, span)).changes).toMatchObject([{ after: cursorAt('1') }])
+})
+
+test('the decrees beside a given one are found as far as they do the same', async () => {
+  const prefix = newFolder()
+  await citizen.cas(`${prefix}first`, { ifAbsent: true, to: '' })
+  const { decree: to } = await citizen.putAll(Array.from({ length: 100 }, (_, n) => [prefix + n, '']))
+  await citizen.deletePrefix(prefix)
+  // The decrees of a TestParliament have no dates.
+  const history = citizen.history.bind(citizen)
+  jest.spyOn(citizen, 'history').mockImplementation((...given) => {
+    const changes = history(...given)
+    return {
+      reach: changes.reach,
+      async *[Symbol.asyncIterator]() {
+        for await (const change of changes) yield { ...change, time: '2026-01-01T00:00:00.000Z' }
+      },
+    }
+  })
+  const { ends } = await planUndo(citizen, { prefix }, only({ decree: to - 9 }))
+  expect(ends && (await burstBeside(citizen, { prefix }, ends))).toEqual({ from: to - 99, to })
+})
+
+test('the room that a plan needs is exact, and values that shrink give theirs first', async () => {
+  const prefix = newFolder()
+  const named = (name: string, value: string) =>
+    Array.from({ length: 70 }, (_, n) => [prefix + name + n, value] as const)
+  await citizen.putAll([...named('old', 'x'), ...named('shrinks', 'x'.repeat(100))])
+  const parts = partsOf(
+    await planSync(citizen, prefix, new Map([...named('new', 'ж'.repeat(200)), ...named('shrinks', '')])),
+  )
+  await citizen.limitPrefix(prefix, 1)
+  const { peakBytes = 0 } = (await lackOfRoom(citizen, parts)) ?? {}
+  await citizen.limitPrefix(prefix, peakBytes - 1)
+  expect(await lackOfRoom(citizen, parts)).toEqual({ prefix, limitBytes: peakBytes - 1, peakBytes })
+  const stuck = await writePlan(citizen, parts).catch((error) => error)
+  expect(stuck).toMatchObject({ code: 'REFUSED_BY_LAW', outcome: 'unknown' })
+  expect(stuck.message).not.toContain('again')
+  await citizen.limitPrefix(prefix, peakBytes)
+  expect(await lackOfRoom(citizen, parts.slice(1))).toBeNull()
+  expect(await writePlan(citizen, parts.slice(1))).toMatchObject({ conflict: null })
 })
 
 test('a parliament that has leases but does not tell of them gets no plan', async () => {

@@ -30,7 +30,7 @@ test('import copies what list prints, and delete --prefix removes all of it and 
   const input = (await terminal.run(['list', 'old/', '--json'])).stdout
   expect(await terminal.run(['import', '--prefix', 'copy/'], { input })).toMatchObject({
     code: 0,
-    stderr: expect.stringMatching(/^.*--format list\n$/),
+    stderr: expect.stringMatching(/^.*--format list\n.*undo copy\/ --prefix --decrees.*\n$/),
   })
   expect(await citizen.get('copy/old/K2499')).toMatchObject({ value: '2499' })
   expect(await terminal.run(['delete', '', '--prefix'])).toMatchObject({ code: 2 })

@@ -21,6 +21,12 @@ async function keysUnder(prefix: string) {
   return Object.fromEntries(entries.map(({ key, value }) => [key.slice(prefix.length), value]))
 }
 
+/** Runs the line that a message ends with in a real shell, with none of the variables of the first command. */
+function paste(printed: string, after: string, input = '') {
+  const line = printed.slice(printed.lastIndexOf(after) + after.length).split('\n')[0]
+  return terminal.run([], { shell: `program=$1; parliament() { "$0" "$program" "$@"; }; ${line}`, input })
+}
+
 function deploy(prefix: string, yaml: string, ...flags: string[]) {
   writeFileSync(terminal.path('app.yaml'), yaml)
   return terminal.run(['import', 'app.yaml', '--prefix', prefix, '--sync', ...flags])
@@ -119,21 +125,107 @@ test('a plain import deletes nothing, and tells of other keys and of a prefix th
   expect((await run('plain/')).stderr).toMatch(/1 key .*--sync/)
   expect(await keysUnder('plain/')).toEqual({ a: '3', b: '2' })
   expect((await run('config')).stderr).toContain('"configa"')
-  expect((await run('APP_')).stderr).toBe('')
+  expect((await run('APP_')).stderr).toMatch(/^parliament: to undo it: .*\n$/)
 })
 
-test('a sync that stops halfway has deleted nothing, ends with 3, and is completed by the next one', async () => {
-  await citizen.put('half/old', '')
-  await citizen.limitPrefix('half/', 200_000)
+test('a sync that would stop at a quota writes nothing, and names a limit under which it passes', async () => {
+  await citizen.put('half/old', 'x'.repeat(150_000))
+  await citizen.limitPrefix('half/', 400_000)
   const yaml = Array.from({ length: 300 }, (_, n) => `k${n}: ${'x'.repeat(1_000)}`).join('\n')
-  expect(await deploy('half/', yaml, '--yes')).toMatchObject({
-    code: 3,
-    stderr: expect.stringMatching(/5 decrees.*parliament undo half\/ --prefix --decrees \d+-\d+/s),
-  })
-  expect(await keysUnder('half/')).toHaveProperty('old')
-  await citizen.limitPrefix('half/', 2 ** 20)
-  expect(await deploy('half/', yaml)).toMatchObject({ code: 0 })
+  expect((await deploy('half/', yaml, '--yes', '--dry-run')).stderr).toContain('would be refused')
+  const { code, stderr } = await deploy('half/', yaml, '--yes')
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/\d+ more than the limit of 400000/)])
+  expect(Object.keys(await keysUnder('half/'))).toEqual(['old'])
+  expect(await paste(stderr, 'raise the limit: ')).toMatchObject({ code: 0 })
+  expect(await deploy('half/', yaml, '--yes')).toMatchObject({ code: 0 })
   expect(Object.keys(await keysUnder('half/'))).toHaveLength(300)
+})
+
+test.each([
+  ['live 1/', 'live 1/'],
+  ['env/staging/', 'env/live/'],
+])('an export of %s that would replace all of %s is refused, with the line that works', async (from, prefix) => {
+  await citizen.putAll([
+    [`${from}db/host`, 'new'],
+    [`${from}db/mailer`, `p${'0'.repeat(32)}.7`],
+  ])
+  const input = (await terminal.run(['export', from])).stdout
+  await citizen.putAll([
+    [`${prefix}db/host`, 'old'],
+    [`${prefix}db/mailer`, `p${'0'.repeat(32)}.9`],
+    [`${prefix}stray`, ''],
+  ])
+  const before = await keysUnder(prefix)
+  const { code, stderr } = await terminal.run(['import', '--prefix', prefix, '--sync', '--yes'], { input })
+  expect([code, await keysUnder(prefix)]).toEqual([2, before])
+  expect(await paste(stderr, 'input to: ', input)).toMatchObject({ code: 0, stderr: expect.stringContaining('cursor') })
+  expect(await keysUnder(prefix)).toEqual({ 'db/host': 'new', 'db/mailer': before['db/mailer'] })
+})
+
+test('--strip-prefix refuses a key without it, and a setting with the name of a cursor is no success', async () => {
+  expect(await deploy('strip/', '{a/b: 1, c: 2}', '--strip-prefix', 'a/')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('"c"'),
+  })
+  await citizen.put('strip/mailer', `p${'0'.repeat(32)}.7`)
+  expect(await deploy('strip/', 'mailer: smtp')).toMatchObject({ code: 1, stderr: expect.stringContaining('cursor') })
+})
+
+test('the lines of a plain import without a prefix and of a deletion undo them, also twice', async () => {
+  const odd = "-it's\t$odd/"
+  await citizen.putAll([
+    [`${odd}a`, 'old'],
+    ['zone', 'old'],
+  ])
+  writeFileSync(terminal.path('all.json'), JSON.stringify({ [`${odd}a`]: 'new', [`${odd}b`]: 'new', zone: 'new' }))
+  for (const words of [
+    ['import', 'all.json'],
+    ['delete', '--prefix', '--json', '--', odd],
+  ]) {
+    const { stderr } = await terminal.run(words)
+    for (const _ of [1, 2]) expect(await paste(stderr, 'to undo it: ')).toMatchObject({ code: 0 })
+    expect([await keysUnder(odd), await keysUnder('zone')]).toEqual([{ a: 'old' }, { '': 'old' }])
+  }
+})
+
+test('undo of one decree of an import says that there are more, and a list may come from a file', async () => {
+  const { decree } = await citizen.putAll(['a', 'b', 'c'].map((name) => [`burst/${name}`, '']))
+  const { stderr } = await terminal.run(['undo', 'burst/', '--prefix', '--decrees', `${decree}`])
+  expect(stderr).toContain(`decrees ${decree - 2} to ${decree} `)
+  expect((await paste(stderr, 'belong to it: ')).stdout).toContain('burst/a')
+  writeFileSync(terminal.path('decrees.txt'), `\uFEFF${decree - 1}\r\n${decree - 2}, ${decree}\r\n`)
+  expect(await terminal.run(['undo', 'burst/', '--prefix', '--decrees-file', 'decrees.txt'])).toMatchObject({ code: 0 })
+  expect(await keysUnder('burst/')).toEqual({})
+})
+
+test('lines of advice go to the parliament that was reached, and not to that of the current folder', async () => {
+  const far = new Terminal()
+  try {
+    const at = (await far.raiseOnePriest()).url
+    const farCitizen = far.cluster.citizen(undefined, { at })
+    const farUrl = (await far.run(['url'])).stdout.trim()
+    writeFileSync(terminal.path('far away.json'), JSON.stringify({ at }))
+    writeFileSync(terminal.path('far.env'), 'a=1')
+    for (const [flags, env] of [
+      [['--config', 'far away.json'], {}],
+      [['--url', farUrl], {}],
+      [[], { PARLIAMENT_URL: farUrl }],
+      [[], { PARLIAMENT_DIR: far.path('island') }],
+    ] as const) {
+      const { stderr } = await terminal.run(['import', 'far.env', '--prefix', 'far/', ...flags], { env })
+      expect(await paste(stderr, 'to undo it: ')).toMatchObject({
+        code: 0,
+        stdout: expect.stringContaining('delete\tfar/a'),
+      })
+    }
+    const name = 'job; touch $HOME'
+    await farCitizen.acquire(name, { value: 'the holder' })
+    const locked = await terminal.run(['lock', name, '--wait', '0', '--at', at, '--', 'true'])
+    const unlocked = await terminal.run(['unlock', name, '--token', '1', '--at', at])
+    for (const { stderr } of [locked, unlocked]) expect((await paste(stderr, ': see ')).stdout).toContain('the holder')
+  } finally {
+    await far.clear()
+  }
 })
 
 test('the line that a sync prints undoes it, and the line that undo prints undoes that', async () => {
@@ -169,6 +261,12 @@ test('an undo that can do nothing is no success', async () => {
     [1, /not passed/, 'once', '--decrees', `${decree}-${decree + 1_000}`],
     [2, /--decrees/, 'once'],
     [2, /17-19/, 'once', '--decrees', '9-8'],
+    [2, /17-19/, 'once', '--decrees', '9-8,3'],
+    [2, /whole number/, 'once', '--decrees', '3,,4'],
+    [2, /--all/, '--prefix', '--decrees', `${decree}`],
+    [2, /--all/, 'once', '--all', '--decrees', `${decree}`],
+    [2, /ENOENT/, 'once', '--decrees-file', 'lost.txt'],
+    [2, /no list/, 'once', '--decrees-file', 'island/island.json'],
     [2, /empty/, '', '--prefix', '--decrees', `${decree}`],
   ] as const)
     expect(await terminal.run(['undo', ...words])).toMatchObject({ code, stderr: expect.stringMatching(message) })

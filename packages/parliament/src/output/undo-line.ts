@@ -1,0 +1,61 @@
+import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type NotingOptions, OWN_WRITES, OwnWrites, type Span, type Watched } from '@paxon/citizen'
+import { jsonLine, withoutControls } from '@paxon/law'
+import { advice } from './advice.js'
+import { printNote } from './print-and-exit-codes.js'
+
+// What a command that changes many keys says about taking that back.
+
+/** A longer list of decrees goes into a file. Some terminals take only 1,024 characters in a pasted line. */
+const DECREES_CHARS_MAX = 400
+
+/** The line that undoes exactly these decrees. @returns null if there are none */
+export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites): string | null {
+  if (spans.length === 0) return null
+  const list = spans.map(spanText).join(',')
+  const file = list.length > DECREES_CHARS_MAX ? savedInFile(list) : null
+  const decrees = file === null ? { decrees: list } : { 'decrees-file': file }
+  if (prefix === '') return advice('undo', [], { all: true, ...decrees })
+  return advice('undo', [key ?? prefix], { prefix: key === undefined, ...decrees })
+}
+
+export const spanText = ({ from, to }: Span): string => (from === to ? `${from}` : `${from}-${to}`)
+
+/** A container may have no temporary folder that can be written. @returns null if the current one cannot be either */
+function savedInFile(list: string): string | null {
+  for (const folder of [tmpdir(), '.']) {
+    const file = join(folder, `paxon-decrees-${randomBytes(6).toString('hex')}.txt`)
+    try {
+      writeFileSync(file, `${list}\n`, { flag: 'wx', mode: 0o600 })
+      return file
+    } catch {
+      // The next folder, or the line itself, takes the list.
+    }
+  }
+  return null
+}
+
+/** Names each write that may have passed without an answer, since no line can have its decree. */
+export function noteUnknown(topic: Watched, { unknown }: OwnWrites): void {
+  if (unknown.length === 0) return
+  const name = ({ key, prefix }: Watched) =>
+    `${key === undefined ? 'more keys under ' : ''}${withoutControls(jsonLine(key ?? prefix))}`
+  const history = advice('history', [topic.key ?? topic.prefix], { prefix: topic.key === undefined })
+  printNote(`the outcome is unknown for ${unknown.map(name).join(', ')}`)
+  printNote(`no line to undo has those writes; to see whether they have passed: ${history}`)
+}
+
+/** Runs a plain import or a deletion, and says on stderr how to undo it, also if it fails. */
+export async function withUndoLine<T>(topic: Watched, write: (noting: NotingOptions) => Promise<T>): Promise<T> {
+  const own = new OwnWrites()
+  try {
+    return await write({ [OWN_WRITES]: own })
+  } finally {
+    const line = undoLine(topic, own)
+    noteUnknown(topic, own)
+    if (line !== null) printNote(`to undo it: ${line}`)
+  }
+}
