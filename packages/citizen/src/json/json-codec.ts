@@ -97,8 +97,9 @@ export class JsonCodec<Output> {
     let verdict: Soon<Verdict<Output>>
     try {
       value = JSON.parse(text)
-    } catch (error) {
-      throw invalid('is no JSON: write it again, or delete it.', [], error)
+    } catch {
+      // The error of `JSON.parse` quotes the value, which may be a password.
+      throw invalid('is no JSON: write it again, or delete it.', [], new SyntaxError('The value is not valid JSON.'))
     }
     try {
       verdict = this.#schema === undefined ? { value: value as Output } : validate(this.#schema, value)

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { type Citizen, InvalidValue, type JsonKeys, type StandardSchema } from '@paxon/citizen'
 import { MemoryNetwork } from '@paxon/messenger'
 import * as v from 'valibot'
@@ -5,6 +6,7 @@ import { z } from 'zod'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { twoPrograms } from './two-programs.js'
 
 const NAMES = ['alpha', 'beta', 'gamma'] as const
 const Flag = z.object({ on: z.boolean() })
@@ -265,3 +267,16 @@ export async function types(citizen: Citizen): Promise<void> {
     callOf(tx.put, 'ada', 1).compiles(false)
   })
 }
+
+test('no part of the error for a value that is not JSON shows that value', async () => {
+  const { ada, soon } = await twoPrograms()
+  await soon(ada.put('db', 'hunter2'))
+  const error = await soon(
+    ada
+      .json('')
+      .get('db')
+      .catch((error: unknown) => error),
+  )
+  expect(error).toMatchObject({ key: 'db', cause: { name: 'SyntaxError' } })
+  expect(inspect(error)).not.toContain('hunter2')
+})

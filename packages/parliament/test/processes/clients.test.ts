@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { join } from 'node:path'
 import { type ClientList, RELEASE } from '@paxon/wire'
@@ -33,6 +33,18 @@ test('a program says its package and script, never its arguments, and nothing if
   })
   expect(JSON.stringify(clients)).not.toContain('hunter2')
   expect(untold).toEqual([])
+})
+
+test('a program has its own name under pm2, and that of its package after "node ."', async () => {
+  const folder = join(cluster.folder, 'app')
+  const [script, container] = [join(folder, 'index.js'), join(cluster.folder, 'ProcessContainerFork.js')]
+  mkdirSync(folder)
+  writeFileSync(join(folder, 'package.json'), '{ "name": "shop" }')
+  writeFileSync(script, programOf("await citizen.get('named')"))
+  writeFileSync(container, `process.env.pm_exec_path = ${JSON.stringify(script)}; import(process.env.pm_exec_path)`)
+  const pids = await Promise.all([start(container), start(folder)])
+  const { clients } = await listed()
+  expect(pids.map((pid) => clients.find((client) => client.pid === pid)?.name)).toEqual(['shop/index.js', 'shop/app'])
 })
 
 test('a lock names its holder and its waiters, also one at another priest', async () => {
