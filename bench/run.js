@@ -164,7 +164,7 @@ async function planOf(name) {
   }
 }
 
-/** @param {string | undefined} text names with commas; a fault of gray may end in `=N` @param {string[]} known */
+/** @param {string | undefined} text names with commas; a fault may end in `=N` @param {string[]} known */
 function listOf(text, known) {
   const unknown = text?.split(',').find((name) => !known.includes(name.replace(/=.*/, '')))
   if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${known.join(', ')}.`)

@@ -34,7 +34,8 @@ const FAULTS = {
 
 /** @type {Scenario} */
 export const scenario = {
-  about: 'What clients notice when one of three priests fails under load. The size is the number of locks.',
+  about:
+    'What clients notice when one of three priests fails under load. The size is the number of locks, and CASE=N sets their ttlMs.',
   sides: ['serve', 'against', 'etcd'],
   cases: Object.keys(FAULTS),
   full: { rounds: 5, seconds: TTL_MS / 1_000, size: 60 },
@@ -43,11 +44,12 @@ export const scenario = {
   canRun: (side, name) => side !== 'etcd' || name === 'president-frozen',
   async measure(run) {
     const sides = await run.startAll({ restart: true })
-    await run.inTurns((name, fault) =>
-      withClients(entryOf(sides, name), (side) =>
-        side.cluster ? failOnce(side, entryOf(FAULTS, fault), run.plan) : freezeLeader(side),
-      ),
-    )
+    await run.inTurns((name, given) => {
+      const [fault = '', ttlMs = TTL_MS] = given.split('=')
+      return withClients(entryOf(sides, name), (side) =>
+        side.cluster ? failOnce(side, entryOf(FAULTS, fault), run.plan, Number(ttlMs)) : freezeLeader(side),
+      )
+    })
   },
   tables(run) {
     const rows = run.pairs().map(({ side, name }) => {
@@ -73,9 +75,9 @@ export const scenario = {
 /**
  * One fault, with new clients. It lasts for `seconds`, and until all writes and the watch have gone on. It fails if a
  * write is not counted exactly once.
- * @param {Side} side @param {Fault} fault @param {Plan} plan @returns {Promise<Figures>}
+ * @param {Side} side @param {Fault} fault @param {Plan} plan @param {number} ttlMs @returns {Promise<Figures>}
  */
-async function failOnce(side, [role, begin, end], { size, seconds }) {
+async function failOnce(side, [role, begin, end], { size, seconds }, ttlMs) {
   const cluster = clusterOf(side)
   const victim = await urlOf(side, role)
   const pid = Number(cluster.priests.find(({ url }) => url === victim)?.pid)
@@ -91,8 +93,8 @@ async function failOnce(side, [role, begin, end], { size, seconds }) {
   const counter = randomUUID()
   // The holders begin one after the other, so the fault meets them in all phases between two renewals.
   const hold = async (/** @type {number} */ n) => {
-    await sleep((n / size) * (TTL_MS / 3))
-    return await (await connect(n)).acquire(`${counter}/${n}`, { ttlMs: TTL_MS })
+    await sleep((n / size) * (ttlMs / 3))
+    return await (await connect(n)).acquire(`${counter}/${n}`, { ttlMs })
   }
   const locks = await Promise.all(times(size, hold))
   const reader = await connect(0)

@@ -341,7 +341,10 @@ export class PendingCalls implements LinkOwner {
     const { id, decree, by, body } = answer
     const call = this.#byId.get(id)
     if (call === undefined) return
-    const { operation } = call
+    const { operation, state } = call
+    // The answer to a repeated call may be that to its first attempt.
+    if (state.at === 'priest' && call.attempts === 1)
+      connection.answerMs = Math.min(connection.answerMs, this.#options.clock.now() - state.sentAt)
     if (operation.kind === 'inquiry' && operation.pages !== undefined && by === connection.name)
       connection.gotOwnPage(body, 'keep' in operation.pages)
     if (call.needsMajority) {

@@ -5,8 +5,8 @@ import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.js'
 export interface Probed {
   /** Since when nothing has arrived although something is awaited, ms of the clock; null while nothing is. */
   readonly silentSince: number | null
-  /** How long the connection and its welcome took, ms. An answer needs no longer. */
-  readonly welcomeMs: number
+  /** The quickest answer on this connection, ms. That to a probe should need no longer. */
+  readonly answerMs: number
   /** How much longer than usual the calls that wait can bear a silence, ms. */
   readonly slackMs: number
   /** Whether a part of a large frame has arrived since the last call. */
@@ -80,7 +80,7 @@ export class Probe {
     const dueAt =
       this.#askedAt === null
         ? quietSince + ms + connection.slackMs
-        : Math.max(quietSince, this.#askedAt) + ms + connection.welcomeMs
+        : Math.max(quietSince, this.#askedAt) + ms + connection.answerMs
     if (!isSecond && dueAt <= now) return this.#checkAlarm.setBy(now)
     this.#alarm.setBy(readTo < dueAt ? Math.min(dueAt, now + ms) : now + ms)
     if (readTo < dueAt) return

@@ -236,7 +236,7 @@ export class Link implements PriestConnectionOwner {
     if (!('next' in state) || next !== state.next) return this.#broken(next, 'only the last dial is welcomed')
     const objection = this.#options.objectionTo?.(next)
     if (objection) return this.#drop(next, objection)
-    this.#search.found()
+    this.#search.found(next)
     if (state.is === 'searching') this.#rest(next, state.previous)
     else if (this.#isBetter(state)) this.#leave(state)
     else return this.#stay(state)

@@ -45,6 +45,9 @@ export interface PriestConnectionOwner {
 /** The id of the requests of a {@link Probe}. No call or watch gets as far. */
 const PROBE_ID = Number.MAX_SAFE_INTEGER
 
+/** For TCP, TLS, the WebSocket, the proofs of the secret, and the hello. */
+const WELCOME_ROUND_TRIPS = 6
+
 export type Introduction = Pick<Extract<CitizenRequest, { type: 'hello' }>, 'client' | 'leases'>
 
 export interface Environment {
@@ -62,8 +65,10 @@ export interface Environment {
  */
 export class PriestConnection implements Probed {
   readonly url: string
-  /** How long it took from dialling to the welcome. */
-  welcomeMs = 0
+  /** How long it took from dialling to the welcome, which includes any time for which the program was busy. */
+  dialMs = 0
+  /** The quickest answer so far. It only falls, so no slow start has a lasting effect. */
+  answerMs = 0
   /** The priest has answered something since the citizen last tried to leave it. */
   hasHelped = false
   name = ''
@@ -160,6 +165,11 @@ export class PriestConnection implements Probed {
 
   get presides(): boolean {
     return this.president === this.name
+  }
+
+  /** How long another connection like this one would take until its welcome. */
+  get welcomeMs(): number {
+    return Math.min(this.dialMs, WELCOME_ROUND_TRIPS * this.answerMs)
   }
 
   get ageMs(): number {
@@ -377,7 +387,7 @@ export class PriestConnection implements Probed {
     this.name = welcome.name
     this.welcome = welcome
     this.president = welcome.president
-    this.welcomeMs = this.#clock.now() - this.#dialledAt
+    this.dialMs = this.answerMs = this.#clock.now() - this.#dialledAt
     this.#stopConnecting()
     this.#owner.welcomed(this, welcome)
     if (rest.length > 0) this.#readReplies(rest)

@@ -37,9 +37,9 @@ export class PriestSearch {
   #errors: Map<string, ParliamentError> | null = new Map()
   /** Rounds since a priest last helped. */
   #failedRounds = 0
-  /** How long a connection may take: twice what the last one took, and doubled after each round. */
-  #connectMs: number
-  #dialledAt = 0
+  /** The last connection that was welcomed, and how long the one before it took. */
+  #found: { readonly connection: PriestConnection; readonly earlierMs: number } | null = null
+  #roundsSinceFound = 0
   #wasWelcome = false
   #lastError: ParliamentError | null = null
   /** A priest has refused the citizen in each round since then, and none has let it in. */
@@ -58,7 +58,6 @@ export class PriestSearch {
   constructor(options: SearchOptions, owner: PriestConnectionOwner) {
     this.#options = options
     this.#owner = owner
-    this.#connectMs = options.times.connectMsMin
   }
 
   /** Why no priest was found. A refusal says more than an address at which nobody answers. */
@@ -148,10 +147,9 @@ export class PriestSearch {
   }
 
   /** The priest that was dialled last has let the citizen in. */
-  found(): void {
-    const tookMs = this.#options.clock.now() - this.#dialledAt
-    const { connectMsMin, connectMsMax } = this.#options.times
-    this.#connectMs = Math.min(connectMsMax, Math.max(connectMsMin, 2 * tookMs))
+  found(connection: PriestConnection): void {
+    this.#found = { connection, earlierMs: this.#found?.connection.dialMs ?? 0 }
+    this.#roundsSinceFound = 0
     this.#wasWelcome = true
     this.#errors = this.#refusal = this.#tlsFailure = null
   }
@@ -195,12 +193,23 @@ export class PriestSearch {
       resume()
     })
     this.#failedRounds += 1
-    this.#connectMs = Math.min(this.#options.times.connectMsMax, 2 * this.#connectMs)
+    this.#roundsSinceFound += 1
     return this.#followsRestore(errors) ? null : this.#reasonToGiveUp([...errors.values()])
   }
 
   stop(): void {
     this.#stopPause?.()
+  }
+
+  /**
+   * How long a connection may take: twice the usual time, and doubled after each round. One slow dial is not the usual
+   * time unless the answers are slow too, but two are, as with a slow name server.
+   */
+  get #connectMs(): number {
+    const { connectMsMin, connectMsMax } = this.#options.times
+    const { connection, earlierMs = 0 } = this.#found ?? {}
+    const usualMs = connection ? Math.max(connection.welcomeMs, Math.min(connection.dialMs, earlierMs)) : 0
+    return Math.min(connectMsMax, Math.max(connectMsMin, 2 * usualMs) * 2 ** this.#roundsSinceFound)
   }
 
   #beginRound(): void {
@@ -245,8 +254,7 @@ export class PriestSearch {
 
   /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
   #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
-    const { clock, times } = this.#options
-    this.#dialledAt = clock.now()
+    const { times } = this.#options
     // A priest that has answered the dial is there, and may only be busy.
     const welcomeMs = Math.max(connectMs, Math.min(times.welcomeMsMax, times.connectMsMin * 2 ** this.#failedRounds))
     const record = this.#dials.get(url) ?? Math.floor(this.#options.first * 2 ** 16)

@@ -101,6 +101,33 @@ test('a frozen follower delays the calls that go through it by half a second', a
   expect(await timed(() => citizen.put('k', '2'))).toBeLessThan(500)
 })
 
+test('a frozen follower delays a citizen no longer because that was slow when it connected', async () => {
+  const { follower } = island
+  const citizen = citizenOf(island, first(follower))
+  island.delayMs = (from, to) => (from === 'citizen' || to === 'citizen' ? 150 : 0)
+  await settled(island, citizen.get('k'))
+  island.delayMs = () => 0
+  await settled(island, citizen.put('k', '1'))
+  expect((await settled(island, citizen.status())).name).toBe(follower.name)
+  follower.freeze()
+  expect(await timed(() => citizen.put('k', '2'))).toBeLessThan(500)
+})
+
+test('a lock of 3 s survives 1.65 s without answers, in any phase of its renewals', async () => {
+  const { president } = island
+  const signals: AbortSignal[] = []
+  for (let phase = 0; phase < 9; phase++) {
+    const citizen = citizenOf(island, [president.name])
+    signals.push((await settled(island, citizen.acquire(`${phase}`, { ttlMs: 3_000 }))).signal)
+    await island.pass(100)
+  }
+  island.hub.cut(president.name, 'citizen')
+  await island.pass(1_650)
+  island.hub.mend(president.name, 'citizen')
+  await island.pass(3_000)
+  expect(signals.map(({ aborted }) => aborted)).toEqual(Array(9).fill(false))
+})
+
 test('a write that has gone to a second priest is doubtful, since the first may wake up and propose it', async () => {
   const { president, follower } = island
   const citizen = citizenOf(island, [president.name, follower.name])
