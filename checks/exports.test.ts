@@ -19,7 +19,8 @@ const OFFERED = `
   GodOptions Got HeldLock Here Holder ISLAND_NAMES Inquired InquiryOptions Island IslandOptions IslandPriest
   IslandRecord KeyChange KeyEntry KeyRange KeyValueLaw Law Leader Lease LeaseOptions Level ListOptions LockEvent
   LockOptions LockStatus Log MemoryHub MemoryHubOptions MemoryLimited MemoryNetwork Messenger MessengerOptions Mirror
-  MirrorChange Network Outcome Page PageOptions ParliamentError PresenceOptions Priest PriestHere PriestOptions
+  MirrorChange MirrorOptions Network Outcome Page PageOptions ParliamentError PresenceOptions Priest PriestHere
+  PriestOptions
   PriestStatus Proposed Put PutOptions RefoundOptions Refounded Refusal RestoreOptions Restored Secret StepResult
   StepResults Stored Swapped TestParliament TestParliamentOptions TransactRequest TransactStep Transacted Updated
   WatchEvent WatchOptions Watched WebSocketNetwork WebSocketSettings addressesFrom commandGod endIsland getQuestion

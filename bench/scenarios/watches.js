@@ -1,4 +1,5 @@
 // @ts-check
+import { randomUUID } from 'node:crypto'
 import { EventEmitter, once } from 'node:events'
 import { whole } from '../../testing/figures.js'
 import { residentBytes } from '../../testing/processes/machine.js'
@@ -12,16 +13,17 @@ import { VALUE } from '../values.js'
 /** @typedef {(side: Side, after: number, count: number) => Promise<import('../turns.js').Figures>} Read */
 
 /** How many changes were missed, as a multiple of the size. @type {Record<string, [number, Read]>} */
-const CASES = { short: [10, catchUp], long: [100, catchUp], crowd: [1, comeBack] }
+const CASES = { short: [10, catchUp], long: [100, catchUp], crowd: [1, comeBack], consume: [50, countBacklog] }
 
 /** @type {import('../turns.js').Scenario} */
 export const scenario = {
-  about: 'A consumer catches up on 10 and 100 times --size changes, and --size consumers on --size changes each.',
+  about:
+    'A consumer catches up on 10 and 100 times --size changes, and --size consumers on --size changes each. `consume` counts 50 times --size.',
   sides: ['serve', 'against', 'etcd'],
   cases: Object.keys(CASES),
   full: { rounds: 3, size: 1_000 },
   tiny: { size: 5 },
-  canRun: (side, name) => side !== 'etcd' || name !== 'crowd',
+  canRun: (side, name) => side !== 'etcd' || name === 'short' || name === 'long',
   lacks: () => (process.platform === 'linux' ? null : 'Linux'),
   async measure(run) {
     const sides = await run.startAll()
@@ -69,6 +71,25 @@ async function comeBack(side, after, count) {
     [`${whole(count)} changes, for each of ${whole(count)} consumers that connect at once`]: [ms / 1_000, 's'],
     'elections meanwhile': [clusterOf(side).elections() - elections, 'count'],
   }
+}
+
+/** One decree wrote each change, and the time ends with the commit that has counted the last. @type {Read} */
+async function countBacklog(side, after, count) {
+  const citizen = /** @type {import('paxon/client').Citizen} */ (/** @type {unknown} */ (await side.connect()))
+  const [name, stop] = [randomUUID(), new AbortController()]
+  await citizen.put(name, `${after}`)
+  const sum = citizen.watch({ key: `${name}/sum` })
+  await sum.next()
+  /** @type {Parameters<typeof citizen.consume>[2]} */
+  const add = async (changes, tx) =>
+    tx.put(`${name}/sum`, `${Number((await tx.get(`${name}/sum`)).value) + changes.length}`)
+  const ms = await timed(async () => {
+    const consuming = citizen.consume(name, { prefix: 'key-' }, add, { signal: stop.signal })
+    for await (const event of sum) if (event.kind === 'change' && Number(event.changes[0]?.value) >= count) break
+    stop.abort()
+    await consuming
+  })
+  return { [`${whole(count)} changes, counted by \`consume\``]: [ms / 1_000, 's'] }
 }
 
 /** @param {Client} client @param {number} after @param {number} count */

@@ -10,15 +10,12 @@ async function record(changes, tx) {
 /** Starts one instance of the service. @returns a function that stops it */
 async function serve(at) {
   const citizen = await Citizen.connect({ at })
-  const stop = new AbortController()
   const consuming = citizen.consume('trail/cursor', { prefix: 'parcels/' }, record, {
     onGap: ({ decree }) => console.log(`changes up to decree ${decree} are lost`),
-    signal: stop.signal,
   })
   await consuming.ready
   return async () => {
-    stop.abort()
-    await consuming
+    await consuming.end()
     citizen.close()
   }
 }

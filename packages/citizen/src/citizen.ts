@@ -91,7 +91,7 @@ import {
   type RollWish,
 } from './roll-requests.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
-import type { Mirror } from './watches/mirror.js'
+import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
 import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
@@ -381,7 +381,7 @@ export class Citizen {
   /**
    * Stands for election, and runs `work` whenever this program leads. After a loss it waits until `work` has ended, and
    * stands again, through any outage. If `work` returns or throws while it still leads, it resigns and settles
-   * likewise.
+   * likewise. `lock.signal` aborts then too, so that what `work` has left running stops.
    * @param options `signal` also aborts `lock.signal`. The lock is then kept until `work` has ended.
    * @returns what `work` returned; undefined after `signal` or the end of the citizen
    * @throws ParliamentError only if it cannot heal, such as `FORBIDDEN` or `WRONG_SECRET`
@@ -404,14 +404,14 @@ export class Citizen {
   }
 
   /**
-   * Handles each change of some keys exactly once, in one instance at a time, until `signal` aborts or the citizen
-   * ends. The very first call begins with the changes after the present state, and `ready` tells when that is fixed.
+   * Handles each change of some keys exactly once, in one instance at a time, until `end`, `signal` or the end of
+   * the citizen. The very first call begins with the changes after the present state; `ready` tells when that is fixed.
    * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
-   * A consumer of other keys needs another name, or each would move the cursor past the changes of the other.
+   * A consumer of other keys needs another name, and is refused while this one runs.
    * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
-   * writes pass together with the cursor. It may run again, so its other effects happen at least once.
+   * writes pass together with the cursor. It runs again after a loss, an abort, an error or a conflict.
    * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
-   * more than 125 reads and writes, more than a decree, or three times in a row more than `deadlineMs`; others as
+   * more than 125 reads and writes, more than a decree, or three times in a row twice `deadlineMs`; others as
    * {@link lead}. It also rejects with what `onGap` throws, or `handle` for one change, except for a `ParliamentError`
    * that may heal. The cursor then stays before that change, and `onError` or a warning says how to skip it.
    * @example await citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
@@ -580,7 +580,7 @@ export class Citizen {
    * await config.ready
    * console.log(config.get('config/log'), config.inTouch)
    */
-  mirror(what: Watched, options?: CallOptions): Mirror {
+  mirror(what: Watched, options?: MirrorOptions): Mirror {
     return this.#parts.watches.mirror(what, options)
   }
 

@@ -84,6 +84,6 @@ export const lockedError = (name: string, waitMs: number): ParliamentError =>
   new ParliamentError(
     'LOCKED',
     waitMs === 0
-      ? `Others hold the lock ${quoted(name)}, or wait for it: try again later, or allow a wait with waitMs.`
-      : `Others have held the lock ${quoted(name)} for ${waitMs} ms: try again later, or wait longer.`,
+      ? `Another program, or another call of this one, holds the lock ${quoted(name)} or waits for it: try again later, or allow a wait with waitMs.`
+      : `Other programs, or other calls of this one, have held the lock ${quoted(name)} for ${waitMs} ms: try again later, or wait longer.`,
   )

@@ -1,4 +1,12 @@
-import { type Clock, checkOptionsOf, type Network, type Secret, type TlsTrust, withTls } from '@paxon/messenger'
+import {
+  type Clock,
+  checkOptionsOf,
+  type Network,
+  type Secret,
+  type TlsTrust,
+  warnOfIgnored,
+  withTls,
+} from '@paxon/messenger'
 import {
   badRequest,
   checkMs,
@@ -226,7 +234,11 @@ export function checkCall(
   checkOptionsOf(call, options, names, { ...rules, refusesConditions: true })
   checkSignal(options.signal)
   checkFailFast(options)
+  // A signal has no fields of its own, so it would pass for empty options.
+  if ('aborted' in options && 'addEventListener' in options) warnOfIgnored(call, { aborted: true }, names, OF_SIGNAL)
 }
+
+const OF_SIGNAL = new Map([['aborted', 'It was given a signal in the place of its options: write { signal }.']])
 
 function checkFailFast({ failFast }: CallOptions): void {
   if (failFast !== undefined && typeof failFast !== 'boolean')

@@ -1,5 +1,6 @@
 import { errorReply, FakeParliament, FakePriest } from '../../../testing/citizen/fake-priest.js'
 import { failure, World } from '../../../testing/citizen/world.js'
+import { expectWarnings } from '../../../testing/warnings.js'
 import type { AtomicallyOptions, Citizen, Tx } from '../src/index.js'
 
 const BAD = { code: 'BAD_REQUEST', outcome: 'none' }
@@ -270,6 +271,7 @@ test('has room for 128 reads and writes, and a tx cannot be used afterwards', as
   const tx = await world.until(full)
   expect(() => tx.put('k0', '1')).toThrow('"k0" is used after')
   await expect(tx.get('k0')).rejects.toMatchObject(BAD)
+  expectWarnings('PAXON_LATE_WRITE')
 })
 
 test.each<[string, string, (tx: Tx) => unknown]>([

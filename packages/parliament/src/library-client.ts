@@ -53,6 +53,7 @@ export {
   type MemoryLimited,
   type Mirror,
   type MirrorChange,
+  type MirrorOptions,
   type Outcome,
   type Page,
   type PageOptions,

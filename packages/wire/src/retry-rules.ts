@@ -8,6 +8,8 @@ export type Trouble =
   | 'late'
   /** `BAD_REQUEST`: a transaction has too many reads and writes. */
   | 'too many steps'
+  /** `OVERLOADED`: somebody else has changed what a transaction has read. */
+  | 'conflict'
 
 /**
  * Who tries again after an error.
@@ -47,6 +49,7 @@ const RETRY_RULES: Readonly<Record<ErrorCode | Trouble, Rule>> = {
   DISK_FULL: { call: 'ends', release: true, lasting: true },
   'no room': { call: 'ends', release: false, lasting: true },
   LEASE_ENDED: { call: 'ends', release: false, lasting: true },
+  conflict: { call: 'ends', release: false, lasting: true },
   LOCKED: { call: 'ends', release: false, lasting: true },
   WRONG_PARLIAMENT: { call: 'ends', release: false, lasting: 'after a restore' },
   // The link has asked all priests before a call hears of a wrong secret.

@@ -33,7 +33,7 @@ import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
-import type { Mirror } from '../watches/mirror.js'
+import type { Mirror, MirrorOptions } from '../watches/mirror.js'
 import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { yielding, yieldingItems } from '../yielding.js'
@@ -254,7 +254,7 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /** A read-only map that follows the keys, by default all. If a value does not fit, its key keeps the last good one. */
-  mirror(what?: Watched, options?: CallOptions): Mirror<Output> {
+  mirror(what?: Watched, options?: MirrorOptions): Mirror<Output> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
   }
 

@@ -1,4 +1,5 @@
-import { badRequest, type ErrorCode, nameValue, ParliamentError } from '@paxon/wire'
+import { warn } from '@paxon/messenger'
+import { badRequest, type ErrorCode, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
@@ -20,6 +21,16 @@ export interface AtomicallyOptions extends WriteOptions {
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
+const ATOMICALLY: TxCall = {
+  name: 'atomically',
+  ownSteps: 0,
+  onLate: (key) =>
+    warn(
+      'PAXON_LATE_WRITE',
+      `The function of atomically has used ${quoted(key)} after it had returned, so its transaction goes without that: await all of its work, as forEach(async …) does not.`,
+    ),
+}
+
 type States = ReadonlyMap<string, KeyState>
 
 /** Runs a function until all that it has read is still true when its writes pass. */
@@ -27,11 +38,10 @@ export async function atomically<T>(
   parts: UpdateParts,
   work: (tx: Attempt) => T | Promise<T>,
   options?: AtomicallyOptions,
-  call: TxCall = { name: 'atomically', ownSteps: 0 },
 ): Promise<T> {
   if (typeof work !== 'function')
     throw badRequest(`The work of atomically is ${nameValue(work)}: it must be a function that gets the transaction.`)
-  const ending = await new AtomicCall(parts, options, call).run(work)
+  const ending = await new AtomicCall(parts, options).run(work)
   if ('error' in ending) throw ending.error
   return ending.result
 }
@@ -41,13 +51,11 @@ class AtomicCall {
   readonly #parts: UpdateParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
-  readonly #call: TxCall
   #turn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
-  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined, call: TxCall) {
-    this.#call = call
+  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
     this.#fence = termsOf('atomically', options).fence
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
@@ -82,10 +90,9 @@ class AtomicCall {
       underWay.add(read)
       return await read
     }
-    const attempt = new Attempt(readKey, this.#fence.conditions.length, this.#call)
-    const { name, ifLate } = this.#call
+    const attempt = new Attempt(readKey, this.#fence.conditions.length, ATOMICALLY)
     try {
-      const ending = await this.#budget.awaitProgram(`The function of ${name}`, attempt.run(work), this.#turn, ifLate)
+      const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
@@ -127,7 +134,7 @@ class AtomicCall {
     } catch (error) {
       if (then.length > 0 || !(error instanceof ParliamentError) || error.outcome === 'none') throw error
       const code = error.code === 'OUTCOME_UNKNOWN' ? 'NO_MAJORITY' : error.code
-      const message = `The parliament has not confirmed the reads of ${this.#call.name} (${error.code}). Nothing was written.`
+      const message = `The parliament has not confirmed the reads of atomically (${error.code}). Nothing was written.`
       throw new ParliamentError(code, message, 'none', { cause: error })
     }
   }
@@ -179,7 +186,7 @@ class AtomicCall {
  * Whether the reads themselves prove a moment at which all were true, which saves a decree. A value was there from its
  * version until its read. An absent key is only known to be absent as of its read: it may have come and gone.
  */
-function wereTrueTogether(reads: States): boolean {
+export function wereTrueTogether(reads: States): boolean {
   const earliest = Math.min(...[...reads.values()].map(({ decree }) => decree))
   return [...reads.values()].every(({ version, decree }) => (version ?? decree) <= earliest)
 }

@@ -1,9 +1,9 @@
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, isThenable, ParliamentError, quoted, withTrouble } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
-import { checkWriteOptions } from './write-options.js'
+import { checkWriteOptions, optionsMeant } from './write-options.js'
 
 type PutStep = Extract<TransactStep, { readonly put: string }>
 
@@ -28,8 +28,8 @@ export interface TxCall {
   readonly name: string
   /** How many of the reads and writes are not the program's. */
   readonly ownSteps: number
-  /** Advice for a function that has missed its deadline, if the usual one does not fit. */
-  readonly ifLate?: string
+  /** Hears of the first key that is used after the function has returned, since the program may catch that error. */
+  onLate(key: string): void
 }
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
@@ -47,6 +47,8 @@ export class Attempt implements Tx {
   #failure: { readonly error: unknown } | null = null
   #excess: ParliamentError | null = null
   #isOver = false
+  /** The function has returned in time, and has used no key since. */
+  #hasReturned = false
   /** Why the transaction has ended before its function. */
   #cutShortBy: unknown
 
@@ -75,6 +77,7 @@ export class Attempt implements Tx {
   async run<T>(work: (tx: this) => T | Promise<T>): Promise<Ending<T>> {
     try {
       const result = await work(this)
+      this.#hasReturned = !this.#isOver
       this.end()
       if (this.#failure !== null) return this.#failure
       for (const key of this.#asked.keys())
@@ -125,7 +128,8 @@ export class Attempt implements Tx {
   }
 
   /** `put` for typed values. */
-  putLater(key: string, value: string | PromiseLike<string>, options: TxPutOptions = {}): void {
+  putLater(key: string, value: string | PromiseLike<string>, given: TxPutOptions = {}): void {
+    const options = optionsMeant('put of atomically', given)
     const earlier = this.writes.get(key)
     // Only the last write of a key is sent, so it must bring along the TTL that the earlier one would have left.
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
@@ -168,15 +172,18 @@ export class Attempt implements Tx {
       const message = `${quoted(key)} comes too late, since its transaction has ended and writes nothing: ${cause.message}`
       throw new ParliamentError('BAD_REQUEST', message, 'none', { cause })
     }
+    if (this.#hasReturned) {
+      this.#hasReturned = false
+      this.#call.onLate(key)
+    }
     if (this.#isOver)
       throw badRequest(
         `${quoted(key)} is used after the function of ${this.#call.name} has ended, so its transaction goes without it, and is not repeated for that: await all of its work.`,
       )
     if (among.has(key)) return
     if (this.#size === TRANSACTION_SIZE_MAX) {
-      this.#excess = badRequest(
-        `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`,
-      )
+      const message = `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`
+      this.#excess = withTrouble('too many steps', badRequest(message))
       throw this.#excess
     }
     this.#size += 1

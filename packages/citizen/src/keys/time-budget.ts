@@ -11,8 +11,7 @@ import type { Turn } from './turns.js'
 /** A call stops waiting for others at this part of its deadline, since a later write would have an unknown outcome. */
 const WAITS_UNTIL = 19 / 20
 /** A function that takes longer loses its turn, since it may hang, or wait for another call with the same key. */
-const TURN_MS = 1_000
-const IF_LATE = 'do slow work before the call, or give it a longer deadlineMs'
+export const TURN_MS = 1_000
 
 export interface BudgetParts {
   readonly calls: LawCalls
@@ -56,14 +55,14 @@ export class TimeBudget {
   }
 
   /** Waits for what a function of the program has returned. @param what names that function */
-  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Turn, ifLate = IF_LATE): Promise<T> {
+  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Turn): Promise<T> {
     const { clock } = this.#parts
     const leftMs = Math.round(Math.max(0, this.#endsAt - clock.now()))
     const late = () =>
       this.#collisions > 0
         ? this.#contentionError()
         : badRequest(
-            `${what} has returned nothing in the ${leftMs} ms that were left of ${this.#wholeMs}, so nothing was written: ${ifLate}.`,
+            `${what} has returned nothing in the ${leftMs} ms that were left of ${this.#wholeMs}, so nothing was written: do slow work before the call, or give it a longer deadlineMs.`,
           )
     return this.#within(returned, this.#endsAt, late).finally(turn && clock.after(TURN_MS, turn.leave))
   }

@@ -1,7 +1,7 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, type OptionNames } from '@paxon/wire'
 import { keyTtlFrom } from '../calls/law-calls.js'
-import { type Lease, leaseId } from '../locks/lease-renewer.js'
+import { isLease, type Lease, leaseId } from '../locks/lease-renewer.js'
 import { checkCall, OF_EVERY_CALL } from '../options.js'
 import { type Fence, fenceIn, misnamedLockIn, NO_FENCE, refuseLock, type WriteOptions } from './fence.js'
 import { type Lifetime, PERMANENT } from './write.js'
@@ -34,6 +34,8 @@ interface Row {
   readonly own?: OptionNames
   /** The form that works for an option that is dropped here, with a question mark in its place. */
   readonly instead?: string
+  /** It refuses a lease in the place of its options, which others may be given for its signal. */
+  readonly refusesLease?: true
 }
 
 /** What each call does with each option. A test compares this with the calls, and with docs/reference/CALLS.md. */
@@ -59,6 +61,7 @@ export const WRITE_OPTIONS = {
     lock: 'takes',
     own: { by: true },
     instead: "cas(key, { ifAbsent: true, to: '0', ? }) before it",
+    refusesLease: true,
   },
   delete: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
   putAll: {
@@ -67,6 +70,7 @@ export const WRITE_OPTIONS = {
     lock: 'takes',
     own: { onProgress: 'rare' },
     instead: 'put(key, value, { ? }) for each key',
+    refusesLease: true,
   },
   deletePrefix: { lease: 'drops', ttlMs: 'drops', lock: 'takes' },
   transact: { lease: 'drops', ttlMs: 'drops', lock: 'takes', instead: 'the step { put: key, value, ? }' },
@@ -104,9 +108,10 @@ const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode
  * @param otherLease one that the write has from another argument
  * @throws ParliamentError BAD_REQUEST
  */
-export function termsOf(call: WriteCall, given: (PutOptions & KeyTtl) | undefined, otherLease?: number): Terms {
-  if (given === undefined) return NO_TERMS
+export function termsOf(call: WriteCall, options: (PutOptions & KeyTtl) | undefined, otherLease?: number): Terms {
+  if (options === undefined) return NO_TERMS
   const row: Row = WRITE_OPTIONS[call]
+  const given = optionsMeant(call, options)
   const { fence, takesTtl } = checkWriteOptions(call, given, otherLease !== undefined)
   const lease = row.lease === 'takes' && given.lease !== undefined ? leaseId('lease', given.lease) : otherLease
   if (otherLease !== undefined && lease !== otherLease)
@@ -114,6 +119,21 @@ export function termsOf(call: WriteCall, given: (PutOptions & KeyTtl) | undefine
   if (lease !== undefined) return { lifetime: { kind: 'lease', lease }, fence }
   if (!takesTtl || given.ttlMs === undefined) return { lifetime: PERMANENT, fence }
   return { lifetime: { kind: 'ttl', ttlMs: keyTtlFrom('ttlMs', given.ttlMs) }, fence }
+}
+
+/**
+ * A lease in the place of the options stands for `{ lease }`, since its own `ttlMs` would end the key while it lives.
+ * @throws ParliamentError BAD_REQUEST for what the call would pass over, although the write is meant to depend on it
+ */
+export function optionsMeant<Options extends PutOptions & KeyTtl>(call: WriteCall, given: Options): Options {
+  if (typeof Object(given).put === 'function')
+    throw badRequest(`${call} cannot take a transaction or a client as its options: write with its own put or delete.`)
+  if (!isLease(given)) return given
+  const { instead, refusesLease }: Row = WRITE_OPTIONS[call]
+  if (refusesLease) throw badRequest(`${call} cannot bind keys to a lease: use ${instead?.replace('?', 'lease')}.`)
+  const { names } = rulesOf(call, false)
+  const others = Object.entries(given).filter(([name]) => Object.hasOwn(names, name) || name === 'lock')
+  return { lease: given.id, ...Object.fromEntries(others) } as Options
 }
 
 /** Only the check of their names. @throws ParliamentError BAD_REQUEST */

@@ -31,6 +31,15 @@ export interface Batch {
   readonly events: number
 }
 
+type Size = { readonly changes: number; readonly puts: number }
+
+export interface Room {
+  /** The most in a batch of several decrees, or in a part of one. */
+  readonly usual: Size
+  /** A decree of up to this size is taken whole. */
+  readonly whole: Size
+}
+
 /** Reads a watch ahead of its consumer, so that the changes which wait can be committed together. */
 export class Backlog {
   readonly #events: WatchEvent[] = []
@@ -61,20 +70,18 @@ export class Backlog {
     return null
   }
 
-  /**
-   * The changes of as many whole decrees as have `limit` changes together.
-   * @param first the first event
-   * @param wholeUpTo if even that has more, it is taken whole up to this size, and otherwise only in part
-   */
-  batch(first: WatchEvent & { readonly kind: 'change' }, limit: number, wholeUpTo: number): Batch {
+  /** The changes of as many whole decrees as have room together. @param first the first event */
+  batch(first: WatchEvent & { readonly kind: 'change' }, room: Room): Batch {
     const changes = first.changes.slice(this.#count)
-    if (changes.length > (this.#count > 0 ? limit : wholeUpTo)) {
+    const fitting = countThatFits(changes, room.usual)
+    if (fitting < changes.length && (this.#count > 0 || countThatFits(changes, room.whole) < changes.length)) {
       const cursor = cursorOf(placeOf(first.cursor)?.parliament ?? null, first.decree - 1)
-      return { changes: changes.slice(0, limit), progress: { cursor, count: this.#count + limit }, events: 0 }
+      return { changes: changes.slice(0, fitting), progress: { cursor, count: this.#count + fitting }, events: 0 }
     }
-    let [{ cursor }, events] = [first, 1]
+    let [{ cursor }, events, puts] = [first, 1, putsIn(changes)]
     for (let next = this.#events[1]; next !== undefined && next.kind !== 'state'; next = this.#events[++events]) {
-      if (changes.length + itemsOf(next).length > limit) break
+      puts += putsIn(itemsOf(next))
+      if (changes.length + itemsOf(next).length > room.usual.changes || puts > room.usual.puts) break
       changes.push(...itemsOf(next))
       cursor = next.cursor
     }
@@ -114,6 +121,15 @@ export class Backlog {
     this.#size.changes += sign * Math.max(1, itemsOf(event).length)
     for (const { value } of itemsOf(event)) this.#size.chars += sign * (value?.length ?? 0)
   }
+}
+
+export const putsIn = (changes: readonly KeyChange[]): number =>
+  changes.reduce((puts, { value }) => puts + Number(value !== null), 0)
+
+function countThatFits(changes: readonly KeyChange[], size: Size): number {
+  let puts = 0
+  const beyond = changes.findIndex(({ value }, at) => at >= size.changes || (value !== null && ++puts > size.puts))
+  return beyond < 0 ? changes.length : beyond
 }
 
 const itemsOf = (event: WatchEvent): readonly KeyChange[] =>

@@ -1,4 +1,5 @@
-import { BACKLOG_CHANGES } from './backlog.js'
+import type { KeyChange } from '@paxon/law'
+import { BACKLOG_CHANGES, putsIn, type Room } from './backlog.js'
 
 /** What a batch has used, each as a part of what it may use. */
 export interface Load {
@@ -17,11 +18,40 @@ const FILLED = 0.7
 /** A batch is at most so many times as large as the last, since a few changes say little about the others. */
 const GROWTH_MAX = 4
 
+/** Puts have a limit of their own, since handlers often pass over deletions, as when the keys of an outbox expire. */
+export class BatchSizes {
+  readonly #changes = new BatchSize()
+  readonly #puts = new BatchSize()
+
+  /** @param most changes in any batch */
+  room(most: number): Room {
+    const [changes, puts] = [this.#changes, this.#puts]
+    return {
+      usual: { changes: Math.min(most, changes.limit), puts: puts.limit },
+      whole: { changes: Math.min(most, changes.wholeUpTo), puts: puts.wholeUpTo },
+    }
+  }
+
+  passed(changes: readonly KeyChange[], load: Load): void {
+    for (const [size, count] of this.#counted(changes)) size.passed(count, load)
+  }
+
+  failed(changes: readonly KeyChange[], load: Load, maySplit: boolean): void {
+    for (const [size, count] of this.#counted(changes)) size.failed(count, load, maySplit)
+  }
+
+  #counted(changes: readonly KeyChange[]): [BatchSize, number][] {
+    const puts = putsIn(changes)
+    const all: [BatchSize, number] = [this.#changes, changes.length]
+    return puts === 0 ? [all] : [all, [this.#puts, puts]]
+  }
+}
+
 /**
  * How many changes a consumer takes next. The effects of a batch that fails are repeated, so the size comes from what
  * the last batches have used, and not from trying.
  */
-export class BatchSize {
+class BatchSize {
   #limit = 1
   /** The size of the smallest batch that has failed, unless one as large has passed since. */
   #tooMany = Number.POSITIVE_INFINITY
@@ -49,8 +79,9 @@ export class BatchSize {
     if (changes <= (this.#smallest?.changes ?? changes)) this.#smallest = last
   }
 
-  failed(changes: number, load: Load): void {
-    this.#tooMany = Math.min(this.#tooMany, changes)
+  /** @param maySplit whether decrees of this size are split from now on */
+  failed(changes: number, load: Load, maySplit: boolean): void {
+    if (maySplit) this.#tooMany = Math.min(this.#tooMany, changes)
     this.#smallest = null
     this.#limit = Math.max(1, Math.floor(Math.min(this.#limit, changes / 2, changes / load.time)))
   }

@@ -1,4 +1,5 @@
-import { badRequest, cursorOf, nameValue, quoted } from '@paxon/wire'
+import { checkOptionsOf } from '@paxon/messenger'
+import { badRequest, cursorOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { abortedError, closedError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import { cas } from '../keys/put-cas-increment.js'
@@ -7,11 +8,12 @@ import type { OwnLock } from '../locks/held-lock.js'
 import { wishFrom } from '../locks/lock-option-checks.js'
 import { checkFunction } from '../options.js'
 import type { Parts } from '../parts.js'
-import { anyOf, settleable } from '../signals.js'
+import { anyOf, atMost, settleable } from '../signals.js'
 import { topicFrom, type Watched } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
-import { BatchSize } from './batch-size.js'
-import { Consumer, type Handle, isWithin, type Job, type OnGap, progressOf } from './consumer.js'
+import { Consumer, progressOf } from './consumer.js'
+import { claimInCitizen, claimInParliament } from './consumer-name.js'
+import { type Handle, isWithin, Job, type OnGap, type Order } from './job.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-loop.js'
 
@@ -34,17 +36,20 @@ export interface ConsumeOptions extends LeadOptions {
 export interface Consuming extends Promise<void> {
   /**
    * Resolves once the cursor is stored, also in an instance that waits for the lock. Every write that begins afterwards
-   * is handled by some instance. It rejects if the call ends first, which you may ignore. It is always there, and is
-   * optional only so that a subclass can return a plain promise.
+   * is handled by some instance. It rejects if the call ends first, which you may ignore. Like `end` it is always
+   * there, and is optional only so that a subclass can return a plain promise.
    */
   readonly ready?: Promise<void>
+  /**
+   * Finishes the batch that is under way, commits it, and releases the lock. So no change is handled twice.
+   * @param options after `deadlineMs` it aborts the batch, as `signal` does. Default: that of the call.
+   * @throws ParliamentError `ABORTED` if that batch was not committed; what the call rejects with
+   */
+  readonly end?: (options?: { readonly deadlineMs?: number | undefined }) => Promise<void>
 }
 
 /** A batch aims at this time, ms, and at this part of its deadline and of the lock's TTL, since `handle` may block. */
 const BATCH_TIME = { ms: 1_000, part: 1 / 8 }
-
-/** The calls of each citizen, with the signals that end them. */
-const running = new WeakMap<Parts, Map<Job, AbortSignal>>()
 
 export function consume(
   parts: Parts,
@@ -53,21 +58,54 @@ export function consume(
   handle: Handle,
   options: ConsumeOptions = {},
 ): Consuming {
-  const ready = settleable()
+  const [job, ready] = [new Job(), settleable()]
   ready.promise.catch(() => {})
-  const checkAndRun = async () => await run(parts, jobFrom(parts, name, what, handle, options), options, ready.resolve)
+  const checkAndRun = async () =>
+    await run(parts, job, orderFrom(parts, name, what, handle, options), options, ready.resolve)
   const ended = yielding(parts.clock, checkAndRun()).then(
-    () => ready.reject(options.signal?.aborted ? abortedError(options.signal, 'none') : closedError('none')),
+    () => {
+      const signal = [options.signal, job.signal].find((each) => each?.aborted)
+      ready.reject(signal === undefined ? closedError('none') : abortedError(signal, 'none'))
+    },
     (error) => {
       ready.reject(error)
       throw error
     },
   )
-  return Object.assign(ended, { ready: ready.promise })
+  const end = async (given?: unknown) => {
+    // As a listener of the process it gets the name of a signal.
+    const own = typeof given === 'object' && given !== null ? given : {}
+    checkOptionsOf('the end of a consumer', own, { deadlineMs: true })
+    await finish(parts, job, name, ended, parts.calls.deadlineMs(Object(own).deadlineMs ?? options.deadlineMs))
+  }
+  return Object.assign(ended, { ready: ready.promise, end })
+}
+
+async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<void>, deadlineMs: number) {
+  let isCommitted = null as boolean | null
+  let failure = null as { readonly error: unknown } | null
+  job.afterWork((hasPassed) => {
+    isCommitted = hasPassed
+    job.stop()
+  })
+  // A release that gets no answer in this time goes on in the background.
+  await atMost(
+    clock,
+    deadlineMs,
+    ended.catch((error) => {
+      failure = { error }
+    }),
+  )
+  job.stop()
+  if (failure !== null) throw failure.error
+  if (isCommitted) return
+  const why = isCommitted === null ? `was not committed within ${deadlineMs} ms` : 'has failed'
+  const message = `The last batch of the consumer ${quoted(name)} ${why}, so its changes may be handled again.`
+  throw new ParliamentError('ABORTED', message)
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE, CLOSED */
-function jobFrom(parts: Parts, name: string, what: Watched, handle: Handle, options: ConsumeOptions): Job {
+function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, options: ConsumeOptions): Order {
   checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: 'rare' })
   const { onGap, onError, value, maxBatch = Number.POSITIVE_INFINITY } = options
   const { ttlMs } = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value })
@@ -80,54 +118,40 @@ function jobFrom(parts: Parts, name: string, what: Watched, handle: Handle, opti
     throw badRequest(`The consumer ${quoted(name)} would consume its own cursor: give it a name outside of those keys.`)
   const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(options.deadlineMs))
   const batchMs = Math.min(BATCH_TIME.ms, BATCH_TIME.part * mostMs)
-  const givenUp = new AbortController()
   const listener = listenerOf(parts, `The consumer ${quoted(name)}`, options)
-  return {
-    name,
-    topic,
-    handle,
-    onGap,
-    onError,
-    listener,
-    maxBatch,
-    batchMs,
-    size: new BatchSize(),
-    late: null,
-    givenUp,
-  }
+  return { name, topic, handle, onGap, onError, listener, maxBatch, batchMs }
 }
 
-async function run(parts: Parts, job: Job, options: ConsumeOptions, onReady: () => void): Promise<void> {
-  const { ttlMs, value, deadlineMs } = options
-  const others = running.get(parts) ?? new Map<Job, AbortSignal>()
-  for (const [other, { aborted }] of others) if (!aborted) refuseSharedCursor(job, other)
-  const { signal, detach } = anyOf([options.signal, parts.end.signal, job.givenUp.signal])
-  running.set(parts, others.set(job, signal))
-  const ofLead = { onError: job.listener, signal, ttlMs, value, deadlineMs }
+async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions, onReady: () => void): Promise<void> {
+  const [{ name }, { ttlMs, value, deadlineMs }] = [order, options]
+  const { signal, detach } = anyOf([options.signal, parts.end.signal, job.signal])
+  const lasting = { onError: order.listener, signal, ttlMs, deadlineMs }
+  const checked = settleable()
+  let [forget, claim] = [() => {}, Promise.resolve()]
   try {
+    forget = claimInCitizen(parts, order, signal)
     // The loop of retries begins a moment later, which would be after the program's next write.
-    const reads = [get(parts.calls, job.name, { signal, deadlineMs, failFast: false })]
+    const reads = [get(parts.calls, name, { signal, deadlineMs, failFast: false })]
     reads[0]?.catch(() => {})
-    await retrying(parts, ofLead, async (limits) => {
-      await storeStart(parts, job.name, await (reads.pop() ?? get(parts.calls, job.name, limits)), limits)
-      onReady()
+    claim = claimInParliament(parts, order, lasting, checked.resolve).catch((error) => job.giveUp(error))
+    await retrying(parts, lasting, async (limits) => {
+      await storeStart(parts, name, await (reads.pop() ?? get(parts.calls, name, limits)), limits)
     })
+    await Promise.race([checked.promise, claim])
     const term = (lock: OwnLock) =>
-      retrying(parts, { ...ofLead, signal: lock.signal }, (limits) => new Consumer(parts, job, lock, limits).run())
-    if (!signal.aborted) await lead(parts, job.name, term, ofLead)
-    job.givenUp.signal.throwIfAborted()
-  } finally {
-    others.delete(job)
-    detach()
+      retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
+        new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
+      )
+    if (!signal.aborted) onReady()
+    if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')
+  } catch (error) {
+    job.giveUp(error)
   }
-}
-
-/** A cursor does not name its keys, so only the calls of one citizen can be compared. */
-function refuseSharedCursor({ name, topic }: Job, other: Job): void {
-  if (name === other.name && (topic.key !== other.topic.key || topic.prefix !== other.topic.prefix))
-    throw badRequest(
-      `The consumer ${quoted(name)} already runs for other keys, and each would skip the changes of the other: give this one another name.`,
-    )
+  job.stop()
+  await claim
+  forget()
+  detach()
+  job.conclude()
 }
 
 /** A majority has confirmed the read, so a consumer without a cursor can begin at its decree. */

@@ -19,17 +19,23 @@ export async function lead<T>(
   name: string,
   work: Work<OwnLock, T>,
   options: LeadOptions = {},
+  call: 'lead' | 'consume' = 'lead',
 ): Promise<T | undefined> {
   checkFunction('work', work)
   checkLasting(parts, 'lead', options, { value: true })
   const wish = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value: options.value })
   const onError = listenerOf(parts, `The candidate for the lock ${quoted(name)}`, options)
+  const onQueued = () => {
+    const other = parts.leases.claimsTo(name).find((claim) => claim.call !== call)?.call
+    if (other !== undefined) report({ onError }, ownLockError(call, other, name))
+  }
   const last = await retrying(parts, { ...options, onError }, async (limits) => {
     const { signal } = limits
-    const held = await parts.locks.take({ ...wish, limits })
+    const held = await parts.locks.take({ ...wish, limits, lasting: { call, onQueued } })
     if (held === null) throw lockedError(name, wish.waitMs)
+    const place = OwnLock.placeOf(held)
     // Only the signal of the lock aborts. Its lease is renewed until the work has wound down.
-    const stopListening = whenAborted(signal, () => OwnLock.placeOf(held).lost(abortedError(signal, 'none')))
+    const stopListening = whenAborted(signal, () => place.lost(abortedError(signal, 'none')))
     let loss: ParliamentError | undefined
     const stopReporting = whenAborted(held.signal, () => {
       if (held.signal.reason.code !== 'LEASE_ENDED') return
@@ -39,6 +45,8 @@ export async function lead<T>(
     const ending = held.signal.aborted ? { result: undefined } : await endingOf(work, held)
     stopListening()
     stopReporting()
+    // What the work has left running, such as a timer, must stop before the next leader begins.
+    place.finish(new ParliamentError('ABORTED', `The work of ${quoted(name)} has ended, and so has its term.`, 'none'))
     if (await held.release()) return ending
     if ('error' in ending && !isOfLoss(ending.error)) {
       const message = `The work of ${quoted(name)} has thrown after its term had ended: ${String(ending.error)}`
@@ -49,11 +57,17 @@ export async function lead<T>(
           new ParliamentError(signal.aborted ? 'ABORTED' : 'LEASE_ENDED', message, 'unknown', { cause: ending.error }),
         )
     }
-    throw loss ?? lockLostError(held, 'error' in ending ? ending.error : undefined)
+    throw loss ?? lockLostError({ name, signal: place.lossSignal }, 'error' in ending ? ending.error : undefined)
   })
   await parts.locks.whenLeft(name, options.deadlineMs)
   return last && resultOf<T | undefined>(last)
 }
+
+const ownLockError = (call: string, other: string, name: string): ParliamentError =>
+  new ParliamentError(
+    'LOCKED',
+    `${call} waits for the lock ${quoted(name)}, which ${other} of this same citizen uses too. If both should run at once, give them different names.`,
+  )
 
 /** Whether work is expected to throw this when its signal has aborted. */
 const isOfLoss = (error: unknown): boolean =>

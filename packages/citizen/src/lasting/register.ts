@@ -1,12 +1,12 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import { type Outcome, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.js'
 import { abortedError, closedError } from '../errors.js'
 import { NO_FENCE } from '../keys/fence.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Got } from '../keys/results.js'
 import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
-import { type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
+import { isLease, type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
 import { checkCall } from '../options.js'
 import { anyOf, settleable, whenAborted } from '../signals.js'
 import type { OpenWatches } from '../watches/watch.js'
@@ -53,6 +53,7 @@ export async function register(
   value: string,
   options: LastingOptions = {},
 ): Promise<Registration> {
+  if (isLease(options)) throw badRequest('register keeps a lease of its own: to use yours, call put with { lease }.')
   checkLasting(parts, 'register', options)
   const kept = new KeptKey(parts, key, options)
   const written = kept.set(value)

@@ -18,7 +18,7 @@ export interface HeldLock {
   /**
    * Aborts for good when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then. If
    * somebody frees or steals the lock, it aborts only afterwards, with the next renewal at the latest. `signal.reason`
-   * is a `ParliamentError` that says why.
+   * is a `ParliamentError` that says why. In `lead` it also aborts when the work has ended, with the code `ABORTED`.
    */
   readonly signal: AbortSignal
   /**
@@ -37,6 +37,7 @@ export interface HeldLock {
 export class Place implements Claim {
   readonly name: string
   readonly lease: KeptLease
+  readonly call: string
   /** Called when the lock is granted, or the lease is lost. */
   onSettled: (() => void) | null = null
   /** Called when the lock is lost since somebody has freed or stolen it. */
@@ -54,9 +55,10 @@ export class Place implements Claim {
   #whyLost: ParliamentError | null = null
   #loss: AbortController | null = null
 
-  constructor(name: string, lease: KeptLease) {
+  constructor(name: string, lease: KeptLease, call = 'a lock') {
     this.name = name
     this.lease = lease
+    this.call = call
   }
 
   get isLost(): boolean {
@@ -68,6 +70,17 @@ export class Place implements Claim {
     this.#loss ??= new AbortController()
     if (this.isLost) this.#loss.abort(this.#whyLost)
     return this.#loss.signal
+  }
+
+  /** Aborts the signal, although the lock is not lost. */
+  finish(why: ParliamentError): void {
+    this.#loss ??= new AbortController()
+    this.#loss.abort(this.#whyLost ?? why)
+  }
+
+  /** Has aborted only if the lock is lost by now. */
+  get lossSignal(): AbortSignal {
+    return this.isLost ? AbortSignal.abort(this.#whyLost) : new AbortController().signal
   }
 
   grant(token: number): void {

@@ -58,6 +58,8 @@ export interface LeaseOptions extends CallOptions {
 
 /** A lock that a lease holds or waits for. */
 export interface Claim {
+  /** Names the kind of call that has made it. */
+  readonly call: string
   /** A renewal has shown that the lease holds the lock. */
   held(token: number): void
   /**
@@ -73,6 +75,8 @@ export interface Claim {
 
 /** A lease is renewed when this part of its time is over, so three renewals may fail before it counts as lost. */
 const RENEWED_AFTER = 1 / 4
+/** A short lease is renewed earlier, and on time, since what is left of it must outlast an election. */
+const SHORT = { belowMs: 5_000, renewedAfter: 1 / 5 }
 /** Leases of which this part is over are renewed along with others. */
 const RENEWED_ALONG_AFTER = 1 / 6
 /** A lease counts as lost when this part is over. The rest is for the program to stop, and for clocks that differ. */
@@ -203,9 +207,13 @@ export class LeaseRenewer {
     this.check(lease)
   }
 
+  claimsTo(lock: string): Claim[] {
+    return [...this.#kept].flatMap(({ claims }) => claims.get(lock) ?? [])
+  }
+
   /** Tells the claims of all leases to a lock that this decree has stolen it. */
   stolen(lock: string, decree: number): void {
-    for (const { claims } of [...this.#kept]) claims.get(lock)?.stolen(decree)
+    for (const claim of this.claimsTo(lock)) claim.stolen(decree)
   }
 
   /**
@@ -242,7 +250,10 @@ export class LeaseRenewer {
         )
         continue
       }
-      if (now - lease.askedAt >= RENEWED_AFTER * ttlMs && !lease.isIdle) isAnyDue = true
+      const isShort = ttlMs < SHORT.belowMs
+      const dueInMs = lease.askedAt + (isShort ? SHORT.renewedAfter : RENEWED_AFTER) * ttlMs - now
+      if (dueInMs <= 0 && !lease.isIdle) isAnyDue = true
+      if (dueInMs > 0 && isShort && !lease.isIdle) next = Math.min(next, dueInMs)
       next = Math.min(next, LOST_AFTER * ttlMs - age, ttlMs / CHECKS, CHECK_MS_MAX)
     }
     // With less than a ms, rounding could set the alarm to the present time again and again.
@@ -342,7 +353,13 @@ function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: numb
     : 'the parliament did not answer in time'
 }
 
+/** Also a copy made by `{ ...lease }` has it, while a program's own object with `id` and `ttlMs` has not. */
+const IS_LEASE = Symbol.for('paxon.lease')
+
+export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
+
 export class KeptLease implements Lease {
+  readonly [IS_LEASE] = true
   readonly id: number
   readonly ttlMs: number
   /** By the names of the locks. */

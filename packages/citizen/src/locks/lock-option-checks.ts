@@ -46,6 +46,8 @@ export interface Wish {
   readonly permits: number
   readonly value: string
   readonly limits: CallOptions
+  /** The call that lasts, if the lock is for one. It hears when it has to wait. */
+  readonly lasting?: { readonly call: string; onQueued(): void }
 }
 
 const OF_LOCK: OptionNames<LockOptions> = {

@@ -103,7 +103,7 @@ export class LockTaker {
     const { signal } = limits
     if (signal?.aborted) throw abortedError(signal, 'none')
     const { shared, lease } = await this.#join(wish)
-    const place = new Place(name, lease)
+    const place = new Place(name, lease, wish.lasting?.call)
     place.onLost = () => this.leaders.ended(place)
     lease.claims.set(name, place)
     this.#leases.use(lease)
@@ -127,6 +127,7 @@ export class LockTaker {
       return 'lease lost'
     }
     turn?.end()
+    if (place.token === null && waits) wish.lasting?.onQueued()
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
     // The grant may be read after the process stood still for longer than the lease lives.
     this.#leases.check(lease)

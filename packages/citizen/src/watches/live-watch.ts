@@ -8,7 +8,7 @@ import { FirstState } from './first-state.js'
 import { Inbox } from './inbox.js'
 import type { News, Served, State } from './news.js'
 import { type Piece, StatePages } from './state-pages.js'
-import { type Kind, notPassed, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
+import { confirms, type Kind, notPassed, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
 import type { WatchFeed } from './watch-feed.js'
 
 /** Makes events of what arrives. Whatever it throws ends the iteration. */
@@ -193,7 +193,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     if (signal !== undefined) this.#stopListening = onAbort(signal, () => this.end())
     this.#stopDeadline = clock.after(deadlineMs, () => this.fail(notServed(deadlineMs, feed.lastError)))
     if ((this.after ?? 0) > lastSeen.decree) this.#checkPlace()
-    this.#subscribe(this.kind.confirms === 'first state' ? new FirstState(this.#options, () => this.#give()) : null)
+    this.#subscribe(confirms(this.kind, 'first state') ? new FirstState(this.#options, () => this.#give()) : null)
     if (this.after === null) this.#first?.ask()
   }
 

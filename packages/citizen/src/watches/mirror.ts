@@ -1,15 +1,25 @@
 import { type Clock, inBackground } from '@paxon/messenger'
-import { badRequest, nameValue, ParliamentError } from '@paxon/wire'
+import { badRequest, type Level, nameValue, ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import { type Moment, msSince } from '../moment.js'
+import type { CallOptions } from '../options.js'
 import { settleable } from '../signals.js'
 import type { WatchEvent } from './watch-event.js'
+
+/** Options of `mirror`. */
+export interface MirrorOptions extends CallOptions {
+  /**
+   * With `local`, a mirror that no majority answers within 3 s begins with what one voting priest has, and is not
+   * `inTouch` until a majority confirms it. Default `linearizable`; other levels are ignored.
+   */
+  readonly level?: Level | undefined
+}
 
 /** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
 export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
-   * Resolves when the map has everything that had passed when `mirror` was called. Until then it is empty. If it
-   * rejects, the mirror has ended.
+   * Resolves when the map has everything that had passed when `mirror` was called, or a state that
+   * `level: 'local'` allows. Until then it is empty. If it rejects, the mirror has ended.
    */
   readonly ready: Promise<void>
   /**
@@ -70,6 +80,8 @@ export interface KeyMirrorOptions<Value> {
   readonly deadlineMs: number
   /** For how long after a confirmation the mirror is in touch. */
   readonly inTouchMs: number
+  /** It may begin with a state that no majority has confirmed. */
+  readonly isLocal: boolean
   /** The error at the deadline if no priest has served the watch. */
   readonly notServed: () => ParliamentError
 }
@@ -88,6 +100,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
   /** What the events go into. It is the map that is shown, except before the mirror is ready and while a state comes. */
   #values: Map<string, Value> | null = null
   #decree = 0
+  /** No page of the last state is missing. */
+  #isWhole = false
   #confirmedAsOf: Moment | null = null
   #toldInTouch = false
   /** Of the deadline, and once the mirror is ready, of the last confirmation. */
@@ -99,7 +113,10 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.#options = options
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
-    this.#stopTimer = options.clock.after(options.deadlineMs, () => this.#fail(this.#lateError()))
+    this.#stopTimer = options.clock.after(options.deadlineMs, () =>
+      // The majority may have gone just after it had confirmed the first state.
+      options.isLocal && this.#isWhole ? this.#begin(null) : this.#fail(this.#lateError()),
+    )
     inBackground(() => this.#follow()).then(
       () => this.close(),
       (error) => this.#fail(error),
@@ -188,7 +205,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.#decree = event.decree
     if (event.kind === 'state') {
       for (const { key, value } of event.entries) values.set(key, value)
-      if (this.#state !== 'ready') return
+      this.#isWhole = !event.more
+      if (this.#state !== 'ready') return event.unconfirmed && !event.more ? this.#begin(null) : undefined
       // Changes were left out, and nobody knows how long the rest of the state takes.
       if (event.more) this.#setConfirmed(null)
       else this.#show(values)
@@ -207,12 +225,17 @@ export class KeyMirror<Value> implements Mirror<Value> {
   }
 
   #confirmed({ asOf }: Confirmed): void {
-    if (this.#state === 'new' && this.#values !== null) {
-      this.#confirmedAsOf = asOf
-      this.#readiness.resolve()
-      this.#show(this.#values)
-    }
-    if (this.#state === 'ready') this.#setConfirmed(asOf)
+    if (this.#state === 'new') this.#begin(asOf)
+    else this.#setConfirmed(asOf)
+  }
+
+  #begin(confirmedAsOf: Moment | null): void {
+    if (this.#values === null) return
+    this.#confirmedAsOf = confirmedAsOf
+    this.#readiness.resolve()
+    this.#show(this.#values)
+    // A listener may have closed it.
+    if (this.#state === 'ready') this.#setConfirmed(confirmedAsOf)
   }
 
   /** Puts a whole state in the place of the one that is shown, and tells how they differ. */

@@ -7,6 +7,7 @@ export const KINDS = {
   /** `watch`, which `consume` reads too. */
   changes: { wantsEachChange: true, confirms: 'first state' },
   mirror: { wantsEachChange: false, confirms: 'regularly' },
+  'local mirror': { wantsEachChange: false, confirms: 'both' },
   /** Who holds a lock, as for `leaders`. */
   lock: { wantsEachChange: false, confirms: 'first state' },
   /** Whether a lock has been granted to a lease that waits. */
@@ -19,7 +20,7 @@ export interface Kind {
   /** The state is no substitute for the changes that have led to it, so they come only as fast as they are read. */
   readonly wantsEachChange: boolean
   /** What a majority has to confirm, since one priest may lag without knowing it. */
-  readonly confirms: 'first state' | 'regularly' | 'nothing'
+  readonly confirms: 'first state' | 'regularly' | 'both' | 'nothing'
   /** What a priest has to be able to do, beyond serving watches. */
   readonly needs?: Ability
 }
@@ -37,6 +38,9 @@ export interface Subscriber {
 }
 
 export type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
+
+export const confirms = (kind: Kind, what: 'first state' | 'regularly'): boolean =>
+  kind.confirms === what || kind.confirms === 'both'
 
 export const askedBy = ({ kind, after }: Subscriber, hasBegun: boolean): Asked => ({
   needsChanges: kind.wantsEachChange && after !== null,

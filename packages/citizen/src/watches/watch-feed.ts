@@ -18,7 +18,7 @@ import { type Moment, momentOf, msBetween } from '../moment.js'
 import { askForReach } from './furthest-reach.js'
 import { newsIn, type Served } from './news.js'
 import { OtherPriests } from './other-priests.js'
-import { askedBy, type Subscriber } from './subscriber.js'
+import { askedBy, confirms, type Subscriber } from './subscriber.js'
 import { Window } from './window.js'
 
 interface Followed {
@@ -179,7 +179,7 @@ export class WatchFeed implements Watching {
   #served(connection: PriestConnection, followed: Followed, news: Served): void {
     const isState = news.is === 'state' || news.is === 'gap'
     if (isState) connection.gotOwnPage(news.body, true)
-    if (followed.subscriber.kind.confirms === 'regularly' && (followed.reached === 'asked' || isState)) {
+    if (confirms(followed.subscriber.kind, 'regularly') && (followed.reached === 'asked' || isState)) {
       followed.checked = null
       this.#calls.link.touch.wake(0)
     }
@@ -195,7 +195,7 @@ export class WatchFeed implements Watching {
       const { subscriber, reached, confirmedBy } = followed
       if (latest !== null && latest.id > confirmedBy && typeof reached === 'number' && reached >= latest.decree)
         this.#confirm(followed, latest)
-      const everyOwnMs = subscriber.kind.confirms === 'regularly' ? everyMs : everyMs - this.#options.times.graceMs
+      const everyOwnMs = confirms(subscriber.kind, 'regularly') ? everyMs : everyMs - this.#options.times.graceMs
       ms = Math.min(ms, followed.checked === null ? AT_ONCE : everyOwnMs - msBetween(followed.checked, moment))
     }
     return moment.now + Math.floor(ms)
@@ -221,7 +221,7 @@ export class WatchFeed implements Watching {
     if (id < followed.confirmedBy) return
     followed.confirmedBy = id
     followed.checked = asOf
-    if (followed.subscriber.kind.confirms === 'regularly') followed.subscriber.receive({ is: 'confirmed', asOf })
+    if (confirms(followed.subscriber.kind, 'regularly')) followed.subscriber.receive({ is: 'confirmed', asOf })
   }
 
   /** Null from when the link has lost or left a priest until the watches are sent to the next one. */

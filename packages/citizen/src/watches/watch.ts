@@ -18,7 +18,14 @@ import type { Times } from '../scaled-timeouts.js'
 import { yieldingItems } from '../yielding.js'
 import { type HistoryOptions, historyOf, type KeyHistory } from './history.js'
 import { type EventMaker, LiveWatch } from './live-watch.js'
-import { type Confirmed, KeyMirror, type KeysEvent, type Mirror, type MirrorEvent } from './mirror.js'
+import {
+  type Confirmed,
+  KeyMirror,
+  type KeysEvent,
+  type Mirror,
+  type MirrorEvent,
+  type MirrorOptions,
+} from './mirror.js'
 import { type PastEntry, type PastOptions, PastReading } from './past.js'
 import type { ReadingOptions } from './reading.js'
 import type { Piece } from './state-pages.js'
@@ -113,16 +120,21 @@ export class OpenWatches {
   /** @param convert makes typed values of the texts */
   mirror<Value = string>(
     what: Watched,
-    options: CallOptions = {},
+    options: MirrorOptions = {},
     convert?: (event: WatchEvent) => Promise<KeysEvent<Value>>,
   ): Mirror<Value> {
     const topic = topicFrom(what)
-    checkCall('mirror', options)
+    const level = options?.level
+    // Any other level is ignored, with a warning.
+    checkCall('mirror', options, {
+      ...OF_EVERY_CALL,
+      ...((level === 'local' || level === 'linearizable') && { level: true }),
+    })
     const { clock, feed, times } = this.#options
     const { signal } = options
     const deadlineMs = this.#options.deadlineMs(options.deadlineMs)
     const plain = this.#follow<WatchEvent | Confirmed>(
-      KINDS.mirror,
+      level === 'local' ? KINDS['local mirror'] : KINDS.mirror,
       topic,
       { signal, deadlineMs },
       { ...this.#eventsOfKeys(topic), confirmed: (asOf) => ({ kind: 'confirmed', asOf }) },
@@ -140,6 +152,7 @@ export class OpenWatches {
       signal,
       deadlineMs,
       inTouchMs: times.inTouchMs,
+      isLocal: level === 'local',
       notServed: () => notServed(deadlineMs, feed.lastError),
     })
   }

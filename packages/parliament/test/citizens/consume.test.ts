@@ -57,7 +57,7 @@ test('a decree that exceeds a transaction is split, and another instance goes on
   void consume(countEach, {}, bob)
   await island.pass(1_000)
   expect((await soon(bob.page({ prefix: 'done/' }))).entries.map(({ value }) => value)).toEqual(Array(300).fill('1'))
-  expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE')
+  expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE', 'PAXON_BAD_CHANGE')
 })
 
 test('the changes of a decree that fits stay together, and large results are divided', async () => {
@@ -117,7 +117,7 @@ test('the cursor passes a gap only after onGap has dealt with the whole state', 
   await comesTo('count', '7')
 })
 
-test('a change is tried again if an outage has used up the time of its transaction', async () => {
+test('a change is handled once although an outage has used up its deadline', async () => {
   const { island, bob, soon, consume, storeCursor, pause, comesTo } = await setUp()
   await storeCursor()
   await soon(bob.put('o/1', ''))
@@ -131,7 +131,7 @@ test('a change is tried again if an outage has used up the time of its transacti
   await island.pass(600)
   island.host('alpha').thaw()
   await comesTo('count', '1')
-  expectWarnings('PAXON_RETRYING')
+  expect(runs).toBe(1)
 })
 
 test('a handle that hangs loses the lock, and one that is always too slow rejects', async () => {
@@ -141,9 +141,9 @@ test('a handle that hangs loses the lock, and one that is always too slow reject
   const onError = jest.fn()
   void consume(() => new Promise(() => {}), { deadlineMs: 200, onError })
   await island.pass(100)
-  await expect(soon(consume(() => pause(300), { deadlineMs: 200 }, bob))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  await expect(soon(consume(() => pause(500), { deadlineMs: 200 }, bob))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
   expect(onError.mock.calls).toMatchObject([[{ code: 'LEASE_ENDED' }]])
-  expectWarnings('PAXON_RETRYING', 'PAXON_BAD_CHANGE')
+  expectWarnings('PAXON_RETRYING', 'PAXON_RETRYING', 'PAXON_BAD_CHANGE')
 })
 
 /** Handles each change by itself, and goes on after the error of one. */
@@ -304,8 +304,8 @@ describe('a change that the handler throws at', () => {
     const onError = jest.fn()
     await expect(soon(consume(failsAt(`o/${at}`), { onError }))).rejects.toBe(malformed)
     expect(Number(await read('count'))).toBe(at)
-    expect(onError.mock.calls).toMatchObject([[{ cause: malformed }]])
-    const { message } = onError.mock.calls[0][0]
+    expect(new Set(onError.mock.calls.map(([{ cause }]) => cause))).toEqual(new Set([malformed]))
+    const { message } = onError.mock.calls.at(-1)[0]
     expect(message).toContain(`"o/${at}" in decree ${(await soon(bob.get(`o/${at}`))).version}`)
     const [, was = '', to = ''] = /parliament decree cas --if (\S+) c (\S+)$/.exec(message) ?? []
     expect(await soon(bob.cas('c', { if: was, to }))).toMatchObject({ ok: true })
@@ -389,8 +389,8 @@ test('each late attempt at one change is reported', async () => {
   await storeCursor()
   await soon(bob.put('o/1', ''))
   const onError = jest.fn()
-  await expect(soon(consume(() => pause(300), { deadlineMs: 200, onError }))).rejects.toThrow(/of consume.*deadlineMs/)
-  expect(onError.mock.calls).toMatchObject(Array(3).fill([{ message: expect.stringContaining('"o/1"') }]))
+  await expect(soon(consume(() => pause(500), { deadlineMs: 200, onError }))).rejects.toThrow(/of consume.*deadlineMs/)
+  expect(onError.mock.calls.filter(([{ message }]) => message.includes('"o/1"'))).toHaveLength(3)
 })
 
 test('the errors of its transaction name consume, and the limit that a handler has', async () => {

@@ -88,3 +88,39 @@ test('a state that the writes of others have not touched is kept, with the chang
   await settled(island, citizen.put('a', '1'))
   expect((await settled(island, first)).value).toMatchObject({ entries: [], decree: decree - 1 })
 })
+
+describe('a local mirror', () => {
+  const local = { level: 'local' } as const
+
+  test('has all that had passed, and is in touch, if a majority answers', async () => {
+    const { island, reader } = await withOneBehind()
+    const mirror = reader.mirror({ key: 'a' }, local)
+    expect(
+      await settled(
+        island,
+        mirror.ready.then(() => [mirror.get('a'), mirror.inTouch]),
+      ),
+    ).toEqual(['1', true])
+  })
+
+  test('begins without a majority, but never with the state of a new disk, and catches up', async () => {
+    const { island, behind, others, reader } = await withOneBehind({ isWiped: true })
+    const { president } = island
+    president.kill()
+    const [mirror, typed, touches] = [
+      reader.mirror({ key: 'a' }, local),
+      reader.json('').mirror({ key: 'a' }, local),
+      jest.fn(),
+    ]
+    mirror.onTouch(touches)
+    await settled(island, Promise.all([mirror.ready, typed.ready]))
+    const alone = citizenOf(island, [behind.name]).mirror({ key: 'a' }, { ...local, deadlineMs: 2_000 })
+    expect(await failure(island, alone.ready)).toMatchObject({ outcome: 'none' })
+    await island.pass(10_000)
+    expect([mirror.get('a'), typed.get('a'), mirror.inTouch, touches.mock.calls]).toEqual(['1', 1, false, []])
+    void president.start()
+    await settled(island, citizenOf(island, others).put('a', '2'))
+    await island.until(() => mirror.inTouch && mirror.get('a') === '2')
+    expect(touches.mock.calls).toEqual([[true]])
+  })
+})

@@ -253,3 +253,19 @@ describe.each([['l'], [['k', 'l']]])('holdMs of %j', (name) => {
     expect(await soon(other.release())).toBe(true)
   })
 })
+
+test.each(['returns', 'throws'])('the signal of lead aborts before the release if the work %s', async (how) => {
+  const { ada, bob, soon } = await twoPrograms()
+  const [log, onError] = [[] as string[], jest.fn()]
+  const work = (name: string) => (lock: HeldLock) => {
+    log.push(name)
+    lock.signal.addEventListener('abort', () => log.push(lock.signal.reason.code))
+    return how === 'returns' ? name : Promise.reject(name)
+  }
+  const both = [ada.lead('l', work('ada'), { onError }), bob.lead('l', work('bob'), { onError })]
+  const outcome = (name: string) => (how === 'returns' ? { value: name } : { reason: name })
+  expect(await soon(Promise.allSettled(both))).toMatchObject([outcome('ada'), outcome('bob')])
+  expect([log, onError.mock.calls]).toEqual([['ada', 'ABORTED', 'bob', 'ABORTED'], []])
+  const { signal } = await soon(ada.lock('l', (lock) => lock))
+  expect(signal.aborted).toBe(false)
+})

@@ -13,6 +13,9 @@ const SUM = 'sum'
 const KEYS = { prefix: ORDERS }
 /** How likely a program ends at a batch that goes on with the decree of the last one. */
 const END_WITHIN_SHARE = 0.75
+/** How likely the sum is overwritten during a batch, with a value that ends in `RIVAL`, and `end` is called. */
+const [CONFLICT_SHARE, END_SHARE] = [0.05, 0.05]
+const RIVAL = '-rival'
 
 type OnGap = NonNullable<ConsumeOptions['onGap']>
 
@@ -48,13 +51,14 @@ export class Consumers {
         maxBatch: instance.maxBatch,
         onGap: hasOnGap ? (state, lock) => this.onGap(program, chance, call, state, lock) : undefined,
       })
+      instance.consuming = consuming
       if (chance.happens(0.7)) void this.writeWhenReady(program, chance, consuming)
       return consuming
     }
     const call = await program.call('consume', consume, { lasts: true })
     const { error } = call
     checkGone(program, call)
-    if (error === undefined && !program.isEnding) program.wrong(call, 'it has ended by itself')
+    if (error === undefined && !program.isEnding && !instance.isEnding) program.wrong(call, 'it has ended by itself')
     if (error === undefined || error instanceof GapError) return
     if (error instanceof ParliamentError && error.code === 'STATE_GONE' && !hasOnGap) return
     const why = instance.objectionToEnd(error, call.reports)
@@ -104,9 +108,22 @@ export class Consumers {
 /** What `onGap` throws. */
 class GapError extends OwnError {}
 
+/** One run of a handler. */
+interface Run {
+  readonly attempt: Attempt
+  readonly lock: HeldLock
+  /** How many errors `onError` had got when it began. */
+  readonly reports: number
+  /** It has thrown, or a step of its transaction has. */
+  hasFailed: boolean
+}
+
 /** The handler of one call of `consume`, with the flaws that it keeps for the whole call. */
 class Instance {
   readonly maxBatch: number | undefined
+  consuming: Consuming | null = null
+  /** It has called `end`. */
+  isEnding = false
   private readonly program: Program
   private readonly chance: Chance
   /** What it does with an error of the transaction. */
@@ -117,6 +134,8 @@ class Instance {
   private readonly badEvery: number
   private batch: readonly KeyChange[] = []
   private batches = 0
+  /** By the mark of each change, the last run that has got it. */
+  private readonly runs = new Map<string, Run>()
 
   constructor(program: Program, chance: Chance) {
     this.program = program
@@ -129,8 +148,42 @@ class Instance {
   }
 
   async handle(call: Call, changes: readonly KeyChange[], tx: Tx, lock: HeldLock): Promise<void> {
-    const { program, chance } = this
     const attempt = new Attempt(`${call.tag}-${++this.batches}`, lock)
+    const run = { attempt, lock, reports: call.reports.length, hasFailed: false }
+    if (this.isEnding) this.program.wrong(call, 'a batch begins after end')
+    for (const earlier of new Set(changes.map((change) => this.runs.get(markOf(change)))))
+      if (earlier !== undefined) this.checkRepeat(call, earlier)
+    for (const change of changes) this.runs.set(markOf(change), run)
+    await this.work(call, changes, tx, run).catch((error: unknown) => {
+      run.hasFailed = true
+      throw error
+    })
+  }
+
+  /** A change comes again only after a loss, an abort, an error or a conflict, and `onError` has heard of that. */
+  private checkRepeat(call: Call, { attempt, lock, reports, hasFailed }: Run): void {
+    const what = `the changes of ${attempt.value} are handled again`
+    if (call.reports.length === reports) this.program.wrong(call, `${what}, and onError has heard nothing`)
+    if (hasFailed || lock.signal.aborted) return
+    const hasConflict = (replay: Replay) => {
+      const sums = replay.changesOf({ key: SUM })
+      return sums[sums.findIndex(({ value }) => value === attempt.reads.get(SUM)) + 1]?.value?.endsWith(RIVAL)
+    }
+    this.program.check(call, (replay) => (hasConflict(replay) ? null : `${what} without a reason`))
+  }
+
+  /** If `end` resolves, the batch that was under way has passed. */
+  private async end(attempt: Attempt): Promise<void> {
+    this.isEnding = true
+    const call = await this.program.call('end', async () => await this.consuming?.end?.(), { lasts: true })
+    const hasPassed = (replay: Replay) => attempt.decreesIn(replay).length > 0
+    if (call.outcome === 'done') this.program.check(call, (replay) => (hasPassed(replay) ? null : 'its batch is lost'))
+  }
+
+  private async work(call: Call, changes: readonly KeyChange[], tx: Tx, run: Run): Promise<void> {
+    const { program, chance } = this
+    const { attempt, lock } = run
+    const guarded = (step: () => unknown) => this.guarded(run, step)
     const [first] = changes
     const beginsWithin = (replay: Replay) =>
       replay.changesOf(KEYS).find(({ version }) => version === first?.version)?.key !== first?.key
@@ -141,25 +194,36 @@ class Instance {
     program.note(`${attempt.value} handles ${changes.length} changes from decree ${changes[0]?.version}`)
     program.check(call, (replay) => objectionToBatch(replay, changes) ?? attempt.objection(replay))
     if (changes.length > (this.maxBatch ?? changes.length)) program.wrong(call, 'a batch is larger than maxBatch')
-    await this.guarded(() => attempt.get(tx, SUM))
-    await this.guarded(() => attempt.put(tx, SUM))
+    await guarded(() => attempt.get(tx, SUM))
+    await guarded(() => attempt.put(tx, SUM))
     for (const [at, change] of changes.entries()) {
       if (change.version % this.badEvery === 0) throw new OwnError('a bad change')
       // A deletion needs no copies, so the size of a batch does not follow from that of the last ones.
       const copies = change.value === null ? 0 : this.copies
-      await this.guarded(() => {
+      await guarded(() => {
         for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${at}/${copy}`)
         attempt.put(tx, markOf(change))
       })
     }
     // A decree is split only for a moment, so ends at random times would seldom leave the rest to a successor.
     if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
+    const meets = (share: number) => !program.scene.isCalm && chance.happens(share)
+    if (meets(CONFLICT_SHARE)) await program.citizen.put(SUM, attempt.value + RIVAL).catch(() => {})
+    if (meets(END_SHARE)) void this.end(attempt)
     await program.stumble(chance, lock.signal)
     attempt.mayPass = !lock.signal.aborted
   }
 
-  private async guarded(step: () => unknown): Promise<void> {
-    await tolerating(this.atError === 'swallows it', step).catch((cause: unknown) => {
+  private async guarded(run: Run, step: () => unknown): Promise<void> {
+    const noted = async () => {
+      try {
+        await step()
+      } catch (error) {
+        run.hasFailed = true
+        throw error
+      }
+    }
+    await tolerating(this.atError === 'swallows it', noted).catch((cause: unknown) => {
       throw this.atError === 'wraps it' ? new WrappedError('a step has failed', { cause }) : cause
     })
   }

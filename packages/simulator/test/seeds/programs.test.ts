@@ -1,7 +1,9 @@
 import { Citizen } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { Attempt } from '../../../citizen/src/keys/attempt.js'
 import { SentWrite } from '../../../citizen/src/keys/chains.js'
+import { CursorTransaction } from '../../../citizen/src/lasting/cursor-transaction.js'
 import { LeaseRenewer } from '../../../citizen/src/locks/lease-renewer.js'
 import { KeyMirror } from '../../../citizen/src/watches/mirror.js'
 import { drawPlan, failureText, type Plan, simulate, simulatePrograms } from '../../src/index.js'
@@ -88,6 +90,15 @@ describe('a planted bug is found:', () => {
     expect(await firstComplaint(only({ jobs: ['write', 'consume'], flaws }))).toMatch(
       /the consumer has skipped|it should have gone on/,
     )
+  })
+
+  test('consume runs its handler again where it could repeat the commit', async () => {
+    const { commit } = CursorTransaction.prototype
+    let commits = 0
+    jest.spyOn(CursorTransaction.prototype, 'commit').mockImplementation(function (this: CursorTransaction) {
+      return ++commits % 3 === 0 ? Promise.reject(new ParliamentError('UNREACHABLE', 'planted')) : commit.call(this)
+    })
+    expect(await firstComplaint(only({ jobs: ['write', 'consume'] }))).toMatch(/handled again without a reason/)
   })
 
   test('consume is ready before it has read its start', async () => {

@@ -1,0 +1,207 @@
+import { badRequest, mayHeal, ParliamentError, quoted, withTrouble } from '@paxon/wire'
+import { onAbort } from '../calls/sending-and-retries.js'
+import { abortedError, lockLostError } from '../errors.js'
+import { wereTrueTogether } from '../keys/atomically.js'
+import { Attempt } from '../keys/attempt.js'
+import { TimeBudget, TURN_MS } from '../keys/time-budget.js'
+import { transact } from '../keys/transactions.js'
+import { readState } from '../keys/updates.js'
+import { OwnLock } from '../locks/held-lock.js'
+import { lockStatus } from '../locks/lock-status.js'
+import type { Parts } from '../parts.js'
+import { repeating } from '../repeating.js'
+import { isWithin, type Order } from './job.js'
+import { type AttemptLimits, lastingPauseMs, report } from './retry-loop.js'
+
+/** Each commit checks the lock, and reads and writes the cursor. */
+const OWN_STEPS = 3
+/** A handler that runs for so many deadlines loses the lock. */
+const HUNG_AFTER = 2
+
+/** A consumer while it holds its lock. */
+export interface Term {
+  readonly parts: Parts
+  readonly order: Order
+  readonly lock: OwnLock
+  /** Their signal aborts with that of the lock. */
+  readonly limits: AttemptLimits
+  /** How many commits have failed since the last one passed. */
+  failures: number
+}
+
+/**
+ * Moves the cursor of a consumer, together with what its handler writes. The handler runs once, and only the commit is
+ * repeated. That is safe, since it passes only while the cursor has the version that was read.
+ */
+export class CursorTransaction {
+  readonly tx: Attempt
+  /** Whether a commit has passed, or was sent and got no answer. */
+  mayHavePassed = false
+  /** The keys that others have changed since they were read. */
+  changed: readonly string[] = []
+  readonly #term: Term
+  readonly #cursor: string
+  readonly #parliament: AbortSignal
+  #leaveTurn = () => {}
+
+  /** @param onLate hears if the handler uses `tx` after it has returned */
+  constructor(term: Term, cursor: string, onLate: (key: string) => void = () => {}) {
+    const { parts, limits } = term
+    this.#term = term
+    this.#cursor = cursor
+    this.#parliament = parts.calls.parliamentSignal()
+    this.tx = new Attempt((key) => readState(parts, key, limits), 1, { name: 'consume', ownSteps: OWN_STEPS, onLate })
+  }
+
+  /**
+   * @param stored what the cursor's key must have
+   * @param contended this citizen's own updates of these keys wait for a while, since they may leave no gap otherwise
+   */
+  async begin(stored: string | null, contended: readonly string[] = []): Promise<void> {
+    const { parts, order, limits } = this.#term
+    const [key] = contended
+    if (key !== undefined) {
+      const turn = parts.turns.enter(contended)
+      this.#leaveTurn = turn.leave
+      await new TimeBudget(parts, limits).awaitTurn(turn.begun, key)
+      parts.clock.after(TURN_MS, turn.leave)
+    }
+    if ((await this.tx.get(order.name)).value !== stored) throw movedError(order.name)
+    this.tx.put(order.name, this.#cursor)
+  }
+
+  /**
+   * Waits for the handler however long it takes, since it must not run beside the next one.
+   * @param mayPassOver whether it may catch the error of a value that is too large
+   * @throws why its writes may not be committed
+   */
+  async run(handler: () => Promise<void>, mayPassOver: boolean): Promise<void> {
+    const [{ tx }, { parts, order, limits }] = [this, this.#term]
+    const { clock, calls } = parts
+    if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
+    const deadlineMs = calls.deadlineMs(limits.deadlineMs)
+    const [own, hungMs, begunAt] = [tx.writes.get(order.name), HUNG_AFTER * deadlineMs, clock.now()]
+    let isHung = false
+    const stopWaiting = () => {
+      for (const end of endings) end()
+    }
+    const giveUpAfter = (ms: number) =>
+      clock.after(ms, () => {
+        stopWaiting()
+        isHung = !limits.signal.aborted
+        tx.end(lateError(hungMs))
+        this.#giveUpLock()
+      })
+    const cutShort = () => {
+      tx.end(abortedError(limits.signal, 'none'))
+      endings.push(giveUpAfter(deadlineMs))
+    }
+    const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort)]
+    const ending = await tx.run(handler)
+    stopWaiting()
+    // A handler that blocks the event loop may lose its lock before any timer fires.
+    if (isHung || (limits.signal.aborted && clock.now() - begunAt >= hungMs)) throw lateError(hungMs)
+    // The handler may have returned early because of the signal.
+    if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
+    // It may have caught or wrapped these.
+    if (tx.failure !== null) throw tx.failure.error
+    if (tx.excess !== null && !(mayPassOver && tx.excess.code === 'TOO_LARGE')) throw tx.excess
+    if ('error' in ending) return await this.#blame(ending.error)
+    for (const [key, step] of tx.writes)
+      if (key === order.name ? step !== own : isWithin(order.topic, key))
+        throw badRequest(
+          `The consumer ${quoted(order.name)} may not write ${quoted(key)}: keep its results apart from its cursor and from the keys that it consumes, and give those a ttlMs if they should go.`,
+        )
+  }
+
+  /** Sends the same transaction for as long as the lock is held and the error may heal. */
+  async commit(): Promise<void> {
+    const term = this.#term
+    const { parts, order, limits } = term
+    const pauseAfter = (error: ParliamentError) => {
+      if (limits.signal.aborted || !mayHeal(error) || this.#parliament.aborted) return null
+      // The lease of a key that the handler has put does not come back.
+      if (error.code === 'LEASE_ENDED') return null
+      const message = `A batch is handled and waits for its commit, which has failed: ${error.message}`
+      report({ onError: order.listener }, new ParliamentError(error.code, message, error.outcome, { cause: error }))
+      this.#leaveTurn()
+      return lastingPauseMs(term.failures++, parts.chance())
+    }
+    const obstacle = await repeating(parts.clock, () => this.#send(), pauseAfter, limits.signal).catch((error) =>
+      mayHeal(error, true) ? Promise.reject(error) : this.#blame(error),
+    )
+    if (obstacle !== null) throw obstacle
+    term.failures = 0
+  }
+
+  close(): void {
+    this.#leaveTurn()
+  }
+
+  /** @returns why it can never pass; null if it has passed */
+  async #send(): Promise<ParliamentError | null> {
+    const { parts, order, lock, limits } = this.#term
+    // In a restored parliament the same versions may stand for other values.
+    if (this.#parliament.aborted) return movedError(order.name)
+    const { reads, writes } = this.tx
+    const conditions = [...reads].map(([key, { version }]) => ({ key, version }))
+    const then = [...writes].map(([key, put]) => put ?? { delete: key })
+    const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
+    const { ok } = await transact(parts.calls, request, limits).catch((error: ParliamentError) => {
+      this.mayHavePassed ||= error.outcome === 'unknown'
+      throw error
+    })
+    this.mayHavePassed ||= ok
+    if (ok) return null
+    const [{ decree, holders }, now] = await Promise.all([lockStatus(parts.calls, lock.name, limits), this.#readAnew()])
+    const isHeld = holders.some(({ token }) => token === lock.token)
+    // Otherwise the handler would run in vain until the next renewal shows the loss.
+    if (!isHeld) OwnLock.placeOf(lock).notHeld(decree, false)
+    if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
+    if (!isHeld) return lockLostError(lock)
+    return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
+  }
+
+  /** Reads that never were true together may be the cause of any error, so that is a conflict. */
+  async #blame(error: unknown): Promise<never> {
+    if (wereTrueTogether(this.tx.reads)) throw error
+    await this.#readAnew()
+    throw this.changed.length > 0 ? this.#conflictError() : error
+  }
+
+  async #readAnew() {
+    const { parts, limits } = this.#term
+    const { reads } = this.tx
+    const read = async (key: string) => [key, await readState(parts, key, limits)] as const
+    const now = new Map(await Promise.all([...reads.keys()].map(read)))
+    this.changed = [...reads.keys()].filter((key) => reads.get(key)?.version !== now.get(key)?.version)
+    return now
+  }
+
+  #conflictError(): ParliamentError {
+    const [key] = this.changed
+    const message = `Somebody else has changed ${key === undefined ? 'a key' : quoted(key)} after the function had read it. If that happens often, give this consumer keys of its own.`
+    return withTrouble('conflict', new ParliamentError('OVERLOADED', message))
+  }
+
+  /** Lets another instance go on while the handler hangs. */
+  #giveUpLock(): void {
+    const { order, lock } = this.#term
+    const message = `The consumer ${quoted(order.name)} has given up its lock, since its function does not end.`
+    const why = new ParliamentError('LEASE_ENDED', message)
+    report(order, why)
+    OwnLock.placeOf(lock).lost(why)
+    void lock.release()
+  }
+}
+
+const movedError = (name: string): ParliamentError =>
+  new ParliamentError('BEHIND', `The cursor ${quoted(name)} was changed meanwhile, so the consumer reads it again.`)
+
+const lateError = (ms: number): ParliamentError =>
+  withTrouble(
+    'late',
+    badRequest(
+      `The function of consume has returned nothing in ${ms} ms, so nothing was written: give consume a longer deadlineMs.`,
+    ),
+  )

@@ -1,0 +1,52 @@
+import { mayHeal, ParliamentError, troubleOf } from '@paxon/wire'
+
+/** One change may take too long so many times, since an outage or a frozen process may have been the cause. */
+const LATE_ATTEMPTS = 3
+
+/** A batch that the handler has got, and that was not committed. */
+export interface FailedBatch {
+  readonly error: unknown
+  readonly changes: number
+  /** The lock is lost, or the call is ending. */
+  readonly isTermOver: boolean
+  /** How often the same change has taken too long, with this time. */
+  readonly timesLate: number
+  /** Conflicts have followed each other for a whole deadline. */
+  readonly isContended: boolean
+  readonly followsRestore: boolean
+}
+
+export interface Verdict {
+  /** What the program is told. */
+  readonly why: 'late' | 'term over' | 'too large' | 'conflict' | 'error'
+  /**
+   * - `again`: at once, in this term
+   * - `search`: in pieces, to find the change that is the cause
+   * - `later`: from the stored cursor, after a pause or in another term
+   */
+  readonly next: 'again' | 'search' | 'later' | 'give up'
+  /** `fewer decrees` leaves each decree whole. */
+  readonly size: 'same' | 'fewer decrees' | 'fewer changes'
+}
+
+/** The one decision about a failed batch. The first rule that fits counts. */
+export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
+  const trouble = error instanceof ParliamentError ? troubleOf(error) : null
+  const isSingle = changes === 1
+  // A handler that is late has lost its lock for that, so this comes before the end of the term.
+  if (trouble === 'late')
+    return {
+      why: 'late',
+      next: isSingle && facts.timesLate >= LATE_ATTEMPTS ? 'give up' : 'later',
+      size: 'fewer changes',
+    }
+  // The handler may have blocked the event loop for longer than the lease lasts.
+  if (facts.isTermOver) return { why: 'term over', next: 'later', size: 'fewer changes' }
+  if (trouble === 'too many steps' || trouble === 'TOO_LARGE')
+    return { why: 'too large', next: isSingle ? 'give up' : 'again', size: 'fewer changes' }
+  if (trouble === 'conflict')
+    return { why: 'conflict', next: 'again', size: facts.isContended ? 'fewer changes' : 'fewer decrees' }
+  if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
+    return { why: 'error', next: 'later', size: 'fewer changes' }
+  return { why: 'error', next: isSingle ? 'give up' : 'search', size: 'same' }
+}
