@@ -276,7 +276,7 @@ export class Citizen {
    * Reads, changes and writes a key, and begins again if somebody else has written it in between. This citizen's
    * updates of one key take turns, unless a `change` takes over a second. The key keeps its time to live.
    * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. It may
-   * be asynchronous. It may be called several times, so it should have no other effect.
+   * be asynchronous. It may be called several times, also with a value that is never committed, so give it no effects.
    * @param options with `lease` the key is deleted when that lease ends, and is written even if its value is the same.
    * A write with neither `lease` nor `keepLease` takes the key's lease away.
    * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
