@@ -25,6 +25,8 @@ const COMMANDS = {
   undo: (prefix: string, mistake: string) => `undo ${prefix} --prefix --decrees ${mistake}`,
 }
 
+const isPlanned = (command: string) => command === 'undo' || command === 'import --sync'
+
 const anyRun = fc.record({
   /** After so many decrees under the prefix. */
   interruptAt: fc.option(fc.integer({ min: 1, max: 3 }), { freq: 2 }),
@@ -102,11 +104,12 @@ let folders = 0
 async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> {
   const prefix = `f${++folders}/`
   const cursor = `${prefix}mailer`
-  const count = command === 'delete --prefix' ? 2_100 : 300
+  // Each command needs enough keys for the second writer to get between its decrees.
+  const count = command === 'delete --prefix' ? 2_100 : isPlanned(command) ? 300 : 1_200
   await putQuickly(pairs(prefix, 0, count, 'old'))
   const mistake = command === 'undo' ? await putQuickly(pairs(prefix, 100, 450, 'mistake')) : ''
-  writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 100, 450, 'new'))))
-  writeFileSync('keys.json', JSON.stringify(Object.fromEntries(pairs(prefix, 100, 450, 'new'))))
+  writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 100, 1.5 * count, 'new'))))
+  writeFileSync('keys.json', JSON.stringify(Object.fromEntries(pairs(prefix, 100, 1.5 * count, 'new'))))
   const [handled, stop] = [[] as string[], new AbortController()]
   const handle = (changes: readonly { key: string }[]) => void handled.push(...changes.map(({ key }) => key))
   const consuming = other.consume(cursor, { prefix: `orders/${prefix}` }, handle, { signal: stop.signal, onError() {} })
@@ -116,8 +119,7 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
   const expected = await stateOf(prefix)
 
   const { stdout, stderr, after, foreign } = await runDisturbed(COMMANDS[command](prefix, mistake), prefix, count, run)
-  const isPlanned = command === 'undo' || command === 'import --sync'
-  const line = /to undo it: parliament (.*)/.exec(isPlanned ? stdout : stderr)?.[1] ?? ''
+  const line = /to undo it: parliament (.*)/.exec(isPlanned(command) ? stdout : stderr)?.[1] ?? ''
   const { decree: beforeUndo } = await other.get(prefix)
   const undo = async () => JSON.parse((await runLine(`${line} --json`)).stdout)
   let undone = line === '' ? {} : await undo()

@@ -103,6 +103,13 @@ test('the documents of a properties file are read as one, with a note; other for
   await expect(read('a=1', 'app.env', { documents: new Set([1]) })).rejects.toThrow(/--document/)
 })
 
+test('quotation marks stay in a value of a properties file, with one warning', async () => {
+  expect(await read('a="1"\nb="2"', 'app.properties')).toEqual({
+    keys: { a: '"1"', b: '"2"' },
+    notes: [expect.stringMatching(/quotation marks.*"a"/)],
+  })
+})
+
 const choosing = (...numbers: number[]) => ({ documents: new Set(numbers), isSync: true })
 const PROFILE = 'spring.config.activate.on-profile'
 const SHARED = 'time=5s\nhosts[0].name=a\nhosts[1].name=b\nports=1,2\ntags[0]=x\n'

@@ -39,7 +39,7 @@ export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
   const hasRoom = (part: (typeof parts)[number], items: number, bytes: number) =>
     part.changes.length + part.checks.length + items <= TRANSACTION_SIZE_MAX && part.bytes + bytes <= BODY_BYTES_MAX
   for (const change of changes.toSorted((a, b) => placeOf(a) - placeOf(b))) {
-    const bytes = bytesOf({ changes: [change], checks: [change] })
+    const bytes = bytesOfChange(change)
     if (bytes > BODY_BYTES_MAX)
       throw new ParliamentError(
         'TOO_LARGE',
@@ -106,6 +106,18 @@ const transactionOf = ({ changes, checks }: PlanPart) => ({
 
 /** A transaction has fewer bytes than its items have as transactions of their own. */
 const bytesOf = (part: PlanPart): number => attachedTransaction(transactionOf(part)).length
+
+/** A short text that JSON writes as it is. */
+const PLAIN = /^[ !#-[\]-~]{0,200}$/
+/** The condition and the step of a change take fewer bytes than this beside its key and its value. */
+const CHANGE_BYTES_MAX = 96
+
+/** Most changes are short, and need not be encoded to be measured. */
+function bytesOfChange(change: PlannedChange): number {
+  const [key, value] = [change.key, change.after ?? '']
+  if (PLAIN.test(key) && PLAIN.test(value)) return 2 * key.length + value.length + CHANGE_BYTES_MAX
+  return bytesOf({ changes: [change], checks: [change] })
+}
 
 /** The law does not say which condition has failed. An outage must not hide the conflict. */
 async function firstChanged(citizen: Pick<Citizen, 'get'>, checks: readonly SeenKey[], signal?: AbortSignal) {

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
-import { fileText, placeIn } from '@paxon/wire'
+import { fileText, placeIn, quoted } from '@paxon/wire'
 import { after } from '../settings/json-input.js'
 import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
 import type { ImportEntries } from './entries.js'
@@ -17,6 +17,7 @@ const DIVIDER = /(?<![^\r\n])[#!]---[ \t\f]*(?![^\r\n])/y
 const LINE_END = /\r?\n?/y
 /** Where the name of a list ends, as in `hosts[0].port`. */
 const INDEX = /\[\d{0,9}\]/
+const IN_QUOTES = /^(["']).*\1$/s
 /** Before any other letter a backslash is dropped. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
 /** A longer entry is too long whatever its escapes are. */
@@ -64,6 +65,11 @@ export function readProperties(entries: ImportEntries, { documents: chosen = nul
     at = text[at] === '#' || text[at] === '!' ? spring.comment(at, isDivider) : readEntry(entries, at, take)
   }
   entries.endLayers()
+  for (const [key, value] of entries.all) {
+    if (!IN_QUOTES.test(value)) continue
+    onNote?.(`warning: as in Java, quotation marks are a part of a value, such as that of ${quoted(key)}`)
+    break
+  }
   if (chosen !== null) checkChoice(chosen, documents, count, onNote)
   const doubt = isMiscounted ? miscounted(text, spring.firstIgnored) : chosen === null ? mixed(documents) : null
   if (doubt !== null && isSync) throw new RangeError(doubt)
