@@ -77,9 +77,8 @@ async function comeBack(side, after, count) {
 async function countBacklog(side, after, count) {
   const citizen = /** @type {import('paxon/client').Citizen} */ (/** @type {unknown} */ (await side.connect()))
   const [name, stop] = [randomUUID(), new AbortController()]
-  await citizen.put(name, `${after}`)
   const sum = citizen.watch({ key: `${name}/sum` })
-  await sum.next()
+  await citizen.put(name, `${(await sum.next()).value?.cursor}`.replace(/\d+$/, `${after}`))
   /** @type {Parameters<typeof citizen.consume>[2]} */
   const add = async (changes, tx) =>
     tx.put(`${name}/sum`, `${Number((await tx.get(`${name}/sum`)).value) + changes.length}`)
