@@ -2,6 +2,7 @@ import { attachedBytes, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import {
   badRequest,
+  commandLine,
   cursorOf,
   nameValue,
   ParliamentError,
@@ -211,13 +212,14 @@ export class Consumer {
   /** Names the one change of a batch, and ends the call with its error. */
   #giveUp(first: Change, batch: Batch, error: unknown): void {
     const { name } = this.#term.order
-    // A flag that the user appends would not count after `--`.
-    const key = name.startsWith('-') ? ['--', name] : [name]
-    const words = ['--if', this.#stored.text ?? '', ...key, textOfProgress(batch.progress)]
+    const line = commandLine(`decree cas --if ${shellWord(this.#stored.text ?? '')}`, [
+      name,
+      textOfProgress(batch.progress),
+    ])
     this.#tell(
       `stops at ${nameOf(first, batch)}`,
       error,
-      `\nIf that trouble passes, start the consumer again. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: parliament decree cas ${words.map(shellWord).join(' ')}`,
+      `\nIf that trouble passes, start the consumer again. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: ${line}`,
     )
     this.#job.giveUp(error)
   }

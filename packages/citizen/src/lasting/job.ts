@@ -1,6 +1,6 @@
 import type { KeyChange } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import { badRequest, type ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, commandLine, type ParliamentError, quoted } from '@paxon/wire'
 import type { Tx } from '../keys/attempt.js'
 import type { Entry } from '../keys/list.js'
 import type { HeldLock } from '../locks/held-lock.js'
@@ -109,7 +109,7 @@ export class Job {
     const what = `The function of the consumer ${quoted(name)} has used ${quoted(key)} after it had returned, which writes nothing: await all of its work, as forEach(async …) does not.`
     if (committed === null || committed.number < run.number) return `${what} Nothing of that batch was committed.`
     const [from, to] = [run.firstDecree, committed.lastDecree]
-    return `${what} The work for ${from < to ? `decrees ${from} to ${to}` : `decree ${from}`} may be incomplete, although the cursor has moved on. To handle those changes again, write ${run.cursor} into the key ${quoted(name)}.`
+    return `${what} The work for ${from < to ? `decrees ${from} to ${to}` : `decree ${from}`} may be incomplete, although the cursor has moved on. This line lets a mended consumer handle those changes again, with your URL or charter: ${commandLine('put', [name, run.cursor ?? ''])}`
   }
 }
 

@@ -250,7 +250,7 @@ describe('a use of tx after the function has returned', () => {
     const error = await soon(consume((_, tx) => late(() => pause(300), use)(tx)).catch((error) => error))
     expect(error).toMatchObject({ code: 'BAD_REQUEST' })
     expect(error.message).toMatch(new RegExp(`"invoice".* decrees ${from.version} to ${to.version} `))
-    await soon(bob.put('c', `${/write (\S+) into/.exec(error.message)?.[1]}`))
+    await soon(bob.put('c', `${/parliament put c (\S+)$/.exec(error.message)?.[1]}`))
     expect(await read('count')).toBeNull()
     void consume(count)
     await comesTo('count', '3')
