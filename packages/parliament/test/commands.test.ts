@@ -27,6 +27,8 @@ jest.mock('../src/output/logger.js', () => ({
   ...jest.requireActual<object>('../src/output/logger.js'),
   openStderrLog: async () => ({ warn: ({ event }: { event: string }) => mockWarned.push(event) }),
 }))
+// If jest's own stdout is a pipe, `up` would open it again and print past the spy.
+jest.mock('../src/output/own-pipe.js', () => ({ ownPipeStream: () => null }))
 jest.mock('@paxon/citizen', () => ({
   ...jest.requireActual<object>('@paxon/citizen'),
   Citizen: class {
