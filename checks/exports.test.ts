@@ -10,6 +10,7 @@ const OFFERED = `
   ChangeRollOptions RollStatus RollWish
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
   RightsEntry Secrets UrlOptions
+  Account AccountAccess AccountChanged AccountClient AccountList AccountSettings Accounts FinishRotationOptions
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
   HeldLocks WriteOptions UpdateOptions ConsumeOptions Consuming LeadOptions LastingOptions Registration
   RanOnce RunOnceOptions

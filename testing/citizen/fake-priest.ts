@@ -233,6 +233,7 @@ export class FakePriest {
       case 'status':
         return { type: 'status', id: request.id, status: statusOf(this) }
       case 'roll':
+      case 'accounts':
       case 'want':
         throw new Error('this priest has no roll, unless its script has')
       case 'save':

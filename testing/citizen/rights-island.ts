@@ -38,8 +38,12 @@ export class RightsIsland extends Island {
 
   /** A connection with that secret, over which a test sends any request. */
   rawAs(name: string, at = this.follower, version = 3): TestCitizen {
+    return this.rawWith(secretOf(name), at, version)
+  }
+
+  rawWith(secret: string, at = this.follower, version = 3): TestCitizen {
     const randomHex = (bytes: number) => 'ab'.repeat(bytes)
-    const options = { secret: secretOf(name), clock: this.clock, randomHex, mac: nodeMac }
+    const options = { secret, clock: this.clock, randomHex, mac: nodeMac }
     const network = new AuthenticatedNetwork(new MemoryNetwork(this.hub, 'citizen'), options)
     const citizen = new TestCitizen(this, at.name, PORT, network)
     citizen.say({ type: 'hello', versions: [1, version], parliament: null, seen: 0 })

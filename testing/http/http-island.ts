@@ -38,6 +38,8 @@ export class HttpIsland {
   token: string | undefined
   /** Disks finish nothing before this. */
   disksGoOn = Promise.resolve()
+  /** The same for the disk of the priest that requests go to. */
+  firstDiskGoesOn = Promise.resolve()
   private readonly endings: (() => unknown)[] = []
 
   static async start({ priests = 1, secret, limits, priest: more }: TestIslandOptions = {}): Promise<HttpIsland> {
@@ -62,7 +64,10 @@ export class HttpIsland {
     for (const name of names) {
       const disk = new SimulatedDisk({
         random: chanceOf(1),
-        later: (call) => void island.disksGoOn.then(() => setImmediate(call)),
+        later: (call) =>
+          void Promise.all([island.disksGoOn, name === names[0] && island.firstDiskGoesOn]).then(() =>
+            setImmediate(call),
+          ),
       })
       const priest = new Priest({
         name,

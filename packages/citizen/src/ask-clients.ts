@@ -17,11 +17,11 @@ import type { CallOptions } from './options.js'
  */
 export async function askClients(
   priests: ReadonlyMap<string, Citizen>,
-  { most, leases, ...limits }: ClientsQuestion & CallOptions = {},
+  { most, leases, only, ...limits }: ClientsQuestion & CallOptions = {},
 ): Promise<ClientList> {
   const ask = async ([priest, citizen]: readonly [string, Citizen]): Promise<ClientsAnswer> => {
     try {
-      const { status, clients } = await Citizen.glance(citizen, limits, { most, leases })
+      const { status, clients } = await Citizen.glance(citizen, limits, { most, leases, only })
       return clientsAnswerOf(priest, status, clients)
     } catch (error) {
       if (!(error instanceof ParliamentError) || error.code === 'ABORTED') throw error

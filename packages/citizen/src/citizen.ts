@@ -2,6 +2,8 @@
 import type { DefinedLaw, KeyChange } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
+import { accountsOf } from './accounts/account-calls.js'
+import type { Accounts } from './accounts/accounts.js'
 import { Caller } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
@@ -83,13 +85,7 @@ import {
   type UrlOptions,
 } from './options.js'
 import { handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
-import {
-  type ChangeRollOptions,
-  OF_ROLL_CHANGE,
-  ROLL_CHANGE_MS,
-  type RollStatus,
-  type RollWish,
-} from './roll-requests.js'
+import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
@@ -697,9 +693,7 @@ export class Citizen {
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
     checkCall('changeRoll', options, OF_ROLL_CHANGE)
-    return await this.#parts.end.admit(() =>
-      this.#calls.aboutRoll(options, ROLL_CHANGE_MS).change(wish, this.#calls.deadlineMs(), options?.onWait),
-    )
+    return await this.#parts.end.admit(() => this.#calls.changeRoll(wish, options))
   }
 
   /**
@@ -720,6 +714,11 @@ export class Citizen {
   async preside(name: string, options?: CallOptions): Promise<RollStatus> {
     checkCall('preside', options)
     return await this.#parts.end.admit(() => this.#calls.aboutRoll(options).preside(name))
+  }
+
+  /** Gives services access. @example await citizen.accounts.add('billing', { write: ['billing/'], rate: 100 }) */
+  get accounts(): Accounts {
+    return accountsOf(this.#parts)
   }
 
   /**

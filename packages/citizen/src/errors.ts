@@ -1,4 +1,3 @@
-import { MEMBERSHIP_LEVEL } from '@paxon/law'
 import { type ErrorCode, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { CALLS_MAX } from './defaults-and-limits.js'
 
@@ -25,10 +24,10 @@ export const fullError = ({ message }: ParliamentError): ParliamentError =>
 export const noRoomError = (): ParliamentError =>
   new ParliamentError('OVERLOADED', 'it waited for earlier calls of this citizen, which took too long')
 
-export const olderReleaseError = (url: string): ParliamentError =>
+export const olderReleaseError = (url: string, what: string, level: number): ParliamentError =>
   new ParliamentError(
     'BAD_REQUEST',
-    `Calls about the roll need feature level ${MEMBERSHIP_LEVEL}, and the priest at ${url} runs an older release: upgrade all priests first.`,
+    `Calls about ${what} need feature level ${level}, and the priest at ${url} runs an older release: upgrade all priests first.`,
   )
 
 export const lateError = (url: string): ParliamentError =>

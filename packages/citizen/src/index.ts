@@ -1,5 +1,15 @@
 export type { KeyChange } from '@paxon/law'
 export { type ErrorCode, type Level, type Outcome, ParliamentError, type PriestStatus } from '@paxon/wire'
+export type {
+  Account,
+  AccountAccess,
+  AccountChanged,
+  AccountClient,
+  AccountList,
+  AccountSettings,
+  Accounts,
+  FinishRotationOptions,
+} from './accounts/accounts.js'
 export { askClients } from './ask-clients.js'
 export type { CallEvent } from './calls/call-events.js'
 export type { Stored } from './calls/law-calls.js'

@@ -5,6 +5,7 @@ import {
   inBackground,
   missingMacReason,
   platformMac,
+  type Secret,
   systemClock,
   thisProgram,
   trusting,
@@ -45,6 +46,8 @@ export interface Parts {
   readonly chance: () => number
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
+  /** That which the program has given, also if a priest in its own process needs none. */
+  readonly secret: Secret | null
 }
 
 /** Checks the options of a citizen, and builds its parts. Nothing connects yet. */
@@ -78,7 +81,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
   const [turns, onceQueues] = [new Turns(), new OnceQueues(clock)]
-  return { calls, end, named, search, clock, tls, leases, locks, turns, onceQueues, chance, watches, randomHex }
+  return { calls, end, named, search, clock, tls, leases, locks, turns, onceQueues, chance, watches, randomHex, secret }
 }
 
 /** A run in virtual time must be the same on each machine, so a citizen with its own clock says only a given name. */

@@ -7,6 +7,7 @@ import { Citizen, type CitizenOptions } from '../src/index.js'
 /** A call that rejects for wrong arguments. One that gives values to a loop rejects when it is asked for the first. */
 type CallName = Exclude<
   keyof Citizen,
+  | 'accounts'
   | 'close'
   | 'inTouch'
   | 'onTouch'

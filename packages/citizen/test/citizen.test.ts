@@ -76,7 +76,7 @@ describe('the calls of a citizen', () => {
     const { world, alpha } = onePriest()
     const network = world.network()
     const citizen = await world.until(Citizen.connect({ at: [alpha.url], network, clock: world, chance: () => 0 }))
-    expect(alpha.asked('hello')).toEqual([{ type: 'hello', versions: [1, 4], parliament: null, seen: 0 }])
+    expect(alpha.asked('hello')).toEqual([{ type: 'hello', versions: [1, 5], parliament: null, seen: 0 }])
     expect(await world.until(citizen.put('a', '1'))).toEqual({ decree: 2, version: 2 })
   })
 

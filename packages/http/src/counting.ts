@@ -1,4 +1,4 @@
-import type { HttpHost } from '@paxon/priest'
+import type { Bearer, HttpHost } from '@paxon/priest'
 import type { Caller } from './callers.js'
 
 // Tells the priest's list of clients what the callers of the door do.
@@ -9,11 +9,12 @@ const WRITES: ReadonlySet<string> = new Set(
 )
 
 /** Gives a caller its record. A proxy sends the requests of many programs over one connection, so that may change. */
-export function identify(caller: Caller, agent: string | undefined, entry: string | null, host: HttpHost): void {
-  if (caller.record !== null && caller.agent === agent && caller.record.entry === entry) return
+export function identify(caller: Caller, agent: string | undefined, { entry, secret }: Bearer, host: HttpHost): void {
+  const { record } = caller
+  if (record !== null && caller.agent === agent && record.entry === entry && record.secret === secret) return
   caller.record?.leave()
   caller.agent = agent
-  caller.record = host.recordOf(caller.connection.remote, agent, entry)
+  caller.record = host.recordOf(caller.connection.remote, agent, entry, secret)
 }
 
 /** @param bytes of its key and its body */

@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
-import type { HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
+import type { Bearer, HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { countRequest, identify } from './counting.js'
@@ -8,7 +8,7 @@ import { ERROR_STATUSES, HttpError } from './error-statuses.js'
 import { HTTP_LIMITS, type HttpLimits, LASTING_RESERVE, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
-import { bearerOf, refuseForeignPages } from './origins-and-tokens.js'
+import { awaitBearer, refuseForeignPages, tokenIn } from './origins-and-tokens.js'
 import { preconditionOf } from './preconditions.js'
 import { bodyBytesMax, KEY_PATH } from './route-builders.js'
 import { routeOf, wrongMethod } from './routes.js'
@@ -40,9 +40,9 @@ export class Door implements HttpDoor {
   private readonly streams: Streams
   /**
    * Requests with the same entry of the rights share a client. Otherwise each would open a session, and 10,000 would
-   * evict all others.
+   * evict all others. An account has one for each version, so that no write of an old token is repeated with a new one.
    */
-  private readonly citizens = new Map<string | null, Citizen>()
+  private readonly citizens = new Map<string | number | null, Citizen>()
   /** Also those whose callers have gone, while their calls go on. */
   private readonly open = new Set<OpenRequest>()
   /** Those of them that watch, or wait for a lock, each with its program; and how many each program has. */
@@ -131,10 +131,15 @@ export class Door implements HttpDoor {
       preconditionOf(exchange, false)
       return request.answer(200, JSON_TYPE, openApiText())
     }
-    const bearer = bearerOf(exchange, this.host)
+    const token = tokenIn(exchange)
+    let bearer = this.host.bearerOf(token)
+    for (; bearer === null; bearer = this.host.bearerOf(token)) {
+      await awaitBearer(token, this.host)
+      request.throwIfGone()
+    }
     if (this.onFinished !== null) throw this.leavingError()
     this.context.callers.admit(request.caller, bearer)
-    identify(request.caller, exchange.header('user-agent'), bearer.entry, this.host)
+    identify(request.caller, exchange.header('user-agent'), bearer, this.host)
     const { route, key } = routeOf(method, path)
     const condition = preconditionOf(exchange, route.path === KEY_PATH)
     const body = await request.body(bodyBytesMax(route))
@@ -144,7 +149,7 @@ export class Door implements HttpDoor {
     const share = LASTING_SHARES[route.path]
     if (share !== undefined) this.admitLasting(request, share)
     const query = mark < 0 ? '' : target.slice(mark + 1)
-    const citizen = this.citizenOf(bearer.entry)
+    const citizen = this.citizenOf(bearer)
     await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
   }
 
@@ -180,11 +185,19 @@ export class Door implements HttpDoor {
     return this.turn
   }
 
-  private citizenOf(entry: string | null): Citizen {
+  private citizenOf({ entry, secret }: Bearer): Citizen {
+    const key = secret?.version ?? entry
+    const known = this.citizens.get(key)
+    if (known !== undefined) return known
     const { clock, roundTripMs } = this.host
-    const citizen =
-      this.citizens.get(entry) ?? new Citizen({ at: { here: this.host.hereAs(entry) }, clock, roundTripMs })
-    this.citizens.set(entry, citizen)
+    const here = this.host.hereAs(entry, secret?.version)
+    if (here.ended?.aborted) throw new ParliamentError('ABORTED', 'The account was changed meanwhile.', 'none')
+    const citizen = new Citizen({ at: { here }, clock, roundTripMs })
+    this.citizens.set(key, citizen)
+    here.ended?.addEventListener('abort', () => {
+      this.citizens.delete(key)
+      citizen.close()
+    })
     return citizen
   }
 

@@ -32,7 +32,11 @@ export class Readings {
 
   history(request: OpenRequest, citizen: Citizen, what: Watched, options: HistoryOptions): Promise<void> {
     const own = citizen.history(what, options)
-    const linesOf = (history: KeyHistory): Lines => ({ kind: 'change', items: history, end: () => history.reach() })
+    const linesOf = (history: KeyHistory): Lines => ({
+      kind: 'change',
+      items: history === own ? own : this.reached(history, citizen),
+      end: () => history.reach(),
+    })
     const after = countedPlaceOf(options.after)?.decree ?? 0
     return this.counted('historiesMax', request, async () => {
       const peers = options.after === undefined ? this.host.peersFor(0) : null
@@ -52,6 +56,14 @@ export class Readings {
     const linesAt = (asked: Citizen): Lines => ({ kind: 'entry', items: asked.past(what, options), end })
     const own = linesAt(citizen)
     return this.counted('pastsMax', request, () => this.write(request, own, 0, linesAt))
+  }
+
+  /** A past needs none of this: its reading has begun here, which it does only once the law has its decree. */
+  private async *reached(changes: KeyHistory, caller: Citizen): AsyncGenerator<object, undefined> {
+    for await (const change of changes) {
+      await this.relays.reach(change.decree, caller)
+      yield change
+    }
   }
 
   private async counted(

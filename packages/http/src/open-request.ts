@@ -102,6 +102,11 @@ export class OpenRequest {
     this.stopping.abort(why)
   }
 
+  /** @throws ParliamentError ABORTED */
+  throwIfGone(): void {
+    if (this.isGone) throw callerGoneError()
+  }
+
   callerGone(): void {
     this.isGone = true
     const why = callerGoneError()
@@ -161,7 +166,7 @@ export class OpenRequest {
   /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
   refuse(given: ParliamentError): void {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
-    if (!this.isGone) this.caller.record?.refused(error.code)
+    if (!this.isGone) this.caller.record?.refused(error.code, error.message)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), error instanceof HttpError ? error.headers : [])
   }

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net'
 import type { HttpExchange } from '@paxon/messenger'
-import type { Bearer, HttpHost } from '@paxon/priest'
-import { quoted } from '@paxon/wire'
+import type { HttpHost } from '@paxon/priest'
+import { ParliamentError, quoted } from '@paxon/wire'
 import { HttpError } from './error-statuses.js'
 
 // Who may come in. All of this is decided by the headers, before the body is read.
@@ -32,12 +32,23 @@ const hostNameIn = (authority: string): string =>
     .replace(/^\[(.*)\]$/, '$1')
     .toLowerCase()
 
-/** @throws HttpError 401, which never shows the token */
-export function bearerOf(exchange: HttpExchange, host: HttpHost): Bearer {
-  // Other kinds of `Authorization` are meant for a proxy.
-  const token = /^bearer +([^ ].*)$/i.exec(exchange.header('authorization') ?? '')?.[1]
-  const bearer = host.bearerOf(token)
-  if (bearer !== null) return bearer
+/** Other kinds of `Authorization` are meant for a proxy. */
+export const tokenIn = (exchange: HttpExchange): string | undefined =>
+  /^bearer +([^ ].*)$/i.exec(exchange.header('authorization') ?? '')?.[1]
+
+/**
+ * Waits until the priest knows a token that it did not, as that of a new account.
+ * @throws HttpError 401, which never shows the token; ParliamentError BEHIND if the priest cannot catch up
+ */
+export async function awaitBearer(token: string | undefined, host: HttpHost): Promise<void> {
+  const mayBeNew = token !== undefined && host.hasSecret
+  const isCaughtUp = !mayBeNew || (await new Promise((done) => (host.catchUp ? host.catchUp(done) : done(true))))
+  if (host.bearerOf(token) !== null) return
+  if (!isCaughtUp)
+    throw new ParliamentError(
+      'BEHIND',
+      `${host.name} does not know the token, and cannot find out now whether a new account has it: ask another priest.`,
+    )
   const advice =
     token !== undefined && host.hasOtherLineEnds?.(token)
       ? "of its secret's file and the priest's, one has CRLF as line ends and one has LF, so save both alike"

@@ -60,7 +60,7 @@ export class Streams {
         const stop = await this.writeEvents(request, events, place, (event, after) => this.stopHere(event, after))
         place = stop.place
         if (stop.why === 'lacking')
-          place = await this.catchUpAt(stop.peers, request, what, { ...options, after: place })
+          place = await this.catchUpAt(stop.peers, request, citizen, what, { ...options, after: place })
         if (stop.why === 'long state')
           place = await writeState(request, citizen, what, { ...stop, clock: this.host.clock })
       }
@@ -85,13 +85,19 @@ export class Streams {
    * accepted the same watch, so the reader has the right to it.
    * @returns where this priest goes on; undefined for the state
    */
-  private catchUpAt(peers: Peers, request: OpenRequest, what: Watched, options: WatchOptions) {
+  private catchUpAt(peers: Peers, request: OpenRequest, caller: Citizen, what: Watched, options: WatchOptions) {
     const { signal } = request
     return this.relays.use(peers, async (relay) => {
       let stop: Stop = { why: 'paused', place: options.after }
       while (stop.why === 'paused' && !signal.aborted) {
         const events: Events = relay.watch(what, { ...options, after: stop.place, signal })
-        stop = await this.writeEvents(request, events, stop.place, stopElsewhere)
+        const next = async () => {
+          const result = await events.next()
+          if (result.value?.kind === 'change') await this.relays.reach(result.value.decree, caller, signal)
+          return result
+        }
+        const end = async () => await events.return?.()
+        stop = await this.writeEvents(request, { next, return: end }, stop.place, stopElsewhere).finally(end)
       }
       return stop.place
     })
@@ -100,7 +106,7 @@ export class Streams {
   /** Writes events until their watch ends, or until one is a reason to stop. */
   private async writeEvents(
     request: OpenRequest,
-    events: Events,
+    events: Pick<Events, 'next'> & { return?(): Promise<unknown> },
     after: WatchOptions['after'],
     stopAt: (event: WatchEvent, place: WatchOptions['after']) => Stop | null,
   ): Promise<Stop> {

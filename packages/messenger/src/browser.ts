@@ -35,13 +35,14 @@ export type Trusting = (
   inner: Network,
   trust: TlsTrust | undefined,
   clock: Clock,
-) => Network & { set(trust: TlsTrust): void }
+) => Network & { set(trust: TlsTrust): void; readonly authorities: readonly string[] | undefined }
 
 /**
  * A page cannot choose whom its browser trusts.
  * @internal
  */
-export const trusting: Trusting = (inner) => ({
+export const trusting: Trusting = (inner, trust) => ({
+  authorities: [trust?.ca ?? []].flat().filter((pem) => typeof pem === 'string'),
   dial: (options, done) => inner.dial(options, done),
   listen: (options, done) => inner.listen(options, done),
   set() {},

@@ -103,6 +103,8 @@ export interface ProvedSecret {
   readonly version: number | undefined
   /** Whether there is a newer secret now. */
   readonly isOlder: boolean
+  /** Whether it is derived from a main secret that is only accepted now. */
+  readonly isOfOtherMain: boolean
 }
 
 /** One endpoint of a listener: it receives all connections that dial its path, such as `/peer`. */
@@ -119,7 +121,7 @@ export interface Door {
    * Gets the connections that have proved the secret of an entry of the rights or of an account. Such a secret does not
    * open a door that lacks this.
    */
-  onNamedConnection?(connection: Connection, name: string, secret: ProvedSecret): void
+  onNamedConnection?(connection: Connection, name: string, secret?: ProvedSecret): void
   /**
    * Asked before a proof is refused, since the secret may be that of a new account. The proof is then tried again.
    * @param done gets whether all secrets that existed at this call are known now

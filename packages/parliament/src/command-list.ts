@@ -148,6 +148,12 @@ export const COMMANDS: readonly Entry[] = [
     load: async () => (await import('./commands/token.js')).token,
   },
   {
+    usage: 'account',
+    describe: 'give a service access, slow it down or shut it out',
+    byDefault: 'list',
+    load: async () => (await import('./commands/account.js')).accountCommands,
+  },
+  {
     usage: 'console',
     describe: 'serve the web console on this machine',
     load: async () => (await import('./commands/console.js')).webConsole,
@@ -274,7 +280,7 @@ export const COMMANDS: readonly Entry[] = [
 export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
   'Everyday commands': ['up', 'down', 'get', 'put', 'delete', 'list', 'watch', 'lock', 'status', 'health'],
   'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
-  'Connect a program or a browser': ['url', 'token', 'console', 'chamber'],
+  'Connect a program or a browser': ['url', 'account', 'token', 'console', 'chamber'],
   'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
   'Back up and recover': ['undo', 'backup', 'restore', 'refound', 'adopt', 'export', 'import'],
   'Find out what happened': ['clients', 'logs', 'history', 'ledger', 'messagebook', 'audit'],
@@ -325,6 +331,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   health: ['ping', 'ready', 'healthcheck'],
   status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
   clients: ['who', 'top', 'connections', 'sessions', 'citizens'],
+  account: ['accounts', 'user', 'users', 'role', 'auth', 'acl', 'grant', 'revoke'],
   logs: ['tail', 'journal'],
   audit: ['check', 'verify', 'fsck'],
   '--version': ['version'],

@@ -1,6 +1,13 @@
 /** The names of the client library, which both `paxon` and `paxon/client` offer. */
 
 export {
+  type Account,
+  type AccountAccess,
+  type AccountChanged,
+  type AccountClient,
+  type AccountList,
+  type AccountSettings,
+  type Accounts,
   type AtomicallyOptions,
   addressesFrom,
   BODY_BYTES_MAX,
@@ -15,6 +22,7 @@ export {
   type Deleted,
   type Entry,
   type ErrorCode,
+  type FinishRotationOptions,
   type Freed,
   type Got,
   type HeldLock,

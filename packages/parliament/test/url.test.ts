@@ -1,4 +1,5 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
@@ -12,7 +13,7 @@ import { godSettings } from '../src/settings/god.js'
 import { citizenSettings } from '../src/settings/priests.js'
 import { parliament, type Variables, withVariables, workInTemporaryFolder } from './in-process.js'
 
-// `parliament url`, and how commands take a URL. No command here gets as far as a connection.
+// `parliament url`, and how commands take a URL. No command here reaches a priest.
 
 const read = (path: string) => readFileSync(join('charter', path), 'utf8')
 const FOUNDERS = ['wss://127.0.0.1:1', 'wss://[::1]:2']
@@ -22,8 +23,14 @@ const other = new Authority()
 const writeRights = (...secretFiles: string[]) =>
   writeFileSync('charter/rights.json', JSON.stringify({ billing: { secretFiles, write: ['billing/'] } }))
 
+/** It is asked for the accounts, and hangs up. */
+const noPriest = createServer((socket) => socket.destroy())
+const askingNoPriest = () => `--at ws://127.0.0.1:${(noPriest.address() as AddressInfo).port} --deadline 50ms`
+
 workInTemporaryFolder()
+afterAll(() => noPriest.close())
 beforeAll(async () => {
+  await new Promise<void>((listens) => noPriest.listen(0, '127.0.0.1', listens))
   await parliament('init 127.0.0.1:1 [::1]:2')
   appendFileSync('charter/ca.crt', other.cert)
   writeFileSync('charter/old', 'Sesame of billing, the old one')
@@ -52,21 +59,28 @@ describe('parliament url', () => {
     ['--charter charter --for billing', ['secret'], /billing/],
     ['--charter charter --for billing', ['accepted-old'], /billing/],
     ['--charter charter --for billing', [], /has no secret/],
-    ['--charter charter --for biling', ['new'], /did you mean billing/],
-    ['--charter charter --for constructor', ['new'], /has no entry/],
+    ['--charter charter --for biling AT', ['new'], /did you mean billing/],
+    ['--charter charter --for constructor AT', ['new'], /has no entry/],
     ['--charter charter --for=', ['new'], /has no entry ""/],
-    ['--at ws://a:1 --secret-file charter/secret --for billing', ['new'], /give --charter, or --rights/],
+    ['AT --secret-file charter/secret --for billing', ['new'], /give --charter, or --rights/],
     ['--secret-file charter/secret', [], /there is no parliament/],
   ])("%s, with the files %j, prints no URL rather than one with the parliament's secret", async (flags, files, why) => {
     writeRights(...files)
-    expect(await parliament(`url ${flags}`)).toEqual({ code: 2, stdout: '', stderr: expect.stringMatching(why) })
+    expect(await parliament(`url ${flags.replace('AT', askingNoPriest())}`)).toEqual({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringMatching(why),
+    })
   })
 })
 
 test('parliament token gives an entry the token of its last secret, and never that of the parliament', async () => {
   writeRights('old', 'new')
   expect((await parliament('token --charter charter --for billing')).stdout).toBe(`${httpToken(BILLING)}\n`)
-  for (const flags of ['--charter charter --for biling', '--secret-file charter/secret --for billing'])
+  for (const flags of [
+    `--charter charter --for biling ${askingNoPriest()}`,
+    '--secret-file charter/secret --for billing',
+  ])
     expect(await parliament(`token ${flags}`)).toMatchObject({ code: 2, stdout: '' })
 })
 

@@ -21,3 +21,5 @@ export const SNAPSHOTS = 3
 export const OWNED_REQUESTS = 4
 /** From feature level 6 on. */
 export const CONFIRMATIONS = 5
+/** From feature level 9 on. */
+export const STAMPED_REQUESTS = 6

@@ -1,4 +1,4 @@
-import type { Clock, HttpService, Network } from '@paxon/messenger'
+import type { Clock, HttpService, Network, ProvedSecret } from '@paxon/messenger'
 import type { ClientRecord } from './requests/client-record.js'
 import type { Here } from './requests/in-process.js'
 
@@ -25,10 +25,18 @@ export interface HttpHost {
   bearerOf(token: string | undefined): Bearer | null
   /** Whether a token is of an accepted secret whose file was saved with other line ends. */
   hasOtherLineEnds?(token: string): boolean
-  /** How a citizen with the rights of that entry reaches the priest. */
-  hereAs(entry: string | null): Here
+  /**
+   * Brings the accounts up to date, since a token may be that of a new one.
+   * @param done gets whether a token that is still unknown is wrong
+   */
+  catchUp?(done: (isCaughtUp: boolean) => void): void
+  /**
+   * How a citizen with the rights of that entry reaches the priest.
+   * @param version of the account of that name, whose rights it has instead. `ended` aborts with that version
+   */
+  hereAs(entry: string | null, version?: number): Here & { readonly ended?: AbortSignal }
   /** Puts a caller into the priest's list of clients, until its record is told that it has left. */
-  recordOf(address: string, userAgent: string | undefined, entry: string | null): CallerRecord
+  recordOf(address: string, userAgent: string | undefined, entry: string | null, secret?: ProvedSecret): CallerRecord
   /**
    * How a citizen with all rights reaches the connected priests, if the history of this one lacks changes after that
    * decree. Null if it has them, or if nobody is connected.
@@ -49,13 +57,14 @@ export interface HttpHost {
 /** Where the requests of a caller are counted. */
 export type CallerRecord = Pick<
   ClientRecord,
-  'entry' | 'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
+  'entry' | 'secret' | 'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
 >
 
 /** Those who show the token of one secret. */
 export interface Bearer {
-  /** The entry of the rights; null for all rights. */
+  /** The entry of the rights or the account; null for all rights. */
   readonly entry: string | null
+  readonly secret?: ProvedSecret
   /**
    * A connection rests on this token from now on.
    * @param end called when the secret is no longer accepted, or the prefixes of its entry change

@@ -1,4 +1,5 @@
 import {
+  type Accounts,
   type DecreeOutcome,
   decodeEnvelope,
   encodeEnvelope,
@@ -37,6 +38,7 @@ import { ParliamentTime } from './law/parliament-time.js'
 import { type LawParts, Replay } from './law/replay.js'
 import { encodeReadmission, rollAnswerOf, rollChangeOf, rollPlanOf } from './law/roll-conversions.js'
 import { NO_TROUBLE, verdictOn } from './law/verdict.js'
+import { logAccounts } from './logging/accounts-log.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
 import { LostLedgerLog, logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
@@ -52,7 +54,9 @@ import { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
 import { AnswerExpiry } from './requests/answer-expiry.js'
 import type { CitizensDoor } from './requests/citizens-door.js'
 import type { Life } from './requests/forwarding.js'
+import { pendingRequest } from './requests/request.js'
 import { RequestTable } from './requests/request-table.js'
+import { AccountCatchUp } from './rights/account-catch-up.js'
 import type { Times } from './scaled-timeouts.js'
 import { Scheduler } from './scheduler.js'
 import { BackupSender } from './snapshots/backup-sender.js'
@@ -95,6 +99,8 @@ export interface MemberOptions {
   readonly onBroken: (error: Error) => void
   /** Called with each tick. @param roll null while the law may have an old one */
   readonly onTick: (now: number, roll: RollState | null, hearsPresident: boolean) => void
+  /** Gets the accounts before anything is served that their law has carried out, from the start on. */
+  readonly onAccounts: (accounts: Accounts) => void
   /** The core has left the chamber. */
   readonly onLeft: () => void
   /** The ledger is in doubt, and a record in it says so. */
@@ -126,6 +132,9 @@ export class Member implements LoopListener, MemberFacts {
   readonly requestTable: RequestTable
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
+  readonly accountCatchUp: AccountCatchUp
+  /** As they were last given to `onAccounts`. */
+  private accounts: Accounts
   readonly attendance: Attendance
   /** Null with a law of the user's own. */
   readonly store: Store | null
@@ -294,6 +303,18 @@ export class Member implements LoopListener, MemberFacts {
       limits: { ...REQUEST_LIMITS, ...options.requestLimits },
       isSyncing: () => ledger.syncingSince !== null,
     })
+    this.accounts = executor.accounts
+    options.onAccounts(this.accounts)
+    this.accountCatchUp = new AccountCatchUp({
+      clock,
+      law: this.lawKeeper,
+      hearsPresident: () => core.presidentName !== null,
+      isBehind: () => this.isCatchingUp,
+      // The answer about the roll is a linearizable read that asks no law of the user's own.
+      read: (requester, left) =>
+        this.requestTable.submit(pendingRequest(requester, { type: 'roll', id: 1, left }, clock.now() + left)),
+      patienceMs: times.catchUpMs,
+    })
     this.answerExpiry = new AnswerExpiry({ core, executor, own: this.own, keptMs: options.requestLimits.answersKeptMs })
     this.backups = new BackupSender({
       me: me.name,
@@ -424,6 +445,7 @@ export class Member implements LoopListener, MemberFacts {
   /** Ends all turns, after a reply to every request that is still open. */
   stop(): void {
     this.lawKeeper.stop()
+    this.accountCatchUp.stop()
     this.requestTable.end()
     this.backups.stop()
     this.store?.watches.end()
@@ -437,6 +459,7 @@ export class Member implements LoopListener, MemberFacts {
   /** Ends all turns without a reply to anybody, because this priest has failed. */
   halt(): void {
     this.lawKeeper.stop()
+    this.accountCatchUp.stop()
     this.requestTable.halt()
     this.store?.watches.halt()
     this.backups.stop()
@@ -460,12 +483,21 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onApplied(number: number, outcome: DecreeOutcome): void {
+    if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
     // Watches get their changes first: a mirror takes an answer as of this decree to mean that it has got them.
     this.store?.applied(number)
     this.requestTable.writes.applied(number, outcome)
     this.requestTable.reads.applied(number)
+    this.accountCatchUp.applied()
     if (outcome.kind === 'raised') this.levelReached(outcome.level)
     if (outcome.kind === 'save') this.save.isUnderWay = false
+  }
+
+  private followAccounts(number: number): void {
+    const [before, { accounts }] = [this.accounts, this.lawKeeper]
+    this.accounts = accounts
+    this.options.onAccounts(accounts)
+    logAccounts(this.options.log, number, before, accounts)
   }
 
   onNotice(notice: Notice): void {
@@ -501,6 +533,7 @@ export class Member implements LoopListener, MemberFacts {
     const isWatched =
       (this.store?.watches.size ?? 0) + reads.waitingForLaw.length > 0 ||
       this.options.environment.clock.now() - reads.readHereAt < READER_MS ||
+      this.accountCatchUp.awaitsLaw ||
       this.ownLaw?.confirmations.isAwaited === true
     if (isWatched !== this.isWatched) this.loop.step({ type: 'Watched', isWatched })
     this.isWatched = isWatched

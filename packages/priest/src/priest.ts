@@ -44,6 +44,7 @@ import { logOpened, openLedgerOf } from './open-ledger.js'
 import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, wrongLawReason } from './peer-hello.js'
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
+import { Entrances } from './requests/entrances.js'
 import { type Life, lifeOf } from './requests/forwarding.js'
 import { type Here, reachableHere } from './requests/in-process.js'
 import { Access } from './rights/access.js'
@@ -134,8 +135,7 @@ export class Priest {
   private member: Member | null = null
   private historyCopy: HistoryCopy | null = null
   private cancelLeaveTimeout: () => void = () => {}
-  /** By the entry of the rights; null for all rights. */
-  private readonly reachable = new Map<string | null | undefined, ReturnType<typeof reachableHere>>()
+  private readonly entrances: Entrances
   private readonly isOpening = (): boolean => this.state === 'opening'
   /** What this priest still does before it can take part. Null once it takes part, and if it has no parliament. */
   private readonly openingText = (): string | null => {
@@ -190,6 +190,8 @@ export class Priest {
       onReply: () => this.scheduleFlush(),
       onFault: (remote, reason) => this.faultLog.add({ peer: null, remote, by: 'us', ...reason }),
     })
+    const { clock, endOfTurn } = environment
+    this.entrances = new Entrances(this.door, this.access, (door) => reachableHere(clock, endOfTurn, door))
     this.http = options.http?.(this.httpHost(limits.http))
     this.listener = new PriestListener({
       http: this.http,
@@ -220,17 +222,7 @@ export class Priest {
    * from `enter` until the priest leaves.
    */
   get here(): Here {
-    return this.hereAs(undefined)
-  }
-
-  /** @param entry the citizens there have the rights of this entry, for as long as there is one; null for all rights */
-  /** @param entry of a citizen of the door for HTTP; undefined for the program's own citizens */
-  private hereAs(entry: string | null | undefined): Here {
-    const { clock, endOfTurn } = this.environment
-    const door = entry === undefined ? this.door : this.door.forHttp(entry)
-    const here = this.reachable.get(entry) ?? reachableHere(clock, endOfTurn, door)
-    this.reachable.set(entry, here)
-    return here
+    return this.entrances.as(undefined)
   }
 
   /**
@@ -437,8 +429,9 @@ export class Priest {
       roundTripMs: this.times.roundTripMs,
       bearerOf: (token) => tokens.bearerOf(token),
       hasOtherLineEnds: (token) => tokens.hasOtherLineEnds(token),
-      hereAs: (entry) => this.hereAs(entry),
-      recordOf: (address, agent, entry) => this.door.clients.callerArrived(address, agent, entry),
+      catchUp: (done) => this.door.catchUp(done),
+      hereAs: (entry, version) => this.entrances.as(entry, version),
+      recordOf: (...caller) => this.door.clients.callerArrived(...caller),
       urls: () => Object.values(this.address),
       isInTouch: () =>
         this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,
@@ -618,6 +611,7 @@ export class Priest {
         isWanted,
         onBroken: (error) => this.broken(error),
         onTick: (...facts) => godClient.tick(...facts),
+        onAccounts: (accounts) => this.access.setAccounts(accounts),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
       },
@@ -725,7 +719,7 @@ export class Priest {
   private closeConnections(done: () => void): void {
     this.door.closeAll(CLOSE.GOING, `${this.name} leaves`)
     this.parts?.snapshots.stop()
-    for (const here of this.reachable.values()) here.close()
+    this.entrances.close()
     this.http?.close()
     this.parts?.messenger.close()
     this.faultLog.close()

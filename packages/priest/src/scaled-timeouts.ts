@@ -12,6 +12,8 @@ const USUAL = {
    * that is left), so that its answer arrives in time. Otherwise nobody would know whether it has proposed them.
    */
   replyMarginMs: 100,
+  /** Before it refuses a secret or an account's request, a priest tries for so long to catch up. */
+  catchUpMs: 1_000,
   /** Before it leaves, a priest with a law of the user's own waits so long for the digests of a majority. */
   lastDigestMs: 250,
   /** A piece of a snapshot is waited for so long, not counting the time in which long frames arrive. */

@@ -24,6 +24,7 @@ export const RARE_CASES = [
   'an update sees a value that is never committed',
   'atomically runs its function again',
   'a fence refuses atomically',
+  'an account is used after its access has ended',
 ] as const
 export type RareCase = (typeof RARE_CASES)[number]
 

@@ -24,6 +24,7 @@ import { type Outcome, Verdict } from './outcome.js'
 import { drawsPrograms, planOfPrograms } from './programs/plan.js'
 import { Programs } from './programs/programs.js'
 import { RARE_CASES, type RareCase } from './rare-cases.js'
+import { Administrator, drawsAccounts, planOfAccounts } from './world/accounts.js'
 import { Chance } from './world/chance.js'
 import { type LastRead, SimulatedCitizen } from './world/citizens.js'
 import { Deploys, drawsDeploys, planOfDeploys } from './world/deploys.js'
@@ -92,7 +93,10 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   if (deploys !== null && deploys.ending !== 'clean') return await simulateDeploys(options)
   const programs = drawsPrograms(seed) ? await simulatePrograms({ seed }) : null
   if (programs !== null && programs.ending !== 'clean') return await simulatePrograms(options)
-  const reached = RARE_CASES.filter((name) => [outcome, deploys, programs].some((run) => run?.reached.includes(name)))
+  const accounts = drawsAccounts(seed) ? await simulateAccounts({ seed }) : null
+  if (accounts !== null && accounts.ending !== 'clean') return await simulateAccounts(options)
+  const runs = [outcome, deploys, programs, accounts]
+  const reached = RARE_CASES.filter((name) => runs.some((run) => run?.reached.includes(name)))
   if (programs === null) return { ...outcome, reached }
   const trace = createHash('sha256').update(outcome.trace).update(programs.trace).digest('hex').slice(0, 16)
   return { ...outcome, reached, trace }
@@ -106,7 +110,11 @@ export const simulatePrograms = ({ changePlan = (plan) => plan, ...options }: Ru
 export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfDeploys }), 'runDeploys')
 
-async function outcomeOf(run: SeedRun, kind: 'run' | 'runDeploys' | 'runPrograms'): Promise<Outcome> {
+/** Runs the machines and faults of a seed with accounts that are changed and taken away. */
+export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
+  outcomeOf(new SeedRun({ ...options, changePlan: planOfAccounts }), 'runAccounts')
+
+async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs'}`): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
   // A client only warns of a broken assertion.
@@ -247,6 +255,27 @@ class SeedRun {
       world.messengers.becomeReliable()
       return !faults.ledgerFaults.hasLostMajority
     })
+  }
+
+  async runAccounts(): Promise<void> {
+    const { world, hosts, faults, god, plan } = this
+    const administrator = new Administrator(world, hosts, new Chance(`${plan.seed}`).split('administrator'))
+    god.start()
+    for (const host of hosts) host.start()
+    if (!(await this.until(() => god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
+    faults.begin()
+    administrator.begin()
+    await world.scheduler.runUntil(() => false, plan.safetyMs)
+    if (!world.verdict.isClean) return
+    faults.end()
+    world.messengers.becomeReliable()
+    administrator.finish()
+    if (faults.ledgerFaults.hasLostMajority || !(await this.becomesWhole())) return
+    let isDone = false
+    void administrator.conclude().then(() => {
+      isDone = true
+    })
+    await this.until(() => isDone, PROGRAMS_MS, 'the accounts could not be checked')
   }
 
   async runPrograms(): Promise<void> {

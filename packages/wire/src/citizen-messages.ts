@@ -88,7 +88,13 @@ const inquiriesSchema = withoutEval(() =>
 const leasesSchema = () => columnSchema(Number.MAX_SAFE_INTEGER, LEASES_NAMED_MAX)
 
 /** Asks for the `most` busiest clients, or for all. With `leases` it asks only for those that keep one of them. */
-const clientsQuestionSchema = () => object({ most: numberSchema.optional(), leases: leasesSchema().optional() })
+const clientsQuestionSchema = () =>
+  object({
+    most: numberSchema.optional(),
+    leases: leasesSchema().optional(),
+    /** Asks only for connected clients of this kind. Priests up to 0.8 ignore it. */
+    only: z.enum(['accounts', 'older secrets']).optional(),
+  })
 export type ClientsQuestion = z.infer<ReturnType<typeof clientsQuestionSchema>>
 
 const requestSchema = () =>
@@ -228,6 +234,12 @@ const requestSchema = () =>
      * number of that decree, it had no effect, because it did not follow the decree `after` or that one is not settled.
      */
     object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
+    /**
+     * From version 5 on, at feature level 9. The president answers it like a linearizable inquiry, with all accounts.
+     * With `change`, which is the text of a decree `account`, it becomes that decree. The answer is then empty unless
+     * the decree has had its effect.
+     */
+    object({ type: z.literal('accounts'), id: numberSchema, left: leftSchema, change: z.string().optional() }),
   ])
 type RequestHead = z.infer<ReturnType<typeof requestSchema>>
 
@@ -339,8 +351,8 @@ const makeStatusSchema = () =>
     /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
     roll: makeRollStateSchema().optional(),
     /**
-     * How many connections to this priest have all rights by another secret than its own. While there are any, the old
-     * secret is still needed. Only a priest with a secret names it, and none of an older release.
+     * How many connections to this priest rest on another main secret than its own, also through an account. While
+     * there are any, the old secret is still needed. Priests without a secret and older ones leave it out.
      */
     onOtherSecrets: numberSchema.optional(),
     /** True while a file with its secrets, rights or certificates cannot be used, so that its next start would fail. */

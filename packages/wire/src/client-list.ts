@@ -122,8 +122,14 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
   // After a move two priests name the same leases and locks.
   const leases = [...new Set(rows.flatMap((row) => row.leases))]
   const locks = [...new Set(rows.flatMap((row) => row.locks))]
+  // A program that has moved to a new secret has left the old connection behind.
+  const has = (mark: 'isAccount' | 'olderSecret' | 'otherMainSecret') =>
+    rows.some((row) => row.connections > 0 && row[mark]) && { [mark]: true }
   return {
     ...first,
+    ...has('isAccount'),
+    ...has('olderSecret'),
+    ...has('otherMainSecret'),
     connections: sum((row) => row.connections),
     ageMs: others.reduce((most, row) => Math.max(most, row.ageMs), first.ageMs),
     idleMs: others.reduce((least, row) => Math.min(least, row.idleMs), first.idleMs),
@@ -139,11 +145,15 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
 }
 
 /** One line, such as `billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)`. */
-export function clientLabel(client: ClientIdentity | null): string {
+export function clientLabel(client: (ClientIdentity & Pick<ClientRow, 'isAccount'>) | null): string {
   if (client === null) return 'not known'
   const { via, name, host, pid, address, entry, connections } = client
   const where = [pid === null ? '' : `pid ${pid}`, host === null ? '' : `on ${host}`].join(' ').trim()
-  const parts = [via === 'http' ? 'HTTP' : where, address, entry === null ? '' : `entry ${entry}`]
+  const parts = [
+    via === 'http' ? 'HTTP' : where,
+    address,
+    entry === null ? '' : `${client.isAccount ? 'account' : 'entry'} ${entry}`,
+  ]
   const told = [...parts, connections === 0 ? 'has left' : ''].filter((part) => part !== '')
   return withoutControls(`${name ?? 'no name'} (${told.join(', ')})`)
 }

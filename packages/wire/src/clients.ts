@@ -25,7 +25,7 @@ export interface ClientIdentity {
   readonly release: string | null
   /** As the priest sees it. Of several connections it is that of the busiest. */
   readonly address: string
-  /** Its entry of the rights; null for the secret of the parliament itself. */
+  /** Its account or entry of the rights; null for the secret of the parliament itself. */
   readonly entry: string | null
   /** How many it has open. A client that has left has none. */
   readonly connections: number
@@ -47,6 +47,12 @@ export interface ClientCounts {
 
 /** A client, as one priest knows it. */
 export interface ClientRow extends ClientIdentity {
+  /** Its `entry` is the name of an account. These three are left out unless they are true. */
+  readonly isAccount?: true | undefined
+  /** Its account or entry has a newer secret. */
+  readonly olderSecret?: true | undefined
+  /** The secret of its account is derived from a main secret that its priest only accepts. */
+  readonly otherMainSecret?: true | undefined
   /** It has been a client for at least so long. */
   readonly ageMs: number
   /** Since its last request. */
@@ -72,10 +78,12 @@ export interface PriestClients {
   readonly recentMs: number
   /** How many more the priest knows. */
   readonly leftOut: number
+  /** The names in its rights file. Priests up to 0.8 do not tell them. */
+  readonly entries?: readonly string[] | undefined
 }
 
 const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
-  const [text, count] = [z.string().nullable(), numberSchema]
+  const [text, count, mark] = [z.string().nullable(), numberSchema, z.literal(true).optional()]
   const counts = z.object({
     reads: count,
     writes: count,
@@ -92,6 +100,9 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     release: text,
     address: z.string(),
     entry: text,
+    isAccount: mark,
+    olderSecret: mark,
+    otherMainSecret: mark,
     connections: count,
     ageMs: count,
     idleMs: count,
@@ -104,11 +115,11 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     lockCount: count,
     locks: z.array(z.string()),
   })
-  return z.object({ clients: z.array(row), recentMs: count, leftOut: count })
+  return z.object({ clients: z.array(row), recentMs: count, leftOut: count, entries: z.array(z.string()).optional() })
 })
 
 /** Leaves out the last clients where they would take more than `bytesMax`. */
-export function encodeClients({ clients, recentMs, leftOut }: PriestClients, bytesMax: number): Uint8Array {
+export function encodeClients({ clients, recentMs, leftOut, entries }: PriestClients, bytesMax: number): Uint8Array {
   const rows: string[] = []
   let bytes = 0
   for (const client of clients) {
@@ -118,7 +129,8 @@ export function encodeClients({ clients, recentMs, leftOut }: PriestClients, byt
     rows.push(row)
   }
   const more = leftOut + clients.length - rows.length
-  return utf8(`{"recentMs":${recentMs},"leftOut":${more},"clients":[${rows.join()}]}`)
+  const named = entries === undefined ? '' : `"entries":${JSON.stringify(entries)},`
+  return utf8(`{"recentMs":${recentMs},"leftOut":${more},${named}"clients":[${rows.join()}]}`)
 }
 
 /** @throws BadFrame */

@@ -164,3 +164,13 @@ export function nameValue(given: unknown): string {
 
 export const isThenable = <T>(given: T | PromiseLike<T>): given is PromiseLike<T> =>
   typeof given === 'object' && given !== null && 'then' in given && typeof given.then === 'function'
+
+const ACCOUNT_LIMIT = /\bthe account \S+ is limited to \d+ \w+ a second/
+
+/** The message of OVERLOADED for a write beyond the limit of its account. @param limit such as `100 writes` */
+export const accountLimitText = (account: string, limit: string): string =>
+  `the account ${account} is limited to ${limit} a second; write less, or have the limit raised`
+
+/** Whether an error tells of the limit of an account, and not of load. Released clients know no other code for it. */
+export const isAccountLimit = ({ code, message }: Pick<ParliamentError, 'code' | 'message'>): boolean =>
+  code === 'OVERLOADED' && ACCOUNT_LIMIT.test(message)

@@ -15,7 +15,7 @@ export const VERSIONS: readonly [lowest: number, highest: number] = [1, 1]
  * The same for messages between citizens and priests. Both name theirs when they meet, and neither sends what the other
  * does not know: watches, kept copies for pages, and the codes of errors that belong to them need version 2.
  */
-export const CITIZEN_VERSIONS: readonly [lowest: number, highest: number] = [1, 4]
+export const CITIZEN_VERSIONS: readonly [lowest: number, highest: number] = [1, 5]
 /** From this version of {@link CITIZEN_VERSIONS} on there are watches and pages. */
 export const WATCH_VERSION = 2
 /** From this version on there are requests about the roll, and a citizen learns from each `welcome`. */
@@ -26,6 +26,8 @@ export const INQUIRIES_VERSION = 3
 export const FORBIDDEN_VERSION = 3
 /** From this version on a watch may say how much room its reader has. */
 export const CHANGES_VERSION = 4
+/** From this version on there are requests about accounts. */
+export const ACCOUNTS_VERSION = 5
 
 /**
  * The same for messages between priests. These versions are the feature levels: a priest whose parliament has reached a

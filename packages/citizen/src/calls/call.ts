@@ -11,6 +11,7 @@ import {
   type PriestClients,
   type PriestStatus,
 } from '@paxon/wire'
+import type { Welcome } from '../connection/abilities.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { Moment } from '../moment.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -25,13 +26,14 @@ export interface Answer {
   readonly body: Uint8Array
 }
 
-/** `isRepeated`: an earlier attempt may have passed too. */
-export type RollReply = Answer & { readonly isRepeated: boolean }
+/** `isRepeated`: an earlier attempt may have passed too. `priests`: their addresses, as the priest names them. */
+export type RollReply = Answer & { readonly isRepeated: boolean; readonly priests: Welcome['priests'] }
 
-/** A request about the roll, without what each attempt adds. */
+/** A request about the roll or the accounts, without what each attempt adds. */
 export type RollRequest =
   | Omit<Extract<CitizenRequest, { type: 'roll' }>, 'id' | 'left'>
   | Omit<Extract<CitizenRequest, { type: 'want' }>, 'id' | 'left'>
+  | Omit<Extract<CitizenRequest, { type: 'accounts' }>, 'id' | 'left'>
 
 /** The state that a later page is from: its decree, and the priest that keeps it. */
 export type StateCopy = NonNullable<Extract<CitizenRequest, { type: 'inquiry' }>['copy']>
@@ -183,7 +185,8 @@ export class Call {
   get isWrite(): boolean {
     if (this.operation.kind === 'save') return this.operation.law !== undefined
     const { operation } = this
-    return operation.kind === 'petition' || (operation.kind === 'roll' && operation.request.type === 'want')
+    if (operation.kind !== 'roll') return operation.kind === 'petition'
+    return operation.request.type === 'want' || 'change' in operation.request
   }
 
   /** Whether a majority has to take part; otherwise the priest that is asked answers by itself. */

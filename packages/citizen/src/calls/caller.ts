@@ -9,7 +9,7 @@ import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import { type LawMode, setLawMode } from '../pause-law.js'
-import { RollCall } from '../roll-requests.js'
+import { type ChangeRollOptions, ROLL_CHANGE_MS, RollCall, type RollStatus, type RollWish } from '../roll-requests.js'
 import type { Times } from '../scaled-timeouts.js'
 import { newCall } from '../yielding.js'
 import { asGiven } from './body-forms.js'
@@ -135,10 +135,17 @@ export class Caller implements LawCalls {
     const { signal, deadlineMs } = this.#limits(options)
     this.checkTouch(options)
     const ask = (request: RollRequest, leftMs: number, wholeMs: number) =>
-      newCall<RollReply>(this.clock, (done, fail) => {
-        this.pending.add({ kind: 'roll', request, done }, { signal, deadlineMs: leftMs, wholeMs }, fail)
-      })
+      this.govern(request, { signal, deadlineMs: leftMs, wholeMs })
     return new RollCall(ask, this.clock, options?.deadlineMs ?? defaultMs ?? deadlineMs)
+  }
+
+  changeRoll(wish: RollWish, options: ChangeRollOptions | undefined): Promise<RollStatus> {
+    return this.aboutRoll(options, ROLL_CHANGE_MS).change(wish, this.deadlineMs(), options?.onWait)
+  }
+
+  /** Sends one request about the roll or the accounts. */
+  govern(request: RollRequest, limits: CallLimits): Promise<RollReply> {
+    return newCall(this.clock, (done, fail) => this.pending.add({ kind: 'roll', request, done }, limits, fail))
   }
 
   /** Its pieces have a link of their own, so that no renewal waits behind them. */

@@ -1,5 +1,5 @@
 import { NumberMap } from '@paxon/synod'
-import { type CitizenRequest, MESSAGES_MAX, type ParliamentError } from '@paxon/wire'
+import { type CitizenRequest, isAccountLimit, MESSAGES_MAX, type ParliamentError } from '@paxon/wire'
 import type { Link } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import {
@@ -57,6 +57,8 @@ export class SendQueue {
   readonly rollCalls = new Set<Call>()
   /** Petitions that have no number in a session yet. */
   readonly #petitions = new Line()
+  /** The petitions that give back what the program holds, and are not settled. */
+  readonly #releases = new Set<Call>()
   /** The id of the latest petition. */
   #lastId = 0
   /** What a priest answers by itself has a queue of its own, so that it never waits for what needs a majority. */
@@ -109,6 +111,7 @@ export class SendQueue {
     if (call.operation.kind === 'petition') {
       this.#petitions.add(call)
       this.#lastId = call.id
+      if (call.isVital) this.#releases.add(call)
     } else this.#queueOf(call)?.unsent.add(call)
   }
 
@@ -144,6 +147,7 @@ export class SendQueue {
   /** The call is settled and is never sent again. */
   remove(call: Call): void {
     if (call === this.#refused) this.#refused = null
+    if (call.isVital) this.#releases.delete(call)
     if (call.operation.kind === 'roll') this.rollCalls.delete(call)
     this.#leaveState(call)
     if (call.petitionId !== null) call.petitionId.session.settle(call.petitionId.seq)
@@ -167,8 +171,10 @@ export class SendQueue {
       if (request === null) return
       requests.push(request)
       bytes += REQUEST_HEAD_BYTES + ('body' in request ? request.body.length : 0)
+      if (request.type === 'accounts') bytes += 2 * (request.change?.length ?? 0)
     }
     if (this.#refused?.state.at === 'pause' && this.#isTooLate(this.#refused, now)) this.#refused = null
+    if (!isSwitching && !isHandingOver) for (const call of this.#releasesPastLimit(now)) take(call)
     // Petitions leave in the order of their calls, so none after one that has to wait.
     let lastId = isHandingOver ? 0 : (this.#refused?.id ?? Number.POSITIVE_INFINITY)
     for (const call of this.#retries.size > 1 ? [...this.#retries].sort((a, b) => a.id - b.id) : this.#retries) {
@@ -202,6 +208,17 @@ export class SendQueue {
       take(call)
     }
     return requests
+  }
+
+  /** The limit of an account spares releases, so they do not wait behind the writes that it has refused. */
+  #releasesPastLimit(now: number): readonly Call[] {
+    const refusal = this.#releases.size === 0 ? null : this.#refused?.lastError
+    if (!refusal || !isAccountLimit(refusal)) return []
+    return [...this.#releases].filter((call) => {
+      if (call.state.at === 'queue' && this.session?.hasRoom) call.numberIn(this.session)
+      const isDue = call.state.at === 'queue' || (call.state.at === 'pause' && call.state.until <= now)
+      return isDue && call.petitionId !== null && !this.#isTooLate(call, now)
+    })
   }
 
   #awaitsPresident(call: Call, connection: PriestConnection, now: number): boolean {

@@ -1,4 +1,4 @@
-import { EMPTY_QUESTION } from '@paxon/law'
+import { ACCOUNTS_LEVEL, EMPTY_QUESTION, MEMBERSHIP_LEVEL } from '@paxon/law'
 import { inBackground, realTime, SharedTimer } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
 import {
@@ -302,7 +302,7 @@ export class PendingCalls implements LinkOwner {
     if (connection.replyDueAt <= now) return
     if (this.#queue.session === null && this.#sessionCall === null && this.#queue.petitionCount > 0)
       this.#openSession(now)
-    if (!connection.can('answer about the roll')) this.#refuseRollCalls(connection)
+    if (!connection.can('answer about accounts')) this.#refuseRollCalls(connection)
     while (connection.isWritable) {
       const requests = this.#queue.takeFrame(connection, now)
       if (requests.length === 0) return
@@ -311,9 +311,13 @@ export class PendingCalls implements LinkOwner {
   }
 
   /** A priest of an older release would close the connection at a request that it does not know. */
-  #refuseRollCalls({ url }: PriestConnection): void {
-    for (const call of this.#queue.rollCalls)
-      if (call.state.at !== 'priest') this.#failFinally(call, olderReleaseError(url))
+  #refuseRollCalls(connection: PriestConnection): void {
+    for (const call of this.#queue.rollCalls) {
+      const isOfAccounts = call.operation.kind === 'roll' && call.operation.request.type === 'accounts'
+      if (call.state.at === 'priest' || (!isOfAccounts && connection.can('answer about the roll'))) continue
+      const [what, level] = isOfAccounts ? ['accounts', ACCOUNTS_LEVEL] : ['the roll', MEMBERSHIP_LEVEL]
+      this.#failFinally(call, olderReleaseError(connection.url, what, level))
+    }
   }
 
   /** Its deadline is the latest of the petitions that wait for it. */
@@ -363,7 +367,7 @@ export class PendingCalls implements LinkOwner {
     this.#settle(call)
     const error =
       operation.kind === 'roll'
-        ? operation.done({ decree, by, body, isRepeated: call.isDoubtful })
+        ? operation.done({ decree, by, body, isRepeated: call.isDoubtful, priests: connection.welcome.priests })
         : operation.done(answer, connection)
     callEnded(call, answer, error)
   }

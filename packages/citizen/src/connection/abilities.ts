@@ -1,5 +1,5 @@
 import { CHAINS_LEVEL } from '@paxon/law'
-import { CHANGES_VERSION, type CitizenReply, ROLL_VERSION, WATCH_VERSION } from '@paxon/wire'
+import { ACCOUNTS_VERSION, CHANGES_VERSION, type CitizenReply, ROLL_VERSION, WATCH_VERSION } from '@paxon/wire'
 
 // Priests of all releases work side by side. This file alone knows how each shows what it can do, and
 // `PriestConnection.can` is how the rest of the client asks.
@@ -9,6 +9,7 @@ export type Welcome = Extract<CitizenReply, { type: 'welcome' }>
 export type Ability =
   | 'serve watches'
   | 'answer about the roll'
+  | 'answer about accounts'
   | 'pace changes'
   | 'take attached texts'
   | 'take chained writes'
@@ -24,6 +25,8 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'serve watches': ({ version }) => version >= WATCH_VERSION,
   /** From 0.3 on. */
   'answer about the roll': ({ version }) => version >= ROLL_VERSION,
+  /** After 0.8. */
+  'answer about accounts': ({ version }) => version >= ACCOUNTS_VERSION,
   /** From 0.6 on, a priest sends only the changes that the client has room for, and says if it lacks some. */
   'pace changes': ({ version }) => version >= CHANGES_VERSION,
   /** From 0.7 on, and only with the built-in law. */

@@ -85,6 +85,8 @@ export interface WrittenIsland {
   readonly revision?: number
   /** The leases and locks that the old parliament had. */
   readonly leases: OldLeases
+  /** The names of its accounts, which are as they were then. Left out if there are none. */
+  readonly accounts?: readonly string[]
 }
 
 /**
@@ -135,6 +137,7 @@ export async function writeIslandWith(
     law: old.law,
     ...(first.revision !== null && { revision: first.revision }),
     leases: first.leases(),
+    ...(first.accounts.length > 0 && { accounts: first.accounts }),
   }
 }
 

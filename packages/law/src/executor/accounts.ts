@@ -1,4 +1,3 @@
-import { decodeUtf8, encodeUtf8 } from '../encoding.js'
 import { KEY_BYTES_MAX } from '../limits.js'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.js'
 import { isOwner } from './owner.js'
@@ -138,21 +137,18 @@ export function objectionToRights({ read, write, rate, bandwidth }: Fields<Accou
   return null
 }
 
-/** What follows the version and the kind of the envelope. A citizen sends the same bytes. */
-export const accountChangeBytes = (envelope: AccountEnvelope): Uint8Array => encodeUtf8(changeText(envelope))
-
-const changeText = ({ after, name, terms }: AccountEnvelope): string =>
+/** What follows the version and the kind of the envelope. A citizen sends the same text. */
+export const accountChangeText = ({ after, name, terms }: AccountEnvelope): string =>
   JSON.stringify([after, name, terms && termsJson(terms)])
 
-/** Null unless the bytes are what {@link accountChangeBytes} gives for a valid change. */
-export function readAccountChange(bytes: Uint8Array): AccountEnvelope | null {
-  if (bytes.length > 2 * ACCOUNT_BYTES_MAX) return null
-  const text = decodeUtf8(bytes) ?? ''
+/** Null unless the text is what {@link accountChangeText} gives for a valid change. */
+export function readAccountChange(text: string): AccountEnvelope | null {
+  if (text.length > 2 * ACCOUNT_BYTES_MAX) return null
   try {
     const [after, name, terms] = itemsOf(JSON.parse(text))
     if (!isWhole(after) || !isOwner(name)) return null
     const envelope: AccountEnvelope = { kind: 'account', after, name, terms: terms === null ? null : termsFrom(terms) }
-    return changeText(envelope) === text ? envelope : null
+    return accountChangeText(envelope) === text ? envelope : null
   } catch {
     return null
   }

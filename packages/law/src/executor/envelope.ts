@@ -1,5 +1,5 @@
 import { decodeUtf8, encodeUtf8, INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
-import { type AccountEnvelope, accountChangeBytes, readAccountChange } from './accounts.js'
+import { type AccountEnvelope, accountChangeText, readAccountChange } from './accounts.js'
 import { DATE_BYTES, type DateNote, envelopeAt, writeDate } from './date.js'
 import { isOwned, type Owned, ownerBytesOf, readOwned, writeOwner } from './owner.js'
 import { type AmendEnvelope, amendmentBytes, readAmendment } from './terms.js'
@@ -293,7 +293,9 @@ function lengthOf(envelope: Envelope): number {
     case 'decree':
       return ownerBytesOf(envelope.owner, envelope.stamp) + DECREE_HEAD_BYTES + envelope.body.length
     case 'session':
-      return ownerBytesOf(envelope.owner, envelope.stamp) + (envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES)
+      return (
+        ownerBytesOf(envelope.owner, envelope.stamp) + (envelope.uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES)
+      )
     case 'inquire':
       return inquireHeadBytes(envelope) + envelope.body.length
     case 'readmit':
@@ -321,7 +323,7 @@ const inquireHeadBytes = ({ uniqueId }: InquireEnvelope): number =>
   uniqueId === 0 ? SHORT_HEAD_BYTES : HEAD_WITH_ID_BYTES
 
 function wordBytesOf(envelope: RollEnvelope | AmendEnvelope | AccountEnvelope): Uint8Array {
-  if (envelope.kind === 'account') return accountChangeBytes(envelope)
+  if (envelope.kind === 'account') return encodeUtf8(accountChangeText(envelope))
   return envelope.kind === 'amend' ? amendmentBytes(envelope) : encodeUtf8(textOf(envelope))
 }
 
@@ -424,7 +426,7 @@ export function decodeEnvelope(decree: Uint8Array): Envelope | null {
   if (bytes[0] === VERSION && bytes[1] === SETTLE) return readWords('settle', bytes)
   if (bytes[0] === VERSION && (bytes[1] === RAISE || bytes[1] === FORGET)) return readOneNumber(bytes)
   if (bytes[0] === VERSION && bytes[1] === AMEND) return readAmendment(bytes.subarray(WORDS_AT))
-  if (bytes[0] === VERSION && bytes[1] === ACCOUNT) return readAccountChange(bytes.subarray(WORDS_AT))
+  if (bytes[0] === VERSION && bytes[1] === ACCOUNT) return readAccountChange(decodeUtf8(bytes.subarray(WORDS_AT)) ?? '')
   if (bytes[0] === VERSION && bytes[1] === SAVE) return bytes.length === SAVE_BYTES ? { kind: 'save' } : null
   if (bytes[0] === VERSION && (bytes[1] === PRESIDES || bytes[1] === EXPIRE)) return readPresidents(bytes)
   if (bytes[0] === VERSION && bytes[1] === SWEEP) return readSweep(bytes)

@@ -526,6 +526,11 @@ export class KeyValueLaw implements Law {
     return this.leases.renewed(lease, true)?.locks.map(({ lock }) => lock) ?? []
   }
 
+  /** @internal Whether a lease holds a lock or waits for it. */
+  hasPlace(lock: string, lease: number): boolean {
+    return this.leases.hasPlace(lock, lease)
+  }
+
   /** Whether all keys and locks of a lease begin with one of the prefixes. */
   isLeaseWithin(lease: number, prefixes: readonly string[]): boolean {
     return this.leases.isWithin(lease, prefixes)

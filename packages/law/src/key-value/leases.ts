@@ -287,6 +287,10 @@ export class Leases {
   }
 
   /** Whether somebody holds the lock with this token. */
+  hasPlace(name: string, lease: number): boolean {
+    return this.locks.placeOf(name, lease) !== undefined
+  }
+
   isHeld(name: string, token: number): boolean {
     return this.holdersOf(name).some((holder) => holder.token === token)
   }

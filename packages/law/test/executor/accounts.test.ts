@@ -1,4 +1,3 @@
-import { bytesOf } from '../../../../testing/law/helpers.js'
 import { joined } from '../../src/encoding.js'
 import {
   ACCOUNTS_LEVEL,
@@ -108,8 +107,12 @@ test('snapshots and the first state of a restored parliament have the accounts',
 test('the bytes of a stamp and of a change are fixed, and their text has no salt', () => {
   const session: Envelope = { kind: 'session', time: 7, uniqueId: 0, owner: 'b', stamp: 3 }
   const stamped = encodeEnvelope(session)
-  expect(Buffer.from(stamped).toString('hex')).toBe('0111016203000000000000010207000000000000')
-  expect([decodeEnvelope(stamped), readTime(stamped), decodeEnvelope(stamped.subarray(0, 6))]).toEqual([session, 7, null])
+  expect(Buffer.from(stamped).toString('hex')).toBe('0111016200000000000003010200000000000007')
+  expect([decodeEnvelope(stamped), readTime(stamped), decodeEnvelope(stamped.subarray(0, 6))]).toEqual([
+    session,
+    7,
+    null,
+  ])
   expect(decreeJson(stamped, KeyValueLaw.NAME)).toMatchObject({ owner: 'b', stamp: 3 })
   const change = encodeEnvelope({ kind: 'account', after: 5, name: 'billing', terms: TERMS })
   const rights = '"read":["cfg/"],"write":["billing/"],"rate":null,"bandwidth":null'
@@ -129,6 +132,6 @@ test.each<object>([
   { write: Array(17).fill('a'.repeat(1_000)) },
   { more: true },
 ])('a malformed change is none: %#', (wrong) => {
-  expect(readAccountChange(bytesOf(JSON.stringify([0, 'billing', TERMS])))).not.toBeNull()
-  expect(readAccountChange(bytesOf(JSON.stringify([0, 'billing', { ...TERMS, ...wrong }])))).toBeNull()
+  expect(readAccountChange(JSON.stringify([0, 'billing', TERMS]))).not.toBeNull()
+  expect(readAccountChange(JSON.stringify([0, 'billing', { ...TERMS, ...wrong }]))).toBeNull()
 })

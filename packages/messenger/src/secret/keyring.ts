@@ -13,6 +13,14 @@ export interface OtherSecret {
   readonly isOfOtherMain?: boolean
 }
 
+/** From this and each main secret, one secret of an account is derived. */
+export interface AccountSalt {
+  readonly name: string
+  readonly salt: string
+  readonly version: number
+  readonly isOlder: boolean
+}
+
 /** A secret that lets connections in, and knows those that rest on it. */
 export class AcceptedSecret {
   readonly name: string | null
@@ -72,6 +80,8 @@ export class Keyring {
   private byIdentity: ReadonlyMap<string, AcceptedSecret>
   private ownIdentity: string
   private ownForDialling: AcceptedSecret
+  private given: readonly [own: Secret, others: readonly OtherSecret[]]
+  private salts: readonly AccountSalt[] = []
 
   /** @throws ParliamentError USAGE for a secret that is empty or too short */
   constructor(own: Secret, mac: Mac) {
@@ -79,6 +89,7 @@ export class Keyring {
     this.mac = mac
     this.ownForDialling = new AcceptedSecret(shared, mac)
     this.ownIdentity = identityOf(shared)
+    this.given = [own, []]
     this.byIdentity = new Map([[this.ownIdentity, new AcceptedSecret(shared, mac)]])
   }
 
@@ -101,22 +112,30 @@ export class Keyring {
     return others.reduce((sum, { connections }) => sum + connections, 0)
   }
 
+  /** Replaces the accounts, as {@link replace} does with other secrets. It needs a `Mac` that calls back at once. */
+  setAccounts(salts: readonly AccountSalt[]): void {
+    this.salts = salts
+    this.replace(...this.given)
+  }
+
   /**
    * Replaces all secrets, and closes the connections that rest on those which are left out.
    * @throws ParliamentError USAGE for a secret that is empty or too short; nothing has changed then
    */
-  replace(own: Secret, others: readonly OtherSecret[]): void {
+  replace(own: Secret, given: readonly OtherSecret[]): void {
+    const others = [...given, ...this.secretsOfAccounts(own, given)]
     const { byIdentity: before, ownForDialling: dialledBefore, mac } = this
     const shared: OtherSecret = { secret: own, name: null }
     const after = new Map<string, AcceptedSecret>()
-    for (const given of [shared, ...others]) {
-      const made = new AcceptedSecret(given, mac)
-      after.set(identityOf(given), before.get(identityOf(given)) ?? made)
+    for (const each of [shared, ...others]) {
+      const made = new AcceptedSecret(each, mac)
+      after.set(identityOf(each), before.get(identityOf(each)) ?? made)
     }
-    for (const given of others) {
-      const { isOlder = false, isOfOtherMain = false } = given
-      Object.assign(after.get(identityOf(given)) ?? {}, { isOlder, isOfOtherMain })
+    for (const each of others) {
+      const { isOlder = false, isOfOtherMain = false } = each
+      Object.assign(after.get(identityOf(each)) ?? {}, { isOlder, isOfOtherMain })
     }
+    this.given = [own, given]
     this.byIdentity = after
     if (identityOf(shared) !== this.ownIdentity) {
       this.ownIdentity = identityOf(shared)
@@ -124,6 +143,22 @@ export class Keyring {
       dialledBefore.revoke()
     }
     for (const [identity, accepted] of before) if (!after.has(identity)) accepted.revoke()
+  }
+
+  private secretsOfAccounts(own: Secret, others: readonly OtherSecret[]): OtherSecret[] {
+    if (this.salts.length === 0) return []
+    const mains = new Set(
+      [own, ...others.flatMap(({ name, secret }) => (name === null ? [secret] : []))].map(secretText),
+    )
+    const derived: OtherSecret[] = []
+    for (const [at, main] of [...mains].entries()) {
+      const proofs = new SecretProofs(main, this.mac)
+      for (const { salt, ...account } of this.salts)
+        proofs.secretOfAccount(account.name, salt, (secret) =>
+          derived.push({ ...account, secret, isOfOtherMain: at > 0 }),
+        )
+    }
+    return derived
   }
 }
 

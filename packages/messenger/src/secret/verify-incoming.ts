@@ -1,4 +1,13 @@
-import { BadFrame, CLOSE, decodeProofMessage, encodeProofMessage, isNonce, NONCE_BYTES, type ProofFacts, tryDecode } from '@paxon/wire'
+import {
+  BadFrame,
+  CLOSE,
+  decodeProofMessage,
+  encodeProofMessage,
+  isNonce,
+  NONCE_BYTES,
+  type ProofFacts,
+  tryDecode,
+} from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door, DoorName } from '../network.js'
 import { SECRET_REPLACED } from './held-connection.js'
@@ -44,7 +53,8 @@ const WRONG_SECRET: CloseReason = {
 }
 const UNKNOWN_SECRET: CloseReason = {
   code: CLOSE.UNPROVED,
-  reason: 'the two sides have different secrets: this one was replaced, its account was removed, or it is of another parliament',
+  reason:
+    'the two sides have different secrets: this one was replaced, its account was removed, or it is of another parliament',
 }
 const NOT_CAUGHT_UP: CloseReason = {
   code: CLOSE.LATE,
@@ -138,7 +148,12 @@ export class VerifyingDoor implements Door {
     return this.options.keyring.accepted.some(({ version }) => version !== undefined) ? UNKNOWN_SECRET : WRONG_SECRET
   }
 
-  private tryProof(connection: Connection, facts: Omit<ProofFacts, 'role'>, proof: string, onUnknown: () => void): void {
+  private tryProof(
+    connection: Connection,
+    facts: Omit<ProofFacts, 'role'>,
+    proof: string,
+    onUnknown: () => void,
+  ): void {
     const { keyring, door } = this.options
     const secrets = keyring.accepted.filter((secret) => secret.name === null || door.onNamedConnection !== undefined)
     const tries = [

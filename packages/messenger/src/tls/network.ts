@@ -48,6 +48,11 @@ export class TlsNetwork implements Network {
     return this.#credentials.identity !== null && this.#options.allowPlain !== true
   }
 
+  /** Those that it trusts in place of Node's, as PEM. */
+  get authorities(): readonly string[] | undefined {
+    return this.#credentials.authorities
+  }
+
   /** When the first of the certificate and its authorities ends, in ms of the time of day; null without one. */
   get endsAt(): number | null {
     return this.#credentials.endsAt

@@ -12,7 +12,11 @@ function listening(mac: Mac = nodeMac, catchUp?: Door['catchUp']) {
   const network = world.network('priest', SECRET, mac)
   const names: (string | null)[] = []
   const peer = { maxFrameBytes: 1_000, maxConnections: 9, onConnection: () => names.push(null) }
-  const citizen = { ...peer, ...(catchUp && { catchUp }), onNamedConnection: (_: Connection, name: string) => names.push(name) }
+  const citizen = {
+    ...peer,
+    ...(catchUp && { catchUp }),
+    onNamedConnection: (_: Connection, name: string) => names.push(name),
+  }
   network.listen({ host: '', port: 4700, doors: { peer, citizen }, onGet: () => null }, () => {})
   let hosts = 0
   const dialFrom = (from: AuthenticatedNetwork, host: string, door: 'peer' | 'citizen' = 'citizen') => {
@@ -98,5 +102,8 @@ test('an unknown proof is tried again once the door has caught up, and is called
   keyring.replace(SECRET, [...others, { secret: BILLING, name: 'billing', version: 1 }])
   for (const [at, done] of waiting.entries()) done(at < 2)
   world.settle()
-  expect([names, diallers.map(({ failure }) => failure?.kind)]).toEqual([['billing'], [undefined, 'unproved', 'rejected']])
+  expect([names, diallers.map(({ failure }) => failure?.kind)]).toEqual([
+    ['billing'],
+    [undefined, 'unproved', 'rejected'],
+  ])
 })

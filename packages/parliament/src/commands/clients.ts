@@ -81,6 +81,8 @@ function detailsOf(client: ListedClient): string {
   const otherLocks = lockCount > locks.length ? ` and ${lockCount - locks.length} more` : ''
   return [
     `at ${priests.join(', ')} for at least ${timeText(ageMs)}`,
+    client.olderSecret && 'uses an older secret',
+    client.otherMainSecret && 'uses a URL from another main secret',
     total.connects > 1 && counted(total.connects, 'connect'),
     lastKey !== null && `last key "${lastKey}"`,
     watches > 0 && `${watches} ${watches === 1 ? 'watch' : 'watches'}`,

@@ -3,6 +3,7 @@ import { Leftovers } from '@paxon/priest'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
+import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
@@ -60,10 +61,10 @@ export const refound = command({
       priests,
       ...(values.law === null ? {} : { law: await lawFrom(values.law) }),
     })
-    const { parliament, decree, from, running, unreached, leases } = refounded
+    const { parliament, decree, from, running, unreached, leases, accounts } = refounded
     print(
       json,
-      { parliament, decree, priests: refounded.priests, from, running, unreached, leases },
+      { parliament, decree, priests: refounded.priests, from, running, unreached, leases, accounts },
       [
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...missingText(from),
@@ -76,6 +77,7 @@ export const refound = command({
             `${name} of the old parliament could not be asked: make sure that it does not run before you start the new one.`,
         ),
         ...oldLeasesText(leases),
+        ...oldAccountsText(accounts),
         howToStart(refounded, dir, values.law, charter, values.compose),
       ].join('\n'),
     )

@@ -5,6 +5,7 @@ import { command } from '../define-command.js'
 import { readBackupName } from '../output/backup-folder.js'
 import { latestBackupIn } from '../output/choose-backup.js'
 import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
+import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
 import { compose, restoredCharter } from '../settings/charter.js'
@@ -50,17 +51,29 @@ export const restore = command({
       endLeases,
       priests,
     })
-    const { parliament, decree, from, leases, keys, revision } = restored
+    const { parliament, decree, from, leases, keys, revision, accounts } = restored
     const date = readBackupName(latest ?? file)?.date
     const facts = [`decree ${from.decree}`, date && `dated ${date}`, keys !== null && counted(keys, 'key')]
     print(
       json,
-      { parliament, decree, priests: restored.priests, from, leases, file: latest ?? undefined, date, keys, revision },
+      {
+        parliament,
+        decree,
+        priests: restored.priests,
+        from,
+        leases,
+        file: latest ?? undefined,
+        date,
+        keys,
+        revision,
+        accounts,
+      },
       [
         `The backup${latest === null ? '' : ' with the highest decree'} is ${latest ?? (file === '-' ? 'on stdin' : file)}: ${facts.filter(Boolean).join(', ')}.`,
         `Parliament ${parliament} is founded in ${dir}, with the state of parliament ${from.parliament} as of decree ${from.decree}.`,
         ...(revision === undefined ? [] : [revisionText(revision)]),
         ...oldLeasesText(leases),
+        ...oldAccountsText(accounts),
         howToStart(restored, dir, null, charter, values.compose),
       ].join('\n'),
     )

@@ -4,7 +4,7 @@ import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { secretFrom } from '../settings/shared-flags.js'
 import { parliamentUrl } from '../settings/url.js'
-import { secretOfEntry, secretSettings } from './url.js'
+import { secretFor, secretSettings } from './url.js'
 
 export const token = command({
   usage: 'token',
@@ -13,7 +13,7 @@ export const token = command({
   examples: [['token --secret-file ./secret', 'for the header "Authorization: Bearer TOKEN"']],
   run: async ({ values, json }) => {
     const { secret } =
-      values.for === null ? secretFrom(values['secret-file'], values.url) : await secretOfEntry(values.for, values)
+      values.for === null ? secretFrom(values['secret-file'], values.url) : await secretFor(values.for, values)
     if (secret === undefined)
       throw new ParliamentError(
         'USAGE',

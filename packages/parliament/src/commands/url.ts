@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs'
+import { isOwner } from '@paxon/law'
 import { cleanCertificates, secretText } from '@paxon/messenger'
-import { cleanText, nearestName, ParliamentError, quoted, writeUrl } from '@paxon/wire'
+import { cleanText, nearestName, ParliamentError, type ParliamentUrl, quoted, writeUrl } from '@paxon/wire'
 import { charterFiles } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
@@ -8,22 +10,21 @@ import { readSecrets } from '../reloading/secrets.js'
 import { charter } from '../settings/charter.js'
 import { at, dir, ISLAND, priestAddresses } from '../settings/priests.js'
 import { orNull, type Settings, type Values } from '../settings/settings.js'
-import { rightsFile, secretFile, secretFrom } from '../settings/shared-flags.js'
+import { deadline, rightsFile, roundTrip, secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
+import { accessOf } from './account.js'
 
 /** The flags that choose a secret, which `token` has too. */
 export const secretSettings = {
-  for: orNull('an entry of the rights, whose last secret it gets', cleanText, 'all rights'),
+  for: orNull('an account or an entry of the rights, whose last secret it gets', cleanText, 'all rights'),
   charter,
   'secret-file': secretFile,
   rights: { ...rightsFile, describe: 'the rights file, for --for', defaultText: 'that of --charter' },
-} satisfies Settings
-
-const settings = {
-  ...secretSettings,
   at: { ...at, defaultText: 'those of --charter or --dir' },
   dir,
   'tls-ca': tlsCa,
+  deadline: { ...deadline, describe: 'how long to ask the priests for an account' },
+  'round-trip': roundTrip,
 } satisfies Settings
 
 /** Linux starts no program with a variable of over 128 KiB. */
@@ -32,15 +33,15 @@ const LONGEST = 100_000
 export const url = command({
   usage: 'url',
   describe: 'print the URL with which programs connect; it has a secret in it',
-  settings,
+  settings: secretSettings,
   examples: [
     ['url', 'for the parliament in ./island'],
-    ['url --charter charter --for billing', 'for a service, with the rights of its entry'],
+    ['url --charter charter --for billing', 'for a service, with the rights of its account or entry'],
   ],
   run: async ({ values, json }) => {
     const { urls, guessed } = await priestAddresses(values)
     if (guessed) throw usage(`there is no parliament in ${ISLAND}: name one with --charter, --dir or --at`)
-    const secret = values.for === null ? secretFrom(values['secret-file']) : await secretOfEntry(values.for, values)
+    const secret = values.for === null ? secretFrom(values['secret-file']) : await secretFor(values.for, values)
     const { ca = [] } = (await tlsFilesFrom(values)).tls
     const authorities = [ca].flat().flatMap((pem) => cleanCertificates(pem, `--tls-ca ${values['tls-ca']}`))
     const url = writeUrl({ at: urls, ...secret, ca: authorities.join('') })
@@ -53,17 +54,31 @@ export const url = command({
   },
 })
 
+type SecretValues = Values<typeof secretSettings> & { readonly url?: ParliamentUrl | null }
+
+/** An entry of the rights file needs no connection. The priests are asked only for a name that the file lacks. */
+export async function secretFor(name: string, values: SecretValues): Promise<{ readonly secret: string }> {
+  const entry = await secretOfEntry(name, values)
+  if ('secret' in entry) return entry
+  if (!isOwner(name) || (await priestAddresses(values)).guessed) throw usage(entry.missing)
+  try {
+    const { secret } = await accessOf(name, { url: null, ...values })
+    return { secret }
+  } catch (error) {
+    if (!(error instanceof ParliamentError) || error.code === 'ABORTED') throw error
+    throw usage(`${entry.missing}. Asking for an account of that name failed: ${error.message}`)
+  }
+}
+
 /** Reads the rights as a priest does, which refuses an entry that has the parliament's secret. */
-export async function secretOfEntry(
-  name: string,
-  values: Values<typeof secretSettings>,
-): Promise<{ readonly secret: string }> {
+async function secretOfEntry(name: string, values: SecretValues): Promise<{ secret: string } | { missing: string }> {
   const file = values.rights ?? (values.charter === null ? null : charterFiles(values.charter).rights)
-  if (file === null) throw usage('--for names an entry of the rights: give --charter, or --rights and --secret-file')
+  if (file === null) return { missing: 'for an entry of the rights, give --charter, or --rights and --secret-file' }
+  if (values.rights === null && !existsSync(file)) return { missing: `there is no ${file}` }
   const { rights = {} } = (await readSecrets({ ...values, 'accept-secrets': null, rights: file }))?.value.secrets ?? {}
   if (!Object.hasOwn(rights, name)) {
     const meant = nearestName(name, Object.keys(rights))
-    throw usage(`${file} has no entry ${quoted(name)}: ${meant === null ? 'add it first' : `did you mean ${meant}?`}`)
+    return { missing: `${file} has no entry ${quoted(name)}${meant === null ? '' : ` (did you mean ${meant}?)`}` }
   }
   // While a secret is being changed, the new one is listed behind the old.
   const secret = rights[name]?.secrets.at(-1)

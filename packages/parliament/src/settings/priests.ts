@@ -157,10 +157,11 @@ export const savingDeadlineOf = ({ values, origins }: Resolved<typeof savingSett
 /**
  * Connects as a citizen and calls `act`. SIGINT and SIGTERM abort the call; its error then says whether a decree may
  * have passed.
+ * @param values with `knowsSecret` the citizen has the secret itself, as accounts need it, and follows no change of it
  * @param act calls `onServed` if it goes on after it has got what it waited for
  */
 export async function asCitizen<T>(
-  values: Values<typeof citizenSettings> & { readonly quiet?: boolean },
+  values: Values<typeof citizenSettings> & { readonly quiet?: boolean; readonly knowsSecret?: boolean },
   act: (citizen: Citizen, signal: AbortSignal, onServed: () => void) => Promise<T>,
 ): Promise<T> {
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
@@ -174,7 +175,7 @@ export async function asCitizen<T>(
     mac: platformMac,
   })
   const options = {
-    network,
+    ...(values.knowsSecret ? { secret: secret ?? undefined } : { network }),
     name: runningCommand.name,
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,

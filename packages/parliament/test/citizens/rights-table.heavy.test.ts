@@ -167,6 +167,14 @@ const LIBRARY: Readonly<
   changeRoll: [['add', 'the shared secret', (c) => wantDelta(c).finally(() => shared.cancelRollChange())]],
   cancelRollChange: [['that waits', 'the shared secret', (c) => wantDelta(shared).then(() => c.cancelRollChange())]],
   preside: [['the president', 'the shared secret', (c) => c.preside(island.president.name)]],
+  accounts: [
+    ['list', 'the shared secret', (c) => c.accounts.list()],
+    [
+      'add',
+      'the shared secret',
+      (c) => c.accounts.add('team', { write: ['a/'] }).then(() => c.accounts.remove('team')),
+    ],
+  ],
 }
 
 /** Asks for a seat for a priest that never comes, and ends as soon as the change waits for it. */

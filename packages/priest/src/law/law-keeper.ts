@@ -1,4 +1,5 @@
 import {
+  type Accounts,
   type Answered,
   type DecreeOutcome,
   type LawExecutor,
@@ -100,6 +101,8 @@ export class LawKeeper {
   private reportedTo: number
   /** The roll as of `reportedTo`. The executor has an earlier one while the law is rebuilt. */
   private membership: Membership
+  /** As of `reportedTo` too, so that a rebuild lets no version in again that has ended. */
+  accounts: Accounts
   private lastRecorded = 0
   /** When digests were last compared for a new second of parliament time, by this priest's clock. */
   private secondComparedAt = Number.NEGATIVE_INFINITY
@@ -116,6 +119,7 @@ export class LawKeeper {
     })
     this.requestedTo = this.reportedTo = options.executor.number
     this.membership = options.executor.membership
+    this.accounts = options.executor.accounts
   }
 
   get verdict(): Verdict {
@@ -248,6 +252,7 @@ export class LawKeeper {
   private report(number: number): void {
     this.reportedTo = number
     this.membership = this.options.executor.membership
+    this.accounts = this.options.executor.accounts
   }
 
   /**

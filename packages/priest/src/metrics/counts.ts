@@ -1,5 +1,5 @@
 import { type Ballot, sameBallot } from '@paxon/synod'
-import { type CitizenRequest, ERROR_CODES, type ErrorCode } from '@paxon/wire'
+import { type CitizenRequest, ERROR_CODES, type ErrorCode, isAccountLimit, type ParliamentError } from '@paxon/wire'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
 
@@ -27,9 +27,12 @@ export class Counts {
     saved: 0,
     roll: 0,
     want: 0,
+    accounts: 0,
   }
   /** The errors that these citizens were sent. */
   readonly refused = Object.fromEntries(Object.keys(ERROR_CODES).map((code) => [code, 0])) as Record<ErrorCode, number>
+  /** Their writes that were beyond the limit of an account. These are not among `refused`, since they show no load. */
+  limited = 0
   readonly syncs = new Durations(SYNC_BOUNDS_MS)
   readonly stalls = new Durations(STALL_BOUNDS_MS)
   presidentChanges = 0
@@ -38,6 +41,11 @@ export class Counts {
 
   requested(kind: RequestKind): void {
     this.requests[kind] += 1
+  }
+
+  sentError(error: Pick<ParliamentError, 'code' | 'message'>): void {
+    if (isAccountLimit(error)) this.limited += 1
+    else this.refused[error.code] += 1
   }
 
   /** @param ballot in which somebody presides now. The first one after a start is no change */

@@ -90,6 +90,7 @@ function ofCitizens({ status, counts, member, citizens }: MetricsFacts): Metric[
     gauge('paxon_citizens', citizens, 'Connections of citizens.'),
     counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
     counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
+    counter('paxon_account_limited_total', counts.limited, 'Their writes that were beyond the limit of an account.'),
     gauge('paxon_watches', member && (member.store?.watches.size ?? 0), 'Watches that it serves.'),
     gauge('paxon_watches_behind', member?.store?.watches.behindCount, 'Watches that have not been sent all changes.'),
     gauge('paxon_history_oldest_decree', status.historyFrom, 'The oldest decree whose changes it can tell.'),

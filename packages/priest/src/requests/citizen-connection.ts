@@ -6,7 +6,6 @@ import {
   type CitizenRequest,
   CLOSE,
   decodeRequests,
-  type ErrorCode,
   encodeReplies,
 } from '@paxon/wire'
 import { CITIZEN_REPLIES_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
@@ -22,7 +21,7 @@ export interface CitizenHandlers {
   onRequest(connection: CitizenConnection, request: Exclude<CitizenRequest, { type: 'hello' }>): void
   onEnded(connection: CitizenConnection): void
   /** The citizen is sent an error. */
-  onRefused(code: ErrorCode): void
+  onRefused(error: Extract<CitizenReply, { type: 'error' }>): void
   /** The connection was closed because of what the citizen sent. */
   onFault(remote: string, reason: CloseReason): void
   /** A reply waits to be flushed. @param isFirst no other one of this connection does */
@@ -32,8 +31,8 @@ export interface CitizenHandlers {
 /** The connection of one citizen: first a hello, then requests. The replies of a turn leave in one frame as a rule. */
 export class CitizenConnection implements Requester, Watcher {
   readonly isPriest = false
-  /** What its secret allows; null for all rights. */
-  readonly rights: Rights | null
+  /** What its secret allows; null for all rights. Those of an account are replaced when they get wider. */
+  rights: Rights | null
   readonly record: ClientRecord
   gone = false
   /** How many of its requests have no reply yet. */
@@ -85,7 +84,7 @@ export class CitizenConnection implements Requester, Watcher {
 
   push(reply: CitizenReply): void {
     if (this.gone) return
-    if (reply.type === 'error') this.handlers.onRefused(reply.code)
+    if (reply.type === 'error') this.handlers.onRefused(reply)
     this.replies.push(reply)
     const bytes = replyBytes(reply)
     this.bytes += bytes

@@ -1,5 +1,5 @@
 import { CHAINS_LEVEL } from '@paxon/law'
-import type { Clock, CloseReason, Connection, Door } from '@paxon/messenger'
+import type { Clock, CloseReason, Connection, Door, ProvedSecret } from '@paxon/messenger'
 import type { Identity, Name } from '@paxon/synod'
 import {
   CITIZEN_FRAME_BYTES_MAX,
@@ -27,6 +27,7 @@ import {
 } from '../request-limits.js'
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
+import type { AccountCatchUp } from '../rights/account-catch-up.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request, statusFor } from '../rights/rules.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -58,6 +59,7 @@ export interface Served {
   readonly lastDecrees: Pick<LastDecrees, 'lines'>
   readonly requestTable: RequestTable
   readonly backups: BackupSender
+  readonly accountCatchUp: Pick<AccountCatchUp, 'catchUp'>
   readonly store: Store | null
 }
 
@@ -80,8 +82,8 @@ export interface DoorOptions {
   readonly member: () => Served | null
   /** What this priest still does before there is a member; null if it belongs to no parliament. */
   readonly openingText: () => string | null
-  readonly counts: Pick<Counts, 'requested' | 'refused'>
-  readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule'>
+  readonly counts: Pick<Counts, 'requested' | 'sentError'>
+  readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule' | 'entries'>
   readonly onForbidden: (refusal: Refusal) => void
   readonly onLoad: ClientsOptions['onLoad']
   /** Replies wait to be flushed, so a turn has to end. */
@@ -134,38 +136,62 @@ export class CitizensDoor implements Door {
     this.admit(connection, null, true)
   }
 
-  onNamedConnection(connection: Connection, name: string): void {
-    this.admitAs(connection, name, true)
+  onNamedConnection(connection: Connection, name: string, secret: ProvedSecret): void {
+    this.admitAs(connection, name, secret.version, secret)
   }
 
-  private admitAs(connection: Connection, name: string | null, isListed: boolean): void {
-    const rights = name === null ? null : this.options.access.rightsOf(name)
+  /** A priest that still opens its ledger does not know its accounts yet. */
+  catchUp(done: (isCaughtUp: boolean) => void): void {
+    const member = this.options.member()
+    if (member === null) done(this.options.openingText() === null)
+    else member.accountCatchUp.catchUp(done)
+  }
+
+  /** @param secret null for a citizen of the door for HTTP */
+  private admitAs(
+    connection: Connection,
+    name: string | null,
+    version: number | undefined,
+    secret: ProvedSecret | null,
+  ): void {
+    const rights = name === null ? null : this.options.access.rightsOf(name, version)
     if (rights === undefined) connection.close(CLOSE.UNPROVED, `the rights have no entry ${name} any more`)
-    else this.admit(connection, rights, isListed)
+    else this.admit(connection, rights, secret !== null, secret ?? undefined)
   }
 
   /**
    * The same door for the citizens of the door for HTTP, which prove no secret. They are in no list of clients, since
    * their callers are.
    * @param name of the entry whose rights they have; null for all rights
+   * @param version of the account of that name, whose rights they have instead
    */
-  forHttp(name: string | null): Door {
+  forHttp(name: string | null, version?: number): Door {
     const { maxFrameBytes, maxConnections } = this
-    return { maxFrameBytes, maxConnections, onConnection: (connection) => this.admitAs(connection, name, false) }
+    return {
+      maxFrameBytes,
+      maxConnections,
+      onConnection: (connection) => this.admitAs(connection, name, version, null),
+    }
   }
 
   /** A watch is checked only when it begins, so it must not outlast the rights that allowed it. */
   private closeChanged(): void {
     for (const citizen of [...this.citizens]) {
       const { rights } = citizen
-      if (rights !== null && rights !== this.options.access.rightsOf(rights.name))
-        citizen.close(CLOSE.GOING, `the rights of the entry ${rights.name} have changed`)
+      if (rights === null) continue
+      const now = this.options.access.rightsOf(rights.name, rights.account?.version)
+      // A version of an account only ever gains rights.
+      if (now?.account) citizen.rights = now
+      else if (now !== rights) citizen.close(CLOSE.GOING, `the rights of ${rights.title} have changed`)
     }
   }
 
-  private admit(connection: Connection, rights: Rights | null, isListed: boolean): void {
+  private admit(connection: Connection, rights: Rights | null, isListed: boolean, secret?: ProvedSecret): void {
     if (!this.present) return connection.close(CLOSE.ABSENT, `${this.options.me} is absent`)
-    const record = this.clients.recordFor({ via: 'socket', address: connection.remote, entry: rights?.name ?? null })
+    const record = this.clients.recordFor(
+      { via: 'socket', address: connection.remote, entry: rights?.name ?? null },
+      secret,
+    )
     const citizen = new CitizenConnection(connection, rights, record, {
       onHello: (from, hello) => this.receiveHello(from, hello),
       onRequest: (from, request) => this.receiveRequest(from, request),
@@ -173,9 +199,7 @@ export class CitizensDoor implements Door {
         this.citizens.delete(ended)
         this.options.member()?.store?.watches.watcherGone(ended)
       },
-      onRefused: (code) => {
-        this.options.counts.refused[code] += 1
-      },
+      onRefused: (error) => this.options.counts.sentError(error),
       onFault: this.options.onFault,
       onReply: (to, isFirst, bytes) => {
         this.answeredBytes += bytes
@@ -226,7 +250,9 @@ export class CitizensDoor implements Door {
       else if (priest.openRequests > OPEN_REQUESTS_MAX) priest.reply(errorReply(asked.id, tooManyOpen(this.options.me)))
       else {
         const deadline = this.options.clock.now() + asked.left
-        requestTable.submit(pendingRequest(priest, asked, deadline, forwarded.owner, vouchOf(from, asked)))
+        requestTable.submit(
+          pendingRequest(priest, asked, deadline, forwarded.owner, vouchOf(from, asked), forwarded.stamp),
+        )
       }
     }
   }
@@ -395,6 +421,7 @@ export class CitizensDoor implements Door {
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
     const refusal = rights && (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked, store))
+    if (refusal !== null && rights?.account) return this.refuseAccount(citizen, asked, refusal)
     if (refusal !== null) return refuse(citizen, asked, errorReply(asked.id, refusal))
     if (asked.type === 'watch') {
       if (store === null) return citizen.push(errorReply(asked.id, notWatchable()))
@@ -403,7 +430,18 @@ export class CitizensDoor implements Door {
     }
     if (citizen.openRequests > OPEN_REQUESTS_MAX) return citizen.reply(errorReply(asked.id, tooManyOpen(me)))
     if (asked.type === 'saved') return member.backups.send(citizen, asked)
-    table.submit(pendingRequest(citizen, this.allowed(citizen, asked, store), now + asked.left, rights?.name))
+    const allowed = this.allowed(citizen, asked, store)
+    table.submit(pendingRequest(citizen, allowed, now + asked.left, rights?.name, null, rights?.account?.version))
+  }
+
+  /** The right may have been given just now. The citizen then repeats its request, as after any lag. */
+  private refuseAccount(citizen: CitizenConnection, { id, type }: Request, refusal: ParliamentError): void {
+    const { rights } = citizen
+    this.catchUp((isCaughtUp) => {
+      const isSure = isCaughtUp && rights !== null && citizen.rights?.equals(rights) === true
+      const behind = `${this.options.me} may not have known the present rights; as far as it knew, ${refusal.message}`
+      refuse(citizen, { type }, errorReply(id, isSure ? refusal : new ParliamentError('BEHIND', behind)))
+    })
   }
 
   private tellClients(): void {
@@ -412,7 +450,8 @@ export class CitizensDoor implements Door {
     if (this.wantedLists.length > 0) onReply()
     if (citizen === undefined || asked === undefined) return
     if (citizen.isCongested) return citizen.reply(errorReply(asked.id, repliesUnread(me)))
-    const body = encodeClients(this.clients.list(asked.clients ?? {}), CLIENT_LIST_BYTES_MAX)
+    const list = { ...this.clients.list(asked.clients ?? {}), entries: this.options.access.entries }
+    const body = encodeClients(list, CLIENT_LIST_BYTES_MAX)
     citizen.reply({ type: 'status', id: asked.id, status: status(), body })
   }
 
@@ -463,5 +502,5 @@ const notWatchable = (): ParliamentError =>
   new ParliamentError('BAD_REQUEST', 'only the key-value law can be watched: this parliament has another')
 
 /** A watch does not count among the open requests, since it has no single reply. */
-const refuse = (citizen: CitizenConnection, { type }: Request, error: CitizenReply): void =>
+const refuse = (citizen: CitizenConnection, { type }: Pick<Request, 'type'>, error: CitizenReply): void =>
   type === 'watch' ? citizen.push(error) : citizen.reply(error)

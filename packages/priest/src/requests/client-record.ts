@@ -1,4 +1,5 @@
 import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, startsWith } from '@paxon/law'
+import type { ProvedSecret } from '@paxon/messenger'
 import {
   type CitizenReply,
   type ClientCounts,
@@ -7,6 +8,7 @@ import {
   type ClientWords,
   clientWord,
   type ErrorCode,
+  isAccountLimit,
   sumOfCounts,
   utf8,
 } from '@paxon/wire'
@@ -39,6 +41,8 @@ const NO_COUNTS: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0,
 export class ClientRecord {
   readonly via: ClientIdentity['via']
   readonly entry: string | null
+  /** That of its entry or account. */
+  secret: ProvedSecret | undefined
   name: string | null = null
   host: string | null = null
   pid: number | null = null
@@ -115,7 +119,7 @@ export class ClientRecord {
   replied(reply: CitizenReply, bytes: number): void {
     if (reply.type === 'status') return
     this.sent(bytes)
-    if (reply.type === 'error') this.refused(reply.code)
+    if (reply.type === 'error') this.refused(reply.code, reply.message)
     else if (reply.type !== 'answer') return
     else if (startsWith(reply.body, REFUSAL_START) && !startsWith(reply.body, ANSWER_TO_CHECK))
       this.refused('REFUSED_BY_LAW')
@@ -143,9 +147,9 @@ export class ClientRecord {
     this.counts.sentBytes += bytes
   }
 
-  refused(code: ErrorCode): void {
+  refused(code: ErrorCode, message = ''): void {
     this.counts.refusals += 1
-    if (code === 'OVERLOADED') this.keeper.refusedForLoad()
+    if (code === 'OVERLOADED' && !isAccountLimit({ code, message })) this.keeper.refusedForLoad()
   }
 
   keeps(lease: number): void {
@@ -186,12 +190,13 @@ export class ClientRecord {
     this.lastAt = other.lastAt
     this.address = other.address
     this.release = other.release
+    this.secret = other.secret
     if (other.last !== null) [this.head, this.last] = [other.head, other.last]
   }
 
   /** Its locks are left to the caller, who knows the law. */
   row(now: number, watches: number, leases: readonly number[]): ClientRow {
-    const { via, name, host, pid, release, address, entry } = this
+    const { via, name, host, pid, release, address, entry, secret } = this
     return {
       via,
       name,
@@ -200,6 +205,9 @@ export class ClientRecord {
       release,
       address,
       entry,
+      ...(secret?.version !== undefined && { isAccount: true }),
+      ...(secret?.isOlder && { olderSecret: true }),
+      ...(secret?.isOfOtherMain && { otherMainSecret: true }),
       connections: Number(this.isConnected),
       ageMs: Math.max(0, Math.floor(now - this.since)),
       idleMs: Math.max(0, Math.floor(now - this.lastAt)),

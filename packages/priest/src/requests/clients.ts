@@ -1,5 +1,5 @@
 import type { KeyValueLaw } from '@paxon/law'
-import { type Clock, LogLimit } from '@paxon/messenger'
+import { type Clock, LogLimit, type ProvedSecret } from '@paxon/messenger'
 import {
   busiestFirst,
   byProgram,
@@ -61,8 +61,8 @@ export class Clients implements RecordKeeper {
   }
 
   /** It counts from now on, but is in no list before {@link enter}. */
-  recordFor(who: Pick<ClientIdentity, 'via' | 'address' | 'entry'>): ClientRecord {
-    return new ClientRecord(this, who, this.options.clock.now())
+  recordFor(who: Pick<ClientIdentity, 'via' | 'address' | 'entry'>, secret?: ProvedSecret): ClientRecord {
+    return Object.assign(new ClientRecord(this, who, this.options.clock.now()), { secret })
   }
 
   enter(record: ClientRecord, connection: object | null = null): void {
@@ -70,8 +70,8 @@ export class Clients implements RecordKeeper {
   }
 
   /** A connection of the door for HTTP. */
-  callerArrived(address: string, agent: string | undefined, entry: string | null): ClientRecord {
-    const record = this.recordFor({ via: 'http', address, entry })
+  callerArrived(address: string, agent: string | undefined, entry: string | null, secret?: ProvedSecret): ClientRecord {
+    const record = this.recordFor({ via: 'http', address, entry }, secret)
     record.introduce({ name: agent })
     this.enter(record)
     return record
@@ -112,14 +112,16 @@ export class Clients implements RecordKeeper {
     for (const record of gone) if (record.leases !== null || now - record.lastAt < LEFT_KEPT_MS) this.remember(record)
   }
 
-  list({ most, leases: wanted }: ClientsQuestion): PriestClients {
+  list({ most, leases: wanted, only }: ClientsQuestion): PriestClients {
     const now = this.options.clock.now()
     const store = this.options.store()
     const asked = wanted && new Set(wanted)
     const records = asked
       ? new Set([...asked].flatMap((lease) => this.keepers.get(lease) ?? []))
       : [...this.connected.keys(), ...this.gone.values()]
-    const rows = [...records].map((record) => {
+    const isWanted = ({ isConnected, secret }: ClientRecord) =>
+      only === undefined || (isConnected && secret?.version !== undefined && (only === 'accounts' || secret.isOlder))
+    const rows = [...records].filter(isWanted).map((record) => {
       const connection = this.connected.get(record)
       this.dropEndedLeases(record, store)
       return record.row(now, connection && store ? store.watchesOf(connection) : 0, [...(record.leases ?? [])])

@@ -10,7 +10,13 @@ import {
   type FrameParts,
   utf8,
 } from '@paxon/wire'
-import { FORWARDED_REPLIES, FORWARDED_REQUESTS, OWNED_REQUESTS, type RequestCarrier } from '../carrier.js'
+import {
+  FORWARDED_REPLIES,
+  FORWARDED_REQUESTS,
+  OWNED_REQUESTS,
+  type RequestCarrier,
+  STAMPED_REQUESTS,
+} from '../carrier.js'
 import { REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
@@ -19,7 +25,8 @@ import { type RequestMessage, splitIntoFrames } from './request.js'
  * A priest that does not preside forwards its citizens' requests to the president, and the president sends the replies
  * back. Both travel as parts that the messenger carries between priests without reading them: one byte for the kind,
  * the life that they belong to, then a frame as on a citizen's connection. The requests of an entry of the rights
- * have its name before the frame, where no citizen can write.
+ * have its name before the frame, where no citizen can write. Those of an account have a space and their stamp behind
+ * the name.
  */
 
 export const FORWARDED_HEAD_BYTES = 1 + 8
@@ -52,6 +59,7 @@ export type Forwarded =
       readonly kind: 'requests'
       readonly life: Life
       readonly owner?: string
+      readonly stamp?: number
       readonly requests: readonly RequestMessage[]
     }
   | { readonly kind: 'replies'; readonly life: Life; readonly replies: readonly CitizenReply[] }
@@ -75,14 +83,17 @@ function readLife(bytes: Uint8Array): Life {
 }
 
 /** @param owner the entry of the rights that all these requests are from; null for the shared secret */
-export const encodeForwardedRequests = (
+export function encodeForwardedRequests(
   life: Life,
   requests: readonly RequestMessage[],
   owner: string | null = null,
-): Uint8Array =>
-  owner === null
-    ? encode(FORWARDED_REQUESTS, life, encodeRequests(requests))
-    : encode(OWNED_REQUESTS, life, [Uint8Array.of(owner.length), utf8(owner), ...encodeRequests(requests)])
+  stamp?: number,
+): Uint8Array {
+  if (owner === null) return encode(FORWARDED_REQUESTS, life, encodeRequests(requests))
+  const [kind, who] = stamp === undefined ? [OWNED_REQUESTS, owner] : [STAMPED_REQUESTS, `${owner} ${stamp}`]
+  return encode(kind, life, [Uint8Array.of(who.length), utf8(who), ...encodeRequests(requests)])
+}
+
 export const encodeForwardedReplies = (life: Life, replies: readonly CitizenReply[]): Uint8Array =>
   encode(FORWARDED_REPLIES, life, encodeReplies(replies))
 
@@ -93,11 +104,14 @@ export function decodeForwarded(bytes: Uint8Array): Forwarded {
   const frame = bytes.subarray(FORWARDED_HEAD_BYTES)
   if (bytes[0] === FORWARDED_REPLIES) return { kind: 'replies', life, replies: decodeReplies(frame) }
   if (bytes[0] === FORWARDED_REQUESTS) return { kind: 'requests', life, requests: requestsIn(frame) }
-  if (bytes[0] !== OWNED_REQUESTS) throw new BadFrame('a carried part is neither requests nor replies')
+  if (bytes[0] !== OWNED_REQUESTS && bytes[0] !== STAMPED_REQUESTS)
+    throw new BadFrame('a carried part is neither requests nor replies')
   const end = 1 + (frame[0] ?? 0)
-  const owner = String.fromCharCode(...frame.subarray(1, end))
+  const who = String.fromCharCode(...frame.subarray(1, end))
+  const [, owner, stamp] = bytes[0] === OWNED_REQUESTS ? [who, who] : (/^(\S+) ([1-9]\d{0,14})$/.exec(who) ?? [])
   if (!isOwner(owner)) throw new BadFrame('forwarded requests have no valid name of an entry')
-  return { kind: 'requests', life, owner, requests: requestsIn(frame.subarray(end)) }
+  const requests = requestsIn(frame.subarray(end))
+  return { kind: 'requests', life, owner, ...(stamp !== undefined && { stamp: Number(stamp) }), requests }
 }
 
 function requestsIn(frame: Uint8Array): RequestMessage[] {
@@ -110,7 +124,8 @@ function requestsIn(frame: Uint8Array): RequestMessage[] {
       type !== 'session' &&
       type !== 'save' &&
       type !== 'roll' &&
-      type !== 'want'
+      type !== 'want' &&
+      type !== 'accounts'
     )
       throw new BadFrame(`a request of type ${request.type} cannot be forwarded`)
     requests.push(request)

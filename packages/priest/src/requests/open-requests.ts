@@ -25,12 +25,20 @@ export interface RequestOptions {
   readonly loop: Pick<PriestLoop, 'step' | 'post' | 'schedule' | 'isLawBehind'>
   readonly scheduler: Scheduler
   readonly times: Times
-  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'verdict' | 'inquire'>
+  readonly law: Pick<LawKeeper, 'number' | 'time' | 'level' | 'verdict' | 'inquire' | 'accounts'>
   /** Missing with the built-in law. */
   readonly ownLaw?: Pick<OwnLaw, 'amendments' | 'confirmations' | 'prepare'> | null
   readonly store: Pick<
     Store,
-    'inFormOfLevel' | 'levelOf' | 'effectOf' | 'needsPreparing' | 'namesTtl' | 'prepare' | 'copies'
+    | 'inFormOfLevel'
+    | 'levelOf'
+    | 'effectOf'
+    | 'needsPreparing'
+    | 'namesTtl'
+    | 'prepare'
+    | 'copies'
+    | 'freedBy'
+    | 'bodyRule'
   > | null
   readonly watches: Pick<Watches, 'watchers' | 'standingOf' | 'pace'> | null
   readonly clock: Clock

@@ -1,8 +1,9 @@
 import type { Answered, Unanswered } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag, type Vouch } from '@paxon/synod'
-import { encodeMirrorPace, encodeRollAnswer } from '@paxon/wire'
+import { encodeMirrorPace, encodeRollAnswer, utf8 } from '@paxon/wire'
 import { repliesUnread, tooLate } from '../request-limits.js'
+import { staleStamp } from '../rights/account-limits.js'
 import { isEmptyQuestion } from '../rights/rules.js'
 import { hasUnread } from '../scheduler.js'
 import type { HeldReplies } from './held-replies.js'
@@ -168,6 +169,7 @@ export class Reads {
     const request = this.open.untag(this.open.byTag.get(tag))
     if (request === undefined) return
     invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
+    if (request.effect !== null && this.failIfStale(request)) return
     // The effect was possible when the round began, but another ballot or a decree may have come between.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)
     if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
@@ -186,7 +188,7 @@ export class Reads {
    */
   answer(request: PendingRequest, atLeast: number, isDue = false): void {
     const { message: asked } = request
-    if (asked.type !== 'inquiry' && asked.type !== 'roll') return
+    if (asked.type !== 'inquiry' && asked.type !== 'roll' && asked.type !== 'accounts') return
     const { options, open } = this
     const { law, store, me, clock, scheduler } = options
     if (asked.type === 'inquiry' && asked.copy !== undefined) {
@@ -200,6 +202,8 @@ export class Reads {
     if (action === 'wait' || law.number < request.atLeast) return this.waitingForLaw.push(request)
     if (asked.type === 'inquiry' && !isDue && this.postpones(request)) return
     if (request.requester.isCongested) return open.fail(request, repliesUnread(me))
+    if (this.failIfStale(request)) return
+    if (asked.type === 'accounts') return open.answer(request, law.number, utf8(JSON.stringify(law.accounts)))
     if (asked.type === 'roll') {
       if (asked.preside !== undefined) options.loop.post({ type: 'Preside', name: asked.preside })
       return open.answer(request, law.number, encodeRollAnswer(options.roll()))
@@ -223,6 +227,7 @@ export class Reads {
   private askCopy(request: PendingRequest, body: Uint8Array, decree: number, room?: number): void {
     const { me, store, clock, scheduler } = this.options
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
+    if (this.failIfStale(request)) return
     const startedAt = clock.now()
     const answer = store?.copies.ask(body, decree, room) ?? null
     scheduler.charge(request.client, answer?.length ?? 0, clock.now() - startedAt)
@@ -240,6 +245,7 @@ export class Reads {
   /** Passes on what the law has said to an inquiry, also to one that has become a decree. */
   reply(request: PendingRequest, outcome: Answered | Unanswered): void {
     const { me, lawName, onLawThrew } = this.options
+    if (this.failIfStale(request)) return
     if (outcome.kind === 'unanswered') {
       onLawThrew(outcome.why)
       return this.open.fail(request, lawThrew(lawName, outcome.why))
@@ -259,6 +265,13 @@ export class Reads {
     const { message: asked } = request
     if (asked.type !== 'inquiry' || asked.hasSeen !== true || asked.seen <= number) return false
     this.open.fail(request, parliamentWentBack(number, asked.seen))
+    return true
+  }
+
+  /** The priest that has checked the rights of an account may not have known that they had ended. */
+  private failIfStale(request: PendingRequest): boolean {
+    if (request.stamp === undefined || this.options.law.accounts.admits(request.stamp)) return false
+    this.open.fail(request, staleStamp())
     return true
   }
 

@@ -1,4 +1,5 @@
 import {
+  ACCOUNTS_LEVEL,
   ATTACHED_LEVEL,
   FIRST_LEVEL,
   LATEST_LEVEL,
@@ -20,7 +21,7 @@ import {
   tooManyBytes,
   tooManyWaiting,
 } from '../request-limits.js'
-import { isEmptyQuestion } from '../rights/rules.js'
+import { isEmptyQuestion, refusalOfChange } from '../rights/rules.js'
 import { encodeForwardedRequests, type Life } from './forwarding.js'
 import { HeldReplies } from './held-replies.js'
 import { OpenRequests, type RequestOptions, type RequestQueue } from './open-requests.js'
@@ -125,6 +126,7 @@ export class RequestTable {
       this.refusalForOwner(request.owner) ??
       (asked.type === 'save' && asked.law !== undefined && !this.options.ownLaw ? noOwnLaw() : null) ??
       (law.level < LATEST_LEVEL ? refusalBelow(this.levelOf(asked), this.options) : null) ??
+      (asked.type === 'accounts' ? refusalOfChange(asked.change, this.options.store?.bodyRule !== undefined) : null) ??
       request.effect?.refusal ??
       (openBytes >= room * CITIZEN_BYTES_MAX ? tooManyBytes(me) : null) ??
       (isFull ? tooManyWaiting(me) : null)
@@ -139,6 +141,7 @@ export class RequestTable {
 
   private levelOf(asked: RequestMessage): number {
     if (asked.type === 'save') return asked.law === undefined ? SNAPSHOTS_LEVEL : TERMS_LEVEL
+    if (asked.type === 'accounts') return ACCOUNTS_LEVEL
     if (asked.type === 'roll' || asked.type === 'want') return MEMBERSHIP_LEVEL
     return asked.type === 'session' ? FIRST_LEVEL : (this.options.store?.levelOf(asked.type, asked.body) ?? FIRST_LEVEL)
   }
@@ -186,14 +189,17 @@ export class RequestTable {
   private forward(president: Name): void {
     const { reads, writes, open } = this
     const { clock, carrier, me } = this.options
-    const byOwner = new Map<string | null, RequestMessage[]>()
+    const byOwner = new Map<
+      string | number | null,
+      { readonly first: PendingRequest; readonly all: RequestMessage[] }
+    >()
     const now = clock.now()
     const serve = (request: PendingRequest) => {
       if (request.requester.isPriest) open.fail(request, noPresident(me))
       if (request.done || writes.refusedAsLate(request, now)) return
-      const forwarded = byOwner.get(request.owner) ?? []
-      if (forwarded.length === 0) byOwner.set(request.owner, forwarded)
-      forwarded.push(this.forwarded(request, president, now))
+      const forwarded = byOwner.get(request.stamp ?? request.owner) ?? { first: request, all: [] }
+      if (forwarded.all.length === 0) byOwner.set(request.stamp ?? request.owner, forwarded)
+      forwarded.all.push(this.forwarded(request, president, now))
     }
     const linkBytesMax = open.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
     const isFull = () => this.hasForwardedAll(1) || open.underWayBytes >= linkBytesMax
@@ -201,7 +207,7 @@ export class RequestTable {
     for (const queue of open.queues)
       if (queue.row.waitsFor === 'president')
         queue.serve(queue === reads.vital ? isReserveFull : isFull, serve, (request) => reads.waitsForWindow(request))
-    for (const [owner, forwarded] of byOwner) this.sendTo(president, forwarded, owner)
+    for (const { first, all } of byOwner.values()) this.sendTo(president, all, first)
   }
 
   /** Later pages go to the priest that keeps their state, whoever presides. */
@@ -211,7 +217,7 @@ export class RequestTable {
     const serve = (request: PendingRequest) => {
       const by = earlierStateOf(request.message)?.by
       if (by === undefined || !carrier.isConnected(by)) this.enqueue(request)
-      else this.sendTo(by, [this.forwarded(request, by, clock.now())], request.owner)
+      else this.sendTo(by, [this.forwarded(request, by, clock.now())], request)
     }
     const isFull = () => this.hasForwardedAll(1)
     reads.pages.serve(isFull, serve, (request) => reads.waitsForWindow(request))
@@ -241,9 +247,9 @@ export class RequestTable {
     return asked
   }
 
-  private sendTo(priest: Name, forwarded: readonly RequestMessage[], owner: string | null): void {
+  private sendTo(priest: Name, forwarded: readonly RequestMessage[], { owner, stamp }: PendingRequest): void {
     for (const requests of splitIntoFrames(forwarded))
-      this.options.carrier.forward(priest, encodeForwardedRequests(this.life, requests, owner))
+      this.options.carrier.forward(priest, encodeForwardedRequests(this.life, requests, owner, stamp))
   }
 
   /** The priest that a request was forwarded to has replied. */

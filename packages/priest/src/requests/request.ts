@@ -4,20 +4,22 @@ import {
   type Envelope,
   FIRST_LEVEL,
   ownerBytesOf,
+  readAccountChange,
   SESSION_ID_MIN,
 } from '@paxon/law'
-import type { Name, Tag, Vouch } from '@paxon/synod'
+import { invariant, type Name, type Tag, type Vouch } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome, ParliamentError } from '@paxon/wire'
 import { lawPaused } from '../law/amendments.js'
 import type { LawKeeper } from '../law/law-keeper.js'
 import type { Requester } from '../requester.js'
+import { staleStamp } from '../rights/account-limits.js'
 import type { Client } from '../scheduler.js'
 import type { ReadEffect } from '../store/lease-keeper.js'
 
 /** What the request table takes: everything that needs the president or the law. */
 export type RequestMessage = Extract<
   CitizenRequest,
-  { type: 'petition' | 'session' | 'inquiry' | 'save' | 'roll' | 'want' }
+  { type: 'petition' | 'session' | 'inquiry' | 'save' | 'roll' | 'want' | 'accounts' }
 >
 
 /** A request on its way to its one reply; request-table.ts describes the way. */
@@ -26,6 +28,10 @@ export interface PendingRequest {
   readonly client: Client
   /** The entry of the rights that it is from, as the priest of its citizen has found; null for the shared secret. */
   readonly owner: string | null
+  /** Where the owner is an account: the version whose secret its citizen has proved. */
+  readonly stamp: number | undefined
+  /** The president has counted it against the limits of its account. */
+  isCharged?: true
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
   /** It came with attached texts, and this priest has turned it into JSON. */
@@ -66,10 +72,12 @@ export const pendingRequest = (
   deadline: number,
   owner: string | null = null,
   vouch: Vouch | null = null,
+  stamp?: number,
 ): PendingRequest => ({
   requester,
   client: clientOf(requester, asked),
   owner,
+  stamp,
   message: asked,
   bytes: ('body' in asked ? asked.body.length : 0) + HEAD_BYTES,
   deadline,
@@ -108,8 +116,10 @@ export const earlierStateOf = (asked: RequestMessage): EarlierState | undefined 
   asked.type === 'inquiry' ? asked.copy : undefined
 
 /** It is proposed as a decree; a linearizable inquiry is confirmed by a majority instead. */
-export const becomesDecree = (asked: RequestMessage): boolean =>
-  asked.type === 'inquiry' ? asked.level === 'decree' : asked.type !== 'roll'
+export function becomesDecree(asked: RequestMessage): boolean {
+  if (asked.type === 'inquiry') return asked.level === 'decree'
+  return asked.type === 'accounts' ? asked.change !== undefined : asked.type !== 'roll'
+}
 
 /**
  * The decree that a request becomes.
@@ -118,7 +128,7 @@ export const becomesDecree = (asked: RequestMessage): boolean =>
  * @param nextUnique the next number that no other priest uses, for requests without a session
  */
 export function envelopeOf(
-  { message: asked, owner }: PendingRequest,
+  { message: asked, owner, stamp }: PendingRequest,
   time: number,
   level: number,
   nextUnique: () => number,
@@ -127,10 +137,13 @@ export function envelopeOf(
     case 'session': {
       const hasOwnId = asked.ownId === true && level > FIRST_LEVEL
       const uniqueId = hasOwnId ? sessionIdOf(nextUnique()) : nextUnique()
+      if (owner !== null && stamp !== undefined) return { kind: 'session', time, uniqueId, owner, stamp }
       return owner === null ? { kind: 'session', time, uniqueId } : { kind: 'session', time, uniqueId, owner }
     }
     case 'petition': {
       const { session, seq, acked, body } = asked
+      if (owner !== null && stamp !== undefined)
+        return { kind: 'decree', session, seq, acked, time, body, owner, stamp }
       if (owner !== null) return { kind: 'decree', session, seq, acked, time, body, owner }
       return { kind: 'decree', session, seq, acked, time, body }
     }
@@ -140,6 +153,11 @@ export function envelopeOf(
       return { kind: 'save' }
     case 'want':
       return { kind: 'want', after: asked.after, names: asked.names }
+    case 'accounts': {
+      const change = readAccountChange(asked.change ?? '')
+      invariant(change !== null, 'a change of an account is checked when it is submitted')
+      return change
+    }
     case 'roll':
       throw new RangeError('a question about the roll becomes no decree')
   }
@@ -179,7 +197,7 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   let bodyBytes = 0
   for (const message of messages) {
     // The prefixes in a status can take a third of the longest head, and so can the commands of a law.
-    if ('status' in message && (message.status.store?.prefixes || message.status.ownLaw)) {
+    if ('change' in message || ('status' in message && (message.status.store?.prefixes || message.status.ownLaw))) {
       frames.push([message])
       frame = []
       bodyBytes = 0
@@ -211,8 +229,8 @@ export const noMajority = (): ParliamentError => new ParliamentError('NO_MAJORIT
 export const BODY_BYTES_MAX = DECREE_BYTES_MAX - ENVELOPE_HEAD_BYTES_MAX
 
 /** Null for a request whose body fits into a decree, together with the name of its owner. */
-export function bodyTooLarge({ message: asked, owner }: PendingRequest): ParliamentError | null {
-  const bytesMax = BODY_BYTES_MAX - ownerBytesOf(owner)
+export function bodyTooLarge({ message: asked, owner, stamp }: PendingRequest): ParliamentError | null {
+  const bytesMax = BODY_BYTES_MAX - ownerBytesOf(owner, stamp)
   if (!('body' in asked) || asked.body.length <= bytesMax) return null
   return new ParliamentError('TOO_LARGE', `a body has at most ${bytesMax} bytes`)
 }
@@ -291,6 +309,8 @@ export function notExecuted(
   switch (kind) {
     case 'ended':
       return new ParliamentError('SESSION_ENDED', 'the session has ended; the decree may have passed before')
+    case 'stale':
+      return staleStamp()
     case 'paused':
       return lawPaused()
     case 'full':

@@ -3,6 +3,7 @@ import { SharedTimer } from '@paxon/messenger'
 import { invariant, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
 import { diskFull, tooLate } from '../request-limits.js'
+import { AccountLimits } from '../rights/account-limits.js'
 import { uniqueNumbers } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
 import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
@@ -24,8 +25,11 @@ export const GATHER_MS = 4
 /** The most bytes of bodies in one step of the core, and so in one message to each peer. One body may exceed it. */
 const STEP_BYTES_MAX = 1024 * 1024
 
-/** Requests whose decrees are small and rare. A change of the roll may be what brings disks with room. */
-const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want'])
+/**
+ * Requests whose decrees are small and rare. A change of the roll may be what brings disks with room, and one of an
+ * account what stops the service that fills them.
+ */
+const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want', 'accounts'])
 
 const NO_BYTES = new Uint8Array(0)
 
@@ -45,6 +49,7 @@ export class Writes {
   private readonly open: OpenRequests
   private readonly held: HeldReplies
   private readonly reads: Reads
+  private readonly limits: AccountLimits
   /**
    * For the decrees that have no session: openings of sessions, and inquiries. Two priests never propose identical
    * decrees, so a passed decree belongs to one request only.
@@ -64,6 +69,11 @@ export class Writes {
     this.held = held
     this.reads = reads
     this.queue = open.queue('writes')
+    this.limits = new AccountLimits({
+      clock: options.clock,
+      accounts: () => options.law.accounts,
+      freedBy: (body, owner) => options.store?.freedBy(body, owner) ?? null,
+    })
     this.overdue = new OverdueDecrees(options.law)
     this.nextUnique = uniqueNumbers(options.life)
     this.batchTimer = new SharedTimer(options.clock, () => options.loop.schedule())
@@ -74,6 +84,7 @@ export class Writes {
     // A former president forwards the retry, since its own law may be waiting for a disk that hangs.
     if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
+    if (this.options.core.presides && this.refusedByAccount(request)) return
     const { message: asked } = request
     if (this.queue.length === 0) this.needsPreparing = this.hasTtl = false
     const { store } = this.options
@@ -104,7 +115,11 @@ export class Writes {
     while (left > 0) {
       const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
       const taken = next.filter(
-        (request) => !request.done && !this.refusedAsLate(request, now) && !this.refusedByTerms(request),
+        (request) =>
+          !request.done &&
+          !this.refusedAsLate(request, now) &&
+          !this.refusedByTerms(request) &&
+          !this.refusedByAccount(request),
       )
       const envelopes = taken.map(
         (request) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
@@ -114,6 +129,15 @@ export class Writes {
       if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
       left = Math.min(left - next.length, core.petitionRoom)
     }
+  }
+
+  /** A request is counted once: when it arrives, or when it is proposed if this priest did not preside before. */
+  private refusedByAccount(request: PendingRequest): boolean {
+    if (request.stamp === undefined || request.isCharged) return false
+    request.isCharged = true
+    const refusal = this.limits.charge(request)
+    if (refusal !== null) this.open.fail(request, refusal)
+    return refusal !== null
   }
 
   private amendmentFor({ message: asked }: PendingRequest) {
@@ -225,6 +249,8 @@ export class Writes {
       return open.answer(request, number, utf8(request.message.law ?? ''))
     if ((kind === 'wanted' || kind === 'out of turn') && type === 'want')
       return open.answer(request, number, encodeRollAnswer(roll()))
+    if ((kind === 'account' || kind === 'out of turn') && type === 'accounts')
+      return open.answer(request, number, kind === 'account' ? utf8('changed') : NO_BYTES)
     open.fail(request, notExecuted(kind, number))
   }
 }

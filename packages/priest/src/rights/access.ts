@@ -1,7 +1,7 @@
-import { type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
+import { Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import type { AcceptedSecret, Keyring } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
-import type { Rights } from './rights.js'
+import { Rights } from './rights.js'
 import { type BodyRule, toDefinedLawBody } from './rules.js'
 import { checkSecretsFor, type Secrets } from './secrets.js'
 
@@ -12,6 +12,8 @@ export class Access {
   private readonly law: Law | DefinedLaw | undefined
   private readonly keyring: Keyring | null
   private byName: ReadonlyMap<string, Rights> = new Map()
+  private accounts = Accounts.NONE
+  private byVersion: ReadonlyMap<number, Rights> = new Map()
   private readonly listeners: (() => void)[] = []
 
   /** @param keyring null where the priest has no secret @param law as the option of a priest */
@@ -26,19 +28,42 @@ export class Access {
     return this.keyring?.accepted ?? []
   }
 
-  /** How many connections have all rights by another secret than the priest's own; null where it has none. */
+  /** How many connections rest on another main secret than the priest's own; null where it has none. */
   get connectionsOnOthers(): number | null {
     return this.keyring?.connectionsOnOthers ?? null
   }
 
-  /** The same object for as long as the prefixes of the entry stay the same. Undefined where there is no such entry. */
-  rightsOf(name: string): Rights | undefined {
-    return this.byName.get(name)
+  /** The names of the entries of the rights file. */
+  get entries(): string[] {
+    return [...this.byName.keys()]
   }
 
-  /** Calls back after each {@link set}, when the secrets that it has left out are revoked. */
+  /**
+   * For an entry, the same object for as long as its prefixes stay the same. Undefined where there is no such entry.
+   * @param version asks for an account instead, whose rights are undefined once that version has ended
+   */
+  rightsOf(name: string, version?: number): Rights | undefined {
+    return version === undefined ? this.byName.get(name) : this.byVersion.get(version)
+  }
+
+  /** Calls back after each change, when the secrets that it has left out are revoked. */
   onChange(listener: () => void): void {
     this.listeners.push(listener)
+  }
+
+  /** Follows the accounts of the law. Without a secret anybody may do everything, so they mean nothing then. */
+  setAccounts(accounts: Accounts): void {
+    if (this.keyring === null || accounts === this.accounts) return
+    this.accounts = accounts
+    const secrets = accounts.all.flatMap(({ name, read, write, rate, bandwidth, secrets: all }) =>
+      all.map(({ salt, version }, at) => ({
+        salt: { name, salt, version, isOlder: at < all.length - 1 },
+        rights: new Rights(name, read, write, { version, rate, bandwidth }),
+      })),
+    )
+    this.byVersion = new Map(secrets.map(({ salt, rights }) => [salt.version, rights]))
+    this.keyring.setAccounts(secrets.map(({ salt }) => salt))
+    for (const listener of this.listeners) listener()
   }
 
   /** Replaces all secrets and rights. @throws ParliamentError USAGE, and then nothing has changed */

@@ -1,4 +1,4 @@
-import type { Subject } from '@paxon/law'
+import type { AccountRights, Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
 
 /** Why a request is refused, as the end of a sentence that begins with the name of the entry; null if it is allowed. */
@@ -9,17 +9,31 @@ const KEY_CHARS_MAX = 100
 const PREFIX_CHARS_MAX = 30
 const PREFIXES_SHOWN_MAX = 3
 
-/** The prefixes within which one entry may read and write. They hold for keys and for the names of locks. */
+/** What the rights of an account have besides prefixes. */
+export interface AccountFacts extends Pick<AccountRights, 'rate' | 'bandwidth'> {
+  /** Its requests are stamped with this. */
+  readonly version: number
+}
+
+/** The prefixes within which one entry or account may read and write. They hold for keys and for the names of locks. */
 export class Rights {
   readonly name: string
   /** Includes those for writing, since `cas` and conditions show values. */
   readonly read: readonly string[]
   readonly write: readonly string[]
+  /** Null for an entry of the rights file. */
+  readonly account: AccountFacts | null
 
-  constructor(name: string, read: readonly string[], write: readonly string[]) {
+  constructor(name: string, read: readonly string[], write: readonly string[], account: AccountFacts | null = null) {
     this.name = name
+    this.account = account
     this.read = [...new Set([...read, ...write])].sort()
     this.write = [...new Set(write)].sort()
+  }
+
+  /** Such as `the account billing`. */
+  get title(): string {
+    return `the ${this.account === null ? 'entry' : 'account'} ${this.name}`
   }
 
   equals({ read, write }: Rights): boolean {

@@ -6,12 +6,20 @@ import {
   limitIn,
   type Reason,
   type Row,
+  readAccountChange,
   readOperation,
   readQuestion,
   rowOfOperation,
   rowOfQuestion,
 } from '@paxon/law'
-import { type CitizenRequest, FORBIDDEN_VERSION, ParliamentError, type PriestStatus, type Topic } from '@paxon/wire'
+import {
+  badRequest,
+  type CitizenRequest,
+  FORBIDDEN_VERSION,
+  ParliamentError,
+  type PriestStatus,
+  type Topic,
+} from '@paxon/wire'
 import type { Objection, Rights } from './rights.js'
 
 /*
@@ -53,6 +61,8 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
     case 'save':
     case 'saved':
       return onlyShared('law' in request ? 'pause or resume the law' : 'make a backup')
+    case 'accounts':
+      return onlyShared('see or change accounts')
     case 'want':
       return onlyShared('change the roll')
     case 'roll':
@@ -70,9 +80,9 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
  * final code but REFUSED_BY_LAW. For a write that code would deny that an earlier attempt may have passed.
  * @param version of the messages that the citizen speaks
  */
-export function forbidden({ type }: Request, { name }: Rights, objection: string, version: number): ParliamentError {
+export function forbidden({ type }: Request, { title }: Rights, objection: string, version: number): ParliamentError {
   const older = type === 'inquiry' ? 'REFUSED_BY_LAW' : 'BAD_REQUEST'
-  return new ParliamentError(version >= FORBIDDEN_VERSION ? 'FORBIDDEN' : older, `the entry ${name} ${objection}`)
+  return new ParliamentError(version >= FORBIDDEN_VERSION ? 'FORBIDDEN' : older, `${title} ${objection}`)
 }
 
 /**
@@ -85,6 +95,19 @@ export function statusFor(rights: Rights, status: PriestStatus): PriestStatus {
   const { prefixes: all, ...store } = status.store
   const prefixes = all.filter(({ prefix }) => rights.toRead('the keys with the prefix', prefix) === null)
   return { ...shown, store: prefixes.length > 0 ? { ...store, prefixes } : store }
+}
+
+/**
+ * Why a change of an account is not proposed; null if it is, and for a request without one.
+ * @param hasKeys whether the law is the built-in one, whose requests a priest can read
+ */
+export function refusalOfChange(text: string | undefined, hasKeys: boolean): ParliamentError | null {
+  if (text === undefined) return null
+  const change = readAccountChange(text)
+  if (change === null) return badRequest('the change of the account is malformed')
+  const { read = [], write = [] } = change.terms ?? {}
+  if (hasKeys || [...read, ...write].every((prefix) => prefix === '')) return null
+  return badRequest(`only the built-in store has prefixes: with a law of your own give '*' (in the library "") or none`)
 }
 
 const onlyShared = (what: string): string => `may not ${what}: that needs the secret of the parliament itself`

@@ -1,6 +1,14 @@
-import { type DefinedLaw, isBuiltInLaw, isOwner, KEY_BYTES_MAX, type Law } from '@paxon/law'
+import {
+  type DefinedLaw,
+  isBuiltInLaw,
+  isOwner,
+  isRightsPrefix,
+  KEY_BYTES_MAX,
+  type Law,
+  PREFIXES_MAX,
+} from '@paxon/law'
 import { type OtherSecret, type Secret, secretText, secretWeakness } from '@paxon/messenger'
-import { nearestName, ParliamentError, quoted, utf8 } from '@paxon/wire'
+import { nearestName, ParliamentError, quoted } from '@paxon/wire'
 import { Rights } from './rights.js'
 
 /** All secrets that a priest knows. docs/operations/SECURITY.md explains them. */
@@ -27,8 +35,6 @@ export interface RightsEntry {
 export const ACCEPTED_SECRETS_MAX = 8
 export const RIGHTS_ENTRIES_MAX = 64
 export const ENTRY_SECRETS_MAX = 4
-/** The most prefixes in each list of an entry. */
-export const PREFIXES_MAX = 256
 
 /** Secrets that were checked. */
 export interface CheckedSecrets {
@@ -47,11 +53,12 @@ export function checkSecrets({ secret, acceptSecrets = [], rights = {} }: Secret
   const others: OtherSecret[] = accepted.map((text) => ({ secret: text, name: null }))
   const users = new Map<string, string | null>(shared.map((text) => [text, null]))
   const checked = entriesIn(rights, 'secrets').map(([name, entry]) => {
-    for (const text of secretsIn(`the secrets of the entry ${name}`, entry.secrets, ENTRY_SECRETS_MAX)) {
+    const texts = secretsIn(`the secrets of the entry ${name}`, entry.secrets, ENTRY_SECRETS_MAX)
+    for (const text of texts) {
       const user = users.get(text)
       if (user !== undefined && user !== name) throw usedTwice(name, user)
       users.set(text, name)
-      others.push({ secret: text, name })
+      others.push({ secret: text, name, isOlder: text !== texts.at(-1) })
     }
     return new Rights(name, prefixesIn(name, 'read', entry, isBuiltIn), prefixesIn(name, 'write', entry, isBuiltIn))
   })
@@ -103,17 +110,13 @@ function secretsIn(what: string, given: unknown, max: number): string[] {
 function prefixesIn(name: string, field: 'read' | 'write', entry: Fields, isBuiltIn: boolean): string[] {
   const given = entry[field] === undefined ? [] : entry[field]
   const what = `"${field}" of the entry ${name}`
-  if (!Array.isArray(given) || given.length > PREFIXES_MAX || !given.every(isPrefix))
+  if (!Array.isArray(given) || given.length > PREFIXES_MAX || !given.every(isRightsPrefix))
     throw usage(
       `${what} must be a list of up to ${PREFIXES_MAX} texts of up to ${KEY_BYTES_MAX} bytes, such as ["cfg/"]`,
     )
   if (isBuiltIn || given.every((prefix) => prefix === '')) return given
   throw usage(`${what} has a prefix, but only the key-value law has keys: with a law of your own write [""] or []`)
 }
-
-/** Keys that begin with half of a character do not stand together, so a range could not be checked against it. */
-const isPrefix = (prefix: unknown): prefix is string =>
-  typeof prefix === 'string' && utf8(prefix).length <= KEY_BYTES_MAX && !/\p{Cs}/u.test(prefix)
 
 const isObject = (given: unknown): given is Fields => Object.prototype.toString.call(given) === '[object Object]'
 

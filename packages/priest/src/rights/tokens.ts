@@ -44,16 +44,17 @@ export class Tokens {
     // In Node the key is there within the call.
     for (const secret of this.access.secrets)
       secret.proofs.keyOf(HTTP_DOOR, (key) =>
-        this.byHash.set(hashOf(hexOf(key)), { entry: secret.name, hold: (end) => this.hold(secret, end) }),
+        this.byHash.set(hashOf(hexOf(key)), { entry: secret.name, secret, hold: (end) => this.hold(secret, end) }),
       )
     for (const proofs of this.access.secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
       proofs.keyOf(HTTP_DOOR, (key) => this.ofOtherLineEnds.add(hashOf(hexOf(key))))
   }
 
   private hold(secret: AcceptedSecret, end: () => void): () => void {
-    const { name } = secret
+    const { name, version } = secret
     const release = secret.hold(end)
-    if (name === null) return release
+    // An account that loses a prefix gets new versions, and so its accepted secrets are revoked.
+    if (name === null || version !== undefined) return release
     const rights = this.access.rightsOf(name)
     const check = () => this.access.rightsOf(name) === rights || end()
     this.checks.add(check)

@@ -1,4 +1,4 @@
-import { isRenewal, type KeyValueLaw, readOperation, readQuestion, renewQuestion } from '@paxon/law'
+import { isRenewal, type KeyValueLaw, nameOfOperation, readOperation, readQuestion, renewQuestion } from '@paxon/law'
 import type { Rights } from '../rights/rights.js'
 import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
@@ -11,6 +11,8 @@ type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
 
 /** No lease has this number: a lease has the number of its decree, and the opening of a session comes before it. */
 const NO_LEASE = 1
+/** The name of a lock has up to 1,024 bytes as JSON. */
+const RELEASE_BYTES_MAX = 1_100
 
 /**
  * Takes the leases out of a renewal that have something which the entry may not write. They are not renewed, and the
@@ -37,3 +39,18 @@ export const bodyRuleOf =
     const read = objection !== null && type === 'petition' ? readOperation(body) : ''
     return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, rights.name) ? null : objection
   }
+
+/** Names the lease that a body ends, or the lock or the place in its queue that it gives back; null for neither. */
+export function freedBy(
+  body: Uint8Array,
+  owner: string,
+  law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace'>,
+): string | null {
+  const name = nameOfOperation(body)
+  // A release has short texts, and must not carry other bytes past the limit.
+  const read = (name === 'end' || name === 'unlock') && body.length <= RELEASE_BYTES_MAX ? readOperation(body) : ''
+  if (typeof read === 'string' || (read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, owner))
+    return null
+  if (read.op === 'end') return `${read.lease}`
+  return law.hasPlace(read.lock, read.lease) ? `${read.lease} ${read.lock}` : null
+}

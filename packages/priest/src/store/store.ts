@@ -25,7 +25,7 @@ import type { ChangeHistory } from './change-history.js'
 import type { KeptCopies } from './kept-copies.js'
 import { Sweeper, type SweeperOptions } from './key-expiry-sweeper.js'
 import { LeaseKeeper, type LeaseKeeperOptions, type ReadEffect } from './lease-keeper.js'
-import { bodyRuleOf, withoutForbiddenLeases } from './lease-rights.js'
+import { bodyRuleOf, freedBy, withoutForbiddenLeases } from './lease-rights.js'
 import { Watches, type WatchesOptions } from './watches.js'
 
 export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, SweeperOptions {
@@ -88,6 +88,11 @@ export class Store {
   /** The part of a question that these rights allow; null if they allow all of it. */
   narrowed(question: Uint8Array, rights: Rights): Uint8Array | null {
     return this.leases && withoutForbiddenLeases(question, rights, this.law)
+  }
+
+  /** Names the lock or the lease of this owner that a body gives back; null if it frees nothing. */
+  freedBy(body: Uint8Array, owner: string): string | null {
+    return this.leases && freedBy(body, owner, this.law)
   }
 
   /** What the president does for an inquiry besides answering it; null for all but renewals of leases. */

@@ -110,6 +110,8 @@ export class Bench {
           isRenewal(body) ? { bytes: 0, refusal: null, isPossible: () => true, carryOut: () => true } : null,
         needsPreparing: maySetTtl,
         namesTtl: () => false,
+        bodyRule: undefined,
+        freedBy: () => null,
         prepare: () => this.hasSwept,
         copies: this.copies,
       },
@@ -232,6 +234,10 @@ class GoodLaw {
 
   get level(): number {
     return this.executor.level
+  }
+
+  get accounts() {
+    return this.executor.accounts
   }
 
   get time(): number {

@@ -1,0 +1,141 @@
+// @ts-check
+import { randomBytes } from 'node:crypto'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Cluster } from '../../testing/processes/cluster.js'
+import { cpuTimeOf, inParallel, keyOf, times } from '../measure.js'
+import { figuresTable } from '../tables.js'
+
+/**
+ * @typedef {import('paxon/client').Citizen} Citizen
+ * @typedef {{ cluster: Cluster, president: string, secret: string }} Team one way into a parliament
+ * @typedef {(citizen: Citizen, n: number) => Promise<unknown>} Call
+ * @typedef {import('../turns.js').Figures} Figures
+ */
+
+const VALUE = 'x'.repeat(100)
+const IN_FLIGHT = 64
+/** The two sides take so many turns in a round, since the speed of a machine drifts within seconds. */
+const SLICES = 10
+const CONNECTS_IN_SLICE = 10
+const LIMITS = { rate: 200, bandwidth: 20 * 1024 }
+
+/** @type {Call} */
+const put = (citizen, n) => citizen.put(keyOf(n), VALUE)
+/** @type {Call} */
+const get = (citizen, n) => citizen.get(keyOf(n))
+
+/** @type {import('../turns.js').Scenario} */
+export const scenario = {
+  about: 'An account beside an entry of the rights file, and how closely limits are kept. The size counts accounts.',
+  sides: ['serve'],
+  cases: ['put', 'get', 'connect', 'rate', 'bandwidth'],
+  full: { rounds: 5, seconds: 3, size: 64 },
+  tiny: { seconds: 0.2, size: 2 },
+  async measure(run) {
+    const { size, seconds } = run.plan
+    const [entries, mixed] = [await start(run, 'entries', size), await start(run, 'accounts', 1)]
+    const { accounts } = mixed.cluster.citizen()
+    // The secret that a priest tries last.
+    const name = 'team-z'
+    for (let n = 1; n < size; n++) await accounts.add(`team-${n}`, { write: [''] })
+    const account = { ...mixed, secret: (await accounts.add(name, { write: [''] })).secret }
+
+    /** @type {Record<string, () => Promise<Figures>>} */
+    const cases = {
+      put: async () => ({ "an account's puts, against an entry's": [await ratio(account, mixed, put), 'ratio'] }),
+      get: async () => ({ "an account's gets, against an entry's": [await ratio(account, mixed, get), 'ratio'] }),
+      connect: () => connecting(account, entries),
+      rate: () => keptLimit('rate', 1),
+      bandwidth: () => keptLimit('bandwidth', JSON.stringify({ op: 'put', key: keyOf(100), value: VALUE }).length),
+    }
+    await run.inTurns(async (_, each) => (await cases[each]?.()) ?? {})
+
+    /** @param {Team} one @param {Team} other @param {Call} call */
+    async function ratio(one, other, call) {
+      const sides = [one, other].map((team) => ({ citizen: connect(team), calls: 0, ms: 0 }))
+      for (const { citizen } of sides) await flood(citizen, call, seconds / SLICES)
+      for (let slice = 0; slice < SLICES; slice++)
+        for (const side of slice % 2 === 0 ? sides : [...sides].reverse()) {
+          const begin = performance.now()
+          side.calls += await flood(side.citizen, call, seconds / SLICES)
+          side.ms += performance.now() - begin
+        }
+      const [first = 0, second = 0] = sides.map(({ calls, ms }) => calls / ms)
+      for (const { citizen } of sides) citizen.close()
+      return first / second
+    }
+
+    /** @param {keyof typeof LIMITS} limit @param {number} cost of one put @returns {Promise<Figures>} */
+    async function keptLimit(limit, cost) {
+      await accounts.set(name, { [limit]: LIMITS[limit] })
+      const citizen = connect(account)
+      let passed = 0
+      const counted = /** @type {Call} */ (client, n) => put(client, 100 + (n % 900)).then(() => passed++)
+      const flooding = flood(citizen, counted, Number.POSITIVE_INFINITY).catch(() => {})
+      // The first second empties the bucket.
+      await sleep(Math.min(1, seconds) * 1_000)
+      const [before, begin] = [passed, performance.now()]
+      await sleep(2 * seconds * 1_000)
+      const perSecond = ((passed - before) * 1_000) / (performance.now() - begin)
+      citizen.close()
+      await flooding
+      await accounts.set(name, { [limit]: null })
+      return { [`what a flood gets, against its ${limit}`]: [(perSecond * cost) / LIMITS[limit], 'ratio'] }
+    }
+  },
+  tables: (run) => [figuresTable(run)],
+}
+
+/**
+ * Starts a parliament with so many entries in its rights file.
+ * @param {import('../turns.js').Run} run @param {string} name @param {number} count @returns {Promise<Team>}
+ */
+async function start(run, name, count) {
+  const cluster = new Cluster({ dir: join(run.folder, name), spawn: { detached: true }, deadlineMs: 60_000 })
+  await run.started({ stop: () => cluster.stop('SIGKILL') })
+  await cluster.init()
+  const secrets = times(count, () => randomBytes(32).toString('hex'))
+  for (const [n, secret] of secrets.entries()) writeFileSync(join(cluster.charter, `${n}.secret`), secret)
+  const rights = secrets.map((_, n) => [`entry-${n}`, { secretFiles: [`${n}.secret`], write: [''] }])
+  writeFileSync(join(cluster.charter, 'rights.json'), JSON.stringify(Object.fromEntries(rights)))
+  await cluster.start()
+  return { cluster, president: await cluster.president(), secret: `${secrets.at(-1)}` }
+}
+
+/** @param {Team} team */
+const connect = ({ cluster, president, secret }) => cluster.citizen(president, { secret, deadlineMs: 60_000 })
+
+/** @param {Citizen} citizen @param {Call} call @param {number} seconds @returns how many calls were answered */
+async function flood(citizen, call, seconds) {
+  const end = performance.now() + 1_000 * seconds
+  let count = 0
+  await Promise.all(
+    times(IN_FLIGHT, async () => {
+      while (performance.now() < end) await call(citizen, count++)
+    }),
+  )
+  return count
+}
+
+/** @param {Team} one @param {Team} other @returns {Promise<Figures>} */
+async function connecting(one, other) {
+  const sides = [one, other].map((team) => ({ team, ms: 0, pids: [team.cluster.processOf(team.president).pid] }))
+  const cpuBefore = sides.map(({ pids }) => cpuTimeOf(pids))
+  for (let slice = 0; slice < SLICES; slice++)
+    for (const side of slice % 2 === 0 ? sides : [...sides].reverse()) {
+      const begin = performance.now()
+      await inParallel(CONNECTS_IN_SLICE, 1, async () => {
+        const citizen = connect(side.team)
+        await citizen.status().finally(() => citizen.close())
+      })
+      side.ms += performance.now() - begin
+    }
+  const [ms = 0, otherMs = 0] = sides.map((side) => side.ms)
+  const [cpu = 0, otherCpu = 0] = sides.map(({ pids }, at) => cpuTimeOf(pids) - (cpuBefore[at] ?? 0))
+  return {
+    'the time to connect with the last account, against the last of as many entries': [ms / otherMs, 'ratio'],
+    "the priest's CPU time for that": [cpu / otherCpu, 'ratio'],
+  }
+}

@@ -1,0 +1,296 @@
+import {
+  ACCOUNTS_MAX,
+  type AccountRights,
+  Accounts as AccountTable,
+  type AccountTerms,
+  accountChangeText,
+  isOwner,
+  narrows,
+  objectionToRights,
+  SALT_BYTES,
+  type Account as Stored,
+} from '@paxon/law'
+import { platformMac, SecretProofs } from '@paxon/messenger'
+import {
+  badRequest,
+  type ClientsQuestion,
+  clientLabel,
+  definedOf,
+  nameValue,
+  nearestName,
+  type OptionNames,
+  ParliamentError,
+  textOf,
+  writeUrl,
+} from '@paxon/wire'
+import type { RollReply } from '../calls/call.js'
+import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import type { Parts } from '../parts.js'
+import type { Account, AccountSettings, Accounts, FinishRotationOptions } from './accounts.js'
+import { type Survey, survey } from './survey.js'
+
+const OF_SETTINGS: OptionNames<AccountSettings> = { read: true, write: true, rate: true, bandwidth: true }
+const OF_FINISH: OptionNames<FinishRotationOptions> = { ...OF_EVERY_CALL, force: true }
+const NO_RIGHTS: AccountRights = { read: [], write: [], rate: null, bandwidth: null }
+const CLIENTS_SHOWN_MAX = 5
+
+export function accountsOf(parts: Parts): Accounts {
+  const run = async <T>(method: string, options: CallOptions | undefined, work: (call: AccountCall) => Promise<T>) => {
+    checkCall(`accounts.${method}`, options, method === 'finishRotation' ? OF_FINISH : OF_EVERY_CALL)
+    return await parts.end.admit(() => work(new AccountCall(parts, options)))
+  }
+  return {
+    add: (name, settings, options) => run('add', options, (call) => call.add(checked(name), given(settings))),
+    set: (name, settings, options) => run('set', options, (call) => call.set(checked(name), given(settings))),
+    rotate: (name, options) => run('rotate', options, (call) => call.rotate(checked(name))),
+    finishRotation: (name, options) =>
+      run('finishRotation', options, (call) => call.finishRotation(checked(name), options?.force ?? false)),
+    remove: (name, options) => run('remove', options, (call) => call.remove(checked(name))),
+    list: (options) => run('list', options, (call) => call.list()),
+    access: (name, options) => run('access', options, (call) => call.access(checked(name))),
+  }
+}
+
+/** The accounts, as the president has told them. */
+interface Read {
+  readonly decree: number
+  readonly table: AccountTable
+}
+
+/** One call about accounts. It may ask the president several times before its deadline. */
+class AccountCall {
+  readonly #parts: Parts
+  readonly #options: CallOptions | undefined
+  readonly #main: SecretProofs
+  readonly #deadlineMs: number
+  #deadlineAt: number
+  /** The addresses of the present priests by their names, as of the last answer. */
+  #priests: ReadonlyMap<string, string> = new Map()
+
+  constructor(parts: Parts, options: CallOptions | undefined) {
+    if (parts.secret === null)
+      throw new ParliamentError(
+        'USAGE',
+        "Accounts need the parliament's main secret, since their secrets are derived from it. Give it, or start the priests with one if they have none.",
+      )
+    this.#parts = parts
+    this.#options = options
+    this.#main = new SecretProofs(parts.secret, platformMac)
+    this.#deadlineMs = parts.calls.deadlineMs(options?.deadlineMs)
+    this.#deadlineAt = parts.search.clock.now() + this.#deadlineMs
+    parts.calls.checkTouch(options)
+  }
+
+  async add(name: string, settings: Partial<AccountRights>) {
+    const terms = { ...valid({ ...NO_RIGHTS, ...settings }), salts: [this.#parts.randomHex(SALT_BYTES)] }
+    const { decree } = await this.#change(name, (table) => {
+      if (table.named(name) !== undefined)
+        throw badRequest(`There is an account ${name} already: "parliament account url ${name}" prints its URL again.`)
+      if (table.all.length >= ACCOUNTS_MAX)
+        throw badRequest(`There may be ${ACCOUNTS_MAX} accounts: remove one, or let services share one.`)
+      return terms
+    })
+    return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)) }
+  }
+
+  async set(name: string, settings: Partial<AccountRights>) {
+    if (Object.keys(settings).length === 0)
+      throw badRequest('Nothing would change: give read, write, rate or bandwidth.')
+    const { decree, terms, before } = await this.#change(name, (table) =>
+      valid({ ...termsIn(table, name), ...settings }),
+    )
+    return { ...(await this.#changed(decree, name, terms)), isNarrowed: narrows(termsIn(before, name), terms) }
+  }
+
+  async rotate(name: string) {
+    const salt = this.#parts.randomHex(SALT_BYTES)
+    const { decree, terms } = await this.#change(name, (table) => {
+      const old = termsIn(table, name)
+      return { ...old, salts: [...old.salts, salt].slice(0, 2) }
+    })
+    return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)) }
+  }
+
+  async finishRotation(name: string, force: boolean) {
+    if (typeof force !== 'boolean') throw badRequest(`force is ${nameValue(force)}: it must be true or false.`)
+    let asked: Survey | undefined
+    const { decree, terms } = await this.#change(name, async (table) => {
+      const { salts, ...rights } = termsIn(table, name)
+      if (salts.length === 1)
+        throw badRequest(`The account ${name} has only one secret, so there is no rotation to finish.`)
+      if (!force) {
+        asked = await this.#survey({ only: 'older secrets' }, table.named(name)?.changedAt)
+        refuseIfUsed(name, asked)
+      }
+      return { ...rights, salts: salts.slice(1) }
+    })
+    return await this.#changed(decree, name, terms, asked)
+  }
+
+  async remove(name: string) {
+    const { decree, before } = await this.#change(name, (table) => {
+      termsIn(table, name)
+      return null
+    })
+    return await this.#changed(decree, name, termsIn(before, name))
+  }
+
+  async list() {
+    const { decree, table } = await this.#read()
+    const asked = await this.#survey({ only: 'accounts' }, Math.max(0, ...table.all.map(({ changedAt }) => changedAt)))
+    const accounts = table.all.map(({ name }) => ({
+      ...shown(name, termsIn(table, name)),
+      entryAt: asked.entryAt(name),
+      clients: clientsOf(name, asked),
+    }))
+    return { decree, accounts, unanswered: asked.unanswered }
+  }
+
+  async access(name: string) {
+    return await this.#access(name, termsIn((await this.#read()).table, name))
+  }
+
+  /**
+   * Decrees what `choose` makes of the present accounts. It chooses anew if somebody else was faster, but not if an
+   * earlier attempt may have passed: that could undo what came after it.
+   */
+  async #change<T extends AccountTerms | null>(name: string, choose: (table: AccountTable) => T | Promise<T>) {
+    for (;;) {
+      const { decree: after, table: before } = await this.#read()
+      const terms = await choose(before)
+      const { decree, body, isRepeated } = await this.#ask(accountChangeText({ kind: 'account', after, name, terms }))
+      if (body.length > 0) return { decree, terms, before }
+      if (!isRepeated) continue
+      const now = await this.#read().catch(mayHavePassed)
+      const stored = now.table.named(name)
+      if (sameTerms(stored === undefined ? null : termsOf(stored), terms)) return { decree: now.decree, terms, before }
+      mayHavePassed(badRequest('Somebody else has changed the accounts meanwhile.'))
+    }
+  }
+
+  async #read(): Promise<Read> {
+    const { decree, body } = await this.#ask(undefined)
+    return { decree, table: AccountTable.fromJson(JSON.parse(textOf(body))) }
+  }
+
+  async #ask(change: string | undefined): Promise<RollReply> {
+    const { calls, search } = this.#parts
+    const limits = {
+      signal: this.#options?.signal,
+      deadlineMs: Math.max(1, this.#deadlineAt - search.clock.now()),
+      wholeMs: this.#deadlineMs,
+    }
+    const reply = await calls.govern({ type: 'accounts', ...definedOf({ change }) }, limits)
+    this.#priests = new Map(Object.entries(reply.priests).map(([name, url]) => [name, search.book.dialledAs(url)]))
+    return reply
+  }
+
+  /** Its time does not count against the deadline, or a priest that is down could use that up. */
+  async #survey(clients: ClientsQuestion, atLeast = 0): Promise<Survey> {
+    const { search } = this.#parts
+    const begunAt = search.clock.now()
+    const asked = await survey(search, { priests: this.#priests, clients, atLeast, signal: this.#options?.signal })
+    this.#deadlineAt += search.clock.now() - begunAt
+    return asked
+  }
+
+  async #changed(decree: number, name: string, terms: AccountTerms, asked?: Survey) {
+    const { entryAt, unanswered } = asked ?? (await this.#survey({ most: 0 }))
+    return { decree, account: shown(name, terms), entryAt: entryAt(name), unanswered }
+  }
+
+  async #access(name: string, { salts }: AccountTerms) {
+    const secret = await new Promise<string>((done) => this.#main.secretOfAccount(name, salts.at(-1) ?? '', done))
+    const at = [...new Set([...this.#priests].sort().map(([, url]) => url))]
+    // While the priests move to TLS, only some advertise it. A URL has it for all or for none.
+    const secure = at.filter((url) => url.startsWith('wss:'))
+    const ca = secure.length === 0 ? '' : (this.#parts.tls.authorities ?? []).join('')
+    return { url: writeUrl({ at: secure.length === 0 ? at : secure, secret, ca }), secret }
+  }
+}
+
+function checked(name: unknown): string {
+  if (isOwner(name)) return name
+  throw badRequest(
+    `${nameValue(name)} is no name of an account: begin with a letter or digit, and write up to 63 of these and . _ -`,
+  )
+}
+
+/** The lists are copied, since the caller may change them while the call goes on. */
+function given(settings: AccountSettings): Partial<AccountRights> {
+  if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
+    throw badRequest(`The settings of an account are ${nameValue(settings)}: give an object such as { write: ["a/"] }.`)
+  const unknown = Object.keys(settings).find((field) => !Object.hasOwn(OF_SETTINGS, field))
+  if (unknown !== undefined)
+    throw badRequest(`An account has no setting ${nameValue(unknown)}: it has read, write, rate and bandwidth.`)
+  const { read, write, rate, bandwidth } = settings
+  valid({ ...NO_RIGHTS, ...definedOf({ read, write, rate, bandwidth }) })
+  return definedOf({ read: read && [...new Set(read)], write: write && [...new Set(write)], rate, bandwidth })
+}
+
+function valid<T extends AccountRights>(rights: T): T {
+  const objection = objectionToRights(rights)
+  if (objection !== null) throw badRequest(`The account cannot have these settings: ${objection}.`)
+  return rights
+}
+
+/** A misspelt name must not look like a successful removal. @throws ParliamentError BAD_REQUEST */
+function termsIn(table: AccountTable, name: string): AccountTerms {
+  const stored = table.named(name)
+  if (stored !== undefined) return termsOf(stored)
+  const names = table.all.map((account) => account.name)
+  const meant = names.find((each) => each.toLowerCase() === name.toLowerCase()) ?? nearestName(name, names)
+  throw badRequest(`There is no account ${name}${meant === null ? '.' : `: did you mean ${meant}?`}`)
+}
+
+const termsOf = ({ read, write, rate, bandwidth, secrets }: Stored): AccountTerms => ({
+  read,
+  write,
+  rate,
+  bandwidth,
+  salts: secrets.map(({ salt }) => salt),
+})
+
+function sameTerms(one: AccountTerms | null, other: AccountTerms | null): boolean {
+  const text = (terms: AccountTerms | null) => accountChangeText({ kind: 'account', after: 0, name: '', terms })
+  return text(one) === text(other)
+}
+
+const shown = (name: string, { read, write, rate, bandwidth, salts }: AccountTerms): Account => ({
+  name,
+  read,
+  write,
+  rate,
+  bandwidth,
+  isRotating: salts.length > 1,
+})
+
+const clientsOf = (name: string, { clients }: Survey) =>
+  clients
+    .filter(({ entry, isAccount }) => entry === name && isAccount)
+    .map((client) => ({
+      label: clientLabel({ ...client, entry: null }),
+      priests: client.priests,
+      olderSecret: client.olderSecret === true,
+      otherMainSecret: client.otherMainSecret === true,
+    }))
+
+function refuseIfUsed(name: string, asked: Survey): void {
+  const force = 'finish with --force (in the library, `force: true`)'
+  const users = clientsOf(name, asked).map(({ label }) => label)
+  const more = users.length > CLIENTS_SHOWN_MAX ? ` and ${users.length - CLIENTS_SHOWN_MAX} more` : ''
+  if (users.length > 0)
+    throw badRequest(
+      `The older secret of ${name} is still used by ${users.slice(0, CLIENTS_SHOWN_MAX).join(', ')}${more}. Give them the new URL, or ${force}.`,
+    )
+  if (asked.answered.length <= asked.unanswered.length)
+    throw badRequest(
+      `${asked.unanswered.join(', ')} did not answer, so it is not known who uses the older secret of ${name}. Run this where the priests can be reached, or ${force}.`,
+    )
+}
+
+function mayHavePassed(cause: unknown): never {
+  if (!(cause instanceof ParliamentError)) throw cause
+  const text = `An answer was lost, so the change may have passed: "parliament account list" shows it. ${cause.message}`
+  throw new ParliamentError('OUTCOME_UNKNOWN', text, 'unknown', { cause })
+}

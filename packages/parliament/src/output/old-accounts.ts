@@ -1,0 +1,7 @@
+/** Says that a restored or refounded parliament lets in whom the old state did. */
+export const oldAccountsText = (accounts: readonly string[] = []): string[] =>
+  accounts.length === 0
+    ? []
+    : [
+        `It has these accounts as they were then: ${accounts.join(', ')}. With the same main secret, their URLs of that time work again, even if you have removed an account, replaced its secret or narrowed its rights since. Check "parliament account list", and repeat those changes. With another main secret, all their URLs have ended.`,
+      ]

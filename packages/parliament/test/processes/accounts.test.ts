@@ -1,0 +1,166 @@
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { httpToken } from '@paxon/messenger'
+import { readUrl } from '@paxon/wire'
+import { eventually, TEST_MS } from '../../../../testing/eventually.js'
+import { Cluster } from '../../../../testing/processes/cluster.js'
+import { freePorts } from '../../../../testing/processes/machine.js'
+import { clientFileOf } from '../../../../testing/processes/releases.js'
+import { outcomesOf, tried } from './limited-rights.js'
+import { RecordingProxy } from './recording-proxy.js'
+import { Terminal } from './terminal.js'
+
+jest.setTimeout(TEST_MS)
+
+const RELEASE = '0.8.0'
+const BILLING = ['billing', '--write', 'billing/', '--read', 'cfg/']
+const FAILED = { code: expect.any(String), message: expect.any(String) }
+const SOON = { deadlineMs: 1_000 }
+
+let terminal: Terminal
+let cluster: Cluster
+let proxy: RecordingProxy
+beforeEach(() => {
+  terminal = new Terminal()
+  proxy = new RecordingProxy()
+})
+afterEach(async () => {
+  proxy.close()
+  await Promise.all([cluster.remove(), terminal.clear()])
+})
+
+const parliament = (...words: string[]) => terminal.run([...words, ...cluster.target])
+const account = (...words: string[]) => parliament('account', ...words)
+const secretIn = (url: string) => readUrl(url).secret ?? ''
+
+async function urlFrom(...words: string[]): Promise<string> {
+  const printed = await parliament(...words)
+  expect(printed).toMatchObject({ code: 0, stdout: expect.stringMatching(/^paxon\S+\n$/) })
+  return printed.stdout.trim()
+}
+
+/** A program with the released library. @returns makes a call there, and tells how it has ended */
+function service(options: object) {
+  const words = [join(__dirname, 'released-account.js'), pathToFileURL(clientFileOf(RELEASE)).href]
+  const program = cluster.launch([process.execPath, ...words, JSON.stringify({ deadlineMs: 20_000, ...options })])
+  let calls = 0
+  const call = async (...call: unknown[]) => {
+    const id = ++calls
+    program.child.stdin?.write(`${JSON.stringify([id, ...call])}\n`)
+    const { id: _, ...ended } = await program.says((line) => line.id === id)
+    return ended
+  }
+  return Object.assign(call, { program })
+}
+
+const filesIn = (folder: string) =>
+  readdirSync(folder, { recursive: true, encoding: 'utf8' })
+    .map((file) => join(folder, file))
+    .filter((file) => statSync(file).isFile())
+
+test('the life of an account with a released client leaves its secrets in no file', async () => {
+  cluster = new Cluster()
+  await cluster.start('--log-level', 'debug')
+  const first = await urlFrom('account', 'add', ...BILLING)
+  expect(await urlFrom('url', '--for', 'billing')).toBe(first)
+  expect((await parliament('token', '--for', 'billing')).stdout).toBe(`${httpToken(secretIn(first))}\n`)
+  expect(await parliament('url', '--for', 'biling')).toMatchObject({
+    code: 2,
+    stdout: '',
+    stderr: expect.stringMatching(/mean billing/),
+  })
+  expect(await terminal.run(['account', 'remove', 'billing', '--url', first])).toMatchObject({ code: 1 })
+  const old = service({ url: first, name: 'old worker' })
+  expect(await old('put', 'billing/a', '1')).toEqual({})
+  expect(await old('put', 'cfg/a', '1')).toMatchObject({ code: 'FORBIDDEN' })
+
+  const second = await urlFrom('account', 'rotate', 'billing')
+  const fresh = service({ url: second })
+  expect([await old('get', 'billing/a'), await fresh('get', 'billing/a')]).toEqual([{ value: '1' }, { value: '1' }])
+  expect((await account()).stdout).toMatch(/^billing may write "billing\/" and read "cfg\/".*older secret: old worker/s)
+  expect(await account('rotate', 'billing', '--finish')).toMatchObject({
+    stderr: expect.stringContaining('old worker'),
+  })
+  await old.program.stop()
+  await eventually('the end of the rotation', async () => (await account('rotate', 'billing', '--finish')).code === 0)
+  expect(await service({ url: first })('get', 'billing/a')).toMatchObject({ code: 'WRONG_SECRET' })
+
+  expect((await account('set', 'billing', '--bandwidth', '1KiB')).stdout).toContain('at most 1 KiB a second')
+  expect(await fresh('put', 'billing/a', 'x'.repeat(500_000))).toEqual({})
+  const limited = await fresh('put', 'billing/a', '2', SOON)
+  expect(limited).toEqual({ code: 'OVERLOADED', message: expect.stringContaining('1024 bytes') })
+  await account('set', 'billing', '--bandwidth', 'none')
+  expect(await fresh('put', 'billing/a', '3')).toEqual({})
+
+  const backup = join(cluster.folder, 'the.backup')
+  await cluster.json('backup', '--to', backup)
+  expect(await account('remove', 'billing')).toMatchObject({ code: 0, stderr: '' })
+  expect(await fresh('get', 'billing/a', SOON)).toEqual(FAILED)
+  const restored = await parliament('restore', backup, '--dir', join(cluster.folder, 'restored'))
+  expect(restored.stdout).toContain('accounts as they were then: billing')
+
+  await cluster.stop()
+  const secrets = [first, second].map(secretIn)
+  const forms = secrets.flatMap((secret) => {
+    const bytes = Buffer.from(secret, 'hex')
+    return [secret, httpToken(secret), bytes, bytes.toString('base64url')]
+  })
+  const having = (form: string | Buffer) => filesIn(cluster.folder).filter((file) => readFileSync(file).includes(form))
+  expect(forms.flatMap(having)).toEqual([])
+  // The search does look into logs, ledgers and backups.
+  expect(having('cfg/').join()).toMatch(/(?=.*alpha\.log)(?=.*disk-of-beta)(?=.*the\.backup)(?=.*restored)/)
+})
+
+test('a released client has the rights of an account as those of an entry', async () => {
+  cluster = new Cluster({ mode: 'up', count: 1, access: { secret: 'open-sesame-for-all' } })
+  writeFileSync(terminal.path('secret'), 'open-sesame-for-all')
+  writeFileSync(terminal.path('entry'), 'open-sesame-for-billing')
+  writeFileSync(terminal.path('rights.json'), JSON.stringify({ billing: { secretFiles: ['entry'], read: [''] } }))
+  await cluster.start('--secret-file', terminal.path('secret'), '--rights', terminal.path('rights.json'))
+  expect(await account('add', ...BILLING)).toMatchObject({ code: 2, stdout: '' })
+  const { stdout, stderr } = await account('add', ...BILLING, '--secret-file', 'secret')
+  expect(stderr).toContain('the rights file of alpha has an entry billing too')
+  expect(await tried(RELEASE, secretIn(stdout), cluster.urlOf('alpha'))).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
+})
+
+test.each(['frozen', 'cut off'])('a removal holds at a priest that is %s', async (how) => {
+  // The others reach gamma through the proxy, and its own client reaches it directly.
+  await proxy.open()
+  cluster = new Cluster({ hosts: [{}, {}, { address: proxy.at }] })
+  await cluster.init()
+  const [port = 0] = await freePorts(1)
+  proxy.target = port
+  for (const name of ['alpha', 'beta']) cluster.startPriest(name)
+  const gamma = cluster.startPriest('gamma', { flags: ['--listen', `127.0.0.1:${port}`] })
+  await cluster.json('found')
+  await cluster.citizen().preside('alpha')
+  const secret = secretIn(await urlFrom('account', 'add', ...BILLING))
+  const atGamma = { ...cluster.access, at: `wss://127.0.0.1:${port}`, learn: false }
+  const billing = service({ ...atGamma, secret })
+  expect(await billing('put', 'billing/a', 'before')).toEqual({})
+  expect(await billing('get', 'billing/a', { level: 'local' })).toEqual({ value: 'before' })
+
+  if (how === 'frozen') gamma.kill('SIGSTOP')
+  else {
+    proxy.target = null
+    proxy.cut()
+  }
+  expect(await account('remove', 'billing')).toMatchObject({ code: 0, stderr: expect.stringMatching(/gamma did not/) })
+  const admin = cluster.citizen('alpha')
+  await admin.put('billing/a', 'later')
+  const calls = (options: object) =>
+    Promise.all([billing('put', 'billing/a', 'stolen', options), billing('get', 'billing/a', options)])
+  if (how === 'cut off') {
+    expect(await calls(SOON)).toEqual([FAILED, FAILED])
+    // It does not know of the removal, and shows what it had.
+    expect(await billing('get', 'billing/a', { level: 'local' })).toEqual({ value: 'before' })
+  }
+  const waiting = calls({ deadlineMs: 3_000 })
+  proxy.target = port
+  gamma.kill('SIGCONT')
+  await gamma.line('"event":"account removed"')
+  expect(await waiting).toEqual([FAILED, FAILED])
+  expect(await service({ ...atGamma, secret })('get', 'billing/a')).toMatchObject({ code: 'WRONG_SECRET' })
+  expect((await admin.get('billing/a')).value).toBe('later')
+})

@@ -1,0 +1,27 @@
+import { type Account, type Accounts, narrows } from '@paxon/law'
+import type { Log } from './log.js'
+
+/** Logs what a decree has changed of the accounts. No salt is logged. */
+export function logAccounts(log: Log, decree: number, before: Accounts, now: Accounts): void {
+  for (const { name } of before.all)
+    if (now.named(name) === undefined)
+      log.info({ event: 'account removed', decree, account: name }, `notes that the account ${name} is removed`)
+  for (const account of now.all.filter(({ changedAt }) => changedAt === decree)) {
+    const { name, read, write, rate, bandwidth } = account
+    const old = before.named(name)
+    const fields = { decree, account: name, read, write, rate, bandwidth }
+    if (old === undefined) log.info({ event: 'account added', ...fields }, `notes that the account ${name} is added`)
+    else {
+      const change = changeOf(old, account)
+      log.info({ event: 'account changed', ...fields, change }, `notes a change of the account ${name}: ${change}`)
+    }
+  }
+}
+
+function changeOf(old: Account, now: Account): string {
+  if (now.secrets.length > old.secrets.length) return 'rotation begun'
+  if (now.secrets.length < old.secrets.length) return 'rotation finished'
+  if (narrows(old, now)) return 'rights narrowed'
+  if (narrows(now, old)) return 'rights widened'
+  return old.rate === now.rate && old.bandwidth === now.bandwidth ? 'none' : 'limits changed'
+}

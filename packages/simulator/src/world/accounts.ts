@@ -1,0 +1,268 @@
+import type { AccountAccess, CallOptions } from '@paxon/citizen'
+import { leaseBody, readLeaseAnswer, renewQuestion } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
+import { AccountChecker, type UsedAccess } from '../checkers/accounts.js'
+import type { Plan } from '../faults/plan.js'
+import { planOfPrograms } from '../programs/plan.js'
+import { Chance } from './chance.js'
+import type { PriestHost, World } from './hosts.js'
+import { type ProgramPlan, SimulatedProgram } from './programs.js'
+
+/** One seed in six has a further run, in which accounts are added, narrowed, rotated and removed under its faults. */
+export const drawsAccounts = (seed: number): boolean => new Chance(`${seed}`).split('accounts').happens(1 / 6)
+
+/** The plan of that run has the built-in store of this release, a secret, and no other clients. */
+export const planOfAccounts = (plan: Plan): Plan => ({
+  ...planOfPrograms(plan),
+  programs: null,
+  secret: 'open sesame, please',
+  safetyMs: 10_000,
+})
+
+const CALL_MS = 2_000
+/** The deadline of calls after the end of the faults. */
+const LAST_CALL_MS = 30_000
+const LEASE_TTL_MS = 5_000
+/** The oldest client is closed when there are more. */
+const CLIENTS_MAX = 6
+const CALLS = ['put', 'put', 'linearizable', 'decree', 'local', 'renew', 'history'] as const
+
+const steady = (name: string): ProgramPlan => ({
+  name,
+  at: [],
+  learn: false,
+  clockRate: 1,
+  freezeEveryMs: null,
+  freezeMs: [0, 0],
+})
+
+/** @returns null if the call has failed as a call may */
+const attempt = <T>(call: Promise<T>): Promise<T | null> =>
+  call.catch((error: unknown) => {
+    if (error instanceof ParliamentError) return null
+    throw error
+  })
+
+/** What the administrator has tried with the account of one name. */
+interface Team {
+  readonly name: string
+  /** The prefixes `NAME/N/` from `from` to `to` are meant to be allowed. Both numbers only rise. */
+  from: number
+  to: number
+  /** The secrets that were handed out, the oldest first. */
+  readonly secrets: string[]
+}
+
+const prefixOf = ({ name }: Team, number: number): string => `${name}/${number}/`
+
+/** Changes accounts, and gives each secret to clients that go on using it whatever has become of it. */
+export class Administrator extends SimulatedProgram<ProgramPlan> {
+  private readonly hosts: readonly PriestHost[]
+  private readonly checker: AccountChecker
+  private readonly teams: readonly Team[] = ['billing', 'shop'].map((name) => ({ name, from: 1, to: 2, secrets: [] }))
+  private readonly clients: TeamClient[] = []
+  /** By key, the access of the put that has tried to write it. */
+  private readonly puts = new Map<string, UsedAccess>()
+  private count = 0
+
+  constructor(world: World, hosts: readonly PriestHost[], chance: Chance) {
+    const urls = hosts.map(({ url }) => url)
+    super(world, steady('administrator'), urls, chance, world.plan.secret)
+    this.hosts = hosts
+    this.checker = new AccountChecker(world.verdict)
+  }
+
+  override begin(): void {
+    for (const team of this.teams) void this.manage(team)
+  }
+
+  override finish(): void {
+    super.finish()
+    for (const client of this.clients) client.finish()
+  }
+
+  /** After the faults, a new URL must work at once at each priest. Then all that has happened is judged. */
+  async conclude(): Promise<void> {
+    const { citizen, checker, world } = this
+    const options = { deadlineMs: LAST_CALL_MS }
+    const team: Team = { name: 'last', from: 1, to: 1, secrets: [] }
+    const { secret } = await citizen.accounts.add(team.name, { write: [prefixOf(team, 1)] }, options)
+    const writes = this.hosts.map((host) =>
+      this.newClient(team, 'last', secret, [host]).put(prefixOf(team, 1), options),
+    )
+    if ((await Promise.all(writes)).includes(null)) world.verdict.wrong('the URL of a new account does not work')
+    // This also finds the writes whose clients were told nothing.
+    for await (const { key, version } of citizen.list({ prefix: '' }, options)) {
+      const access = this.puts.get(key)
+      if (access !== undefined) checker.used(access, `the write of ${key}`, version)
+    }
+    checker.check()
+  }
+
+  private async manage(team: Team): Promise<void> {
+    const { chance, world } = this
+    let isThere = false
+    while (!this.isFinished) {
+      const step: string = isThere
+        ? chance.pick(['narrow', 'narrow', 'widen', 'limit', 'rotate', 'rotate', 'remove'])
+        : 'add'
+      const decree = await attempt(this.change(team, step))
+      world.trace.addText(`${step} ${decree}`)
+      world.trace.log(world.scheduler.now, this.plan.name, `${step} ${team.name} → ${decree}`)
+      if (decree === null) {
+        const list = await attempt(this.citizen.accounts.list({ deadlineMs: CALL_MS }))
+        isThere = list?.accounts.some(({ name }) => name === team.name) ?? isThere
+      } else isThere = step !== 'remove'
+      // The followers do not know of the change yet, and watchers must not hear of what follows it.
+      for (const client of this.clients) client.call()
+      for (const number of [team.from - 1, team.from])
+        void attempt(this.citizen.put(`${prefixOf(team, number)}news`, `news-${++this.count}`, { deadlineMs: CALL_MS }))
+      await this.wait(chance.waitMs(400))
+    }
+  }
+
+  /** @returns the decree of the change */
+  private async change(team: Team, step: string): Promise<number> {
+    const { accounts } = this.citizen
+    const options = { deadlineMs: CALL_MS }
+    const { name, secrets } = team
+    if (step === 'remove') {
+      const { decree } = await accounts.remove(name, options)
+      return this.ended(secrets, decree)
+    }
+    if (step === 'rotate') {
+      this.handOut(team, await accounts.rotate(name, options))
+      await this.wait(this.chance.waitMs(200))
+      const { decree } = await accounts.finishRotation(name, { ...options, force: true })
+      return this.ended(secrets.slice(0, -1), decree)
+    }
+    if (step === 'limit') return (await accounts.set(name, { rate: this.chance.pick([2, 20, null]) }, options)).decree
+    if (step !== 'widen') team.from += 1
+    team.to += 1
+    const write = Array.from({ length: team.to - team.from + 1 }, (_, i) => prefixOf(team, team.from + i))
+    const lost = Array.from({ length: team.from }, (_, number) => prefixOf(team, number))
+    if (step !== 'add') return this.ended(lost, (await accounts.set(name, { write }, options)).decree)
+    const added = await accounts.add(name, { write }, options)
+    this.handOut(team, added)
+    return added.decree
+  }
+
+  private ended(secretsOrPrefixes: readonly string[], decree: number): number {
+    for (const each of secretsOrPrefixes) this.checker.ended(each, decree)
+    return decree
+  }
+
+  private handOut(team: Team, { secret }: AccountAccess): void {
+    const { chance, hosts } = this
+    const name = `${team.name}'s secret ${secret.slice(0, 8)}`
+    if (this.isFinished || team.secrets.includes(name)) return
+    team.secrets.push(name)
+    for (let i = 0; i < 2; i++)
+      this.newClient(team, name, secret, chance.happens(0.7) ? [chance.pick(hosts)] : hosts).begin()
+    for (const oldest of this.clients.splice(0, Math.max(0, this.clients.length - CLIENTS_MAX))) oldest.end()
+  }
+
+  private newClient(team: Team, name: string, secret: string, at: readonly PriestHost[]): TeamClient {
+    const host = `team${++this.count}`
+    const site = { team, name, checker: this.checker, puts: this.puts }
+    const urls = at.map(({ url }) => url)
+    const client = new TeamClient(this.world, { ...steady(host), site }, urls, this.chance.split(host), secret)
+    this.clients.push(client)
+    return client
+  }
+
+  private wait(ms: number): Promise<void> {
+    return new Promise((done) => this.process.clock.after(ms, done))
+  }
+}
+
+interface ClientSite {
+  readonly team: Team
+  /** What the checker calls its secret. */
+  readonly name: string
+  readonly checker: AccountChecker
+  readonly puts: Map<string, UsedAccess>
+}
+
+/** A program with the secret of an account. It also tries a prefix that the account has lost. */
+class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientSite }> {
+  private lease: number | null = null
+  private calls = 0
+
+  override begin(): void {
+    // A priest with a watcher hears of each decree at once, so most clients do not watch.
+    if (this.chance.happens(0.3)) void attempt(this.watch(prefixOf(this.plan.site.team, this.plan.site.team.from)))
+    this.callOn()
+  }
+
+  end(): void {
+    this.finish()
+    this.close()
+  }
+
+  call(): void {
+    const { team } = this.plan.site
+    const prefix = prefixOf(team, team.from - Number(this.chance.happens(0.4)))
+    const options = { deadlineMs: CALL_MS }
+    const kind = this.chance.pick(CALLS)
+    if (kind === 'put') void this.put(prefix, options)
+    else if (kind === 'history') void attempt(this.history(prefix, options))
+    else if (kind === 'renew') void attempt(this.renew(options))
+    else {
+      const read = this.citizen.get(`${prefix}news`, { ...options, level: kind })
+      void attempt(this.judged(`a read of ${prefix} at level ${kind}`, prefix, read, kind !== 'local'))
+    }
+  }
+
+  put(prefix: string, options: CallOptions): Promise<unknown> {
+    const token = `${this.plan.name}-${++this.calls}`
+    this.plan.site.puts.set(prefix + token, { secret: this.plan.site.name, prefix })
+    return attempt(this.judged(`a put of ${prefix}${token}`, prefix, this.citizen.put(prefix + token, token, options)))
+  }
+
+  private callOn(): void {
+    if (this.isFinished) return
+    this.call()
+    this.process.clock.after(this.chance.waitMs(300), () => this.callOn())
+  }
+
+  private async renew(options: CallOptions): Promise<void> {
+    if (this.lease !== null) {
+      await this.judged('a renewal', '', this.citizen.inquire(renewQuestion([this.lease]), options))
+      return
+    }
+    const { answer } = await this.judged('a lease', '', this.citizen.propose(leaseBody(LEASE_TTL_MS), options))
+    const granted = readLeaseAnswer(answer)
+    if ('lease' in granted) this.lease = granted.lease
+  }
+
+  private async watch(prefix: string): Promise<void> {
+    const { checker, name: secret } = this.plan.site
+    for await (const { kind, decree } of this.citizen.watch({ prefix }, { deadlineMs: LAST_CALL_MS }))
+      if (kind !== 'seen') checker.used({ secret, prefix }, `a watch of ${prefix}`, decree)
+  }
+
+  private async history(prefix: string, options: CallOptions): Promise<void> {
+    const { checker, name: secret } = this.plan.site
+    for await (const { decree } of this.citizen.history({ prefix }, options))
+      checker.used({ secret, prefix }, `the history of ${prefix}`, decree)
+  }
+
+  /** @param call has begun just now */
+  private async judged<T extends { readonly decree: number }>(
+    what: string,
+    prefix: string,
+    call: Promise<T>,
+    needsMajority = true,
+  ): Promise<T> {
+    const { checker, name: secret } = this.plan.site
+    const { trace, scheduler, reached } = this.world
+    const beganLater = needsMajority && checker.hasEnded({ secret, prefix })
+    if (beganLater) reached.add('an account is used after its access has ended')
+    const result = await call
+    trace.add(result.decree)
+    trace.log(scheduler.now, this.plan.name, `${what} with ${secret} → ${result.decree}`)
+    checker.used({ secret, prefix }, what, result.decree, beganLater)
+    return result
+  }
+}

@@ -1,0 +1,25 @@
+import { Accounts } from '@paxon/law'
+import { AccountCatchUp } from '../../../priest/src/rights/account-catch-up.js'
+import { AccountLimits } from '../../../priest/src/rights/account-limits.js'
+import { simulateAccounts } from '../../src/run.js'
+
+/** Several seeds have to run until one shows the bug. */
+jest.setTimeout(120_000)
+
+afterEach(() => jest.restoreAllMocks())
+
+const trustOwnCopy = () => {
+  jest.spyOn(Accounts.prototype, 'admits').mockReturnValue(true)
+  jest.spyOn(AccountLimits.prototype, 'charge').mockReturnValue(null)
+}
+const refuseAtOnce = () => jest.spyOn(AccountCatchUp.prototype, 'catchUp').mockImplementation((done) => done(true))
+
+test.each([
+  ['trust only their own copy of the accounts', trustOwnCopy, 'that access had ended'],
+  ['refuse a new secret without catching up', refuseAtOnce, 'the URL of a new account does not work'],
+])('priests that %s are found', async (_, plant, complaint) => {
+  plant()
+  let why: string | null = null
+  for (let seed = 1; seed <= 30 && why === null; seed++) ({ why } = await simulateAccounts({ seed }))
+  expect(why).toContain(complaint)
+})
