@@ -64,7 +64,11 @@ export class CursorTransaction {
       const turn = parts.turns.enter(contended)
       this.#leaveTurn = turn.leave
       await new TimeBudget(parts, limits).awaitTurn(turn.begun, key)
-      parts.clock.after(TURN_MS, turn.leave)
+      const stopTimer = parts.clock.after(TURN_MS, turn.leave)
+      this.#leaveTurn = () => {
+        stopTimer()
+        turn.leave()
+      }
     }
     if ((await this.tx.get(order.name)).value !== stored) throw movedError(order.name)
     this.tx.put(order.name, this.#cursor)
@@ -76,7 +80,7 @@ export class CursorTransaction {
    * @throws why its writes may not be committed
    */
   async run(handler: () => Promise<void>, mayPassOver: boolean): Promise<void> {
-    const [{ tx }, { parts, order, limits }] = [this, this.#term]
+    const [{ tx }, { parts, order, lock, limits }] = [this, this.#term]
     const { clock, calls } = parts
     if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
     const deadlineMs = calls.deadlineMs(limits.deadlineMs)
@@ -99,8 +103,10 @@ export class CursorTransaction {
     const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort)]
     const ending = await tx.run(handler)
     stopWaiting()
-    // A handler that blocks the event loop may lose its lock before any timer fires.
-    if (isHung || (limits.signal.aborted && clock.now() - begunAt >= hungMs)) throw lateError(hungMs)
+    // A handler that blocks the event loop returns before any timer has found that it is late, or has lost its lock.
+    const isOverdue = clock.now() - begunAt >= hungMs
+    if (isOverdue) parts.leases.check(OwnLock.placeOf(lock).lease)
+    if (isHung || (isOverdue && limits.signal.aborted)) throw lateError(hungMs)
     // The handler may have returned early because of the signal.
     if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
     // It may have caught or wrapped these.
@@ -154,11 +160,13 @@ export class CursorTransaction {
     this.mayHavePassed ||= ok
     if (ok) return null
     const [{ decree, holders }, now] = await Promise.all([lockStatus(parts.calls, lock.name, limits), this.#readAnew()])
-    const isHeld = holders.some(({ token }) => token === lock.token)
-    // Otherwise the handler would run in vain until the next renewal shows the loss.
-    if (!isHeld) OwnLock.placeOf(lock).notHeld(decree, false)
+    if (!holders.some(({ token }) => token === lock.token)) {
+      // Otherwise the handler would run in vain until the next renewal shows the loss.
+      OwnLock.placeOf(lock).notHeld(decree, false)
+      // The cursor tells nothing now, since the next holder may have committed the same batch.
+      return lockLostError(lock)
+    }
     if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
-    if (!isHeld) return lockLostError(lock)
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 

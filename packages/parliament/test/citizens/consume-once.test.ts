@@ -1,4 +1,6 @@
 import type { ParliamentError, Tx } from '@paxon/citizen'
+import type { Clock } from '@paxon/messenger'
+import { citizenOf } from '../../../../testing/citizen/citizen.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 import { add, count, type Handle, inOneDecree, orders, setUp } from './consumers.js'
 
@@ -114,6 +116,55 @@ describe('the handler runs again, and onError hears why,', () => {
   })
 })
 
+test('a change that always blocks the event loop beyond the limit and the lease ends the call', async () => {
+  const { island, soon, consume, pause, onError } = await withMailer(1)
+  let busyUntil = 0
+  const clock: Clock = {
+    now: () => island.clock.now(),
+    after(ms, call) {
+      const fire = () => {
+        if (clock.now() >= busyUntil) call()
+        else cancel = island.clock.after(busyUntil - clock.now(), fire)
+      }
+      let cancel = island.clock.after(ms, fire)
+      return () => cancel()
+    },
+  }
+  const handle = jest.fn(() => {
+    // No timer of its citizen fires until it has returned.
+    busyUntil = clock.now() + 1_510
+    return pause(1_500)
+  })
+  const consuming = consume(handle, { deadlineMs: 500, ttlMs: 1_000, onError }, citizenOf(island, ['alpha'], { clock }))
+  await expect(soon(consuming)).rejects.toMatchObject({ code: 'BAD_REQUEST' })
+  expect(handle).toHaveBeenCalledTimes(3)
+})
+
+test('a consumer that has had a conflict leaves no timer that keeps its process alive', async () => {
+  const { island, bob, soon, consume, onError, comesTo } = await withMailer(1)
+  const fired = jest.fn()
+  const clock: Clock = {
+    now: () => island.clock.now(),
+    after: (ms, call) =>
+      island.clock.after(ms, () => {
+        fired(ms)
+        call()
+      }),
+  }
+  const citizen = citizenOf(island, ['alpha'], { clock })
+  const handle = jest.fn(count).mockImplementationOnce(async (changes, tx) => {
+    await count(changes, tx)
+    await bob.put('count', '10')
+  })
+  const consuming = consume(handle, { onError }, citizen)
+  await comesTo('count', '11')
+  await soon(Promise.resolve(consuming.end?.()))
+  citizen.close()
+  fired.mockClear()
+  await island.pass(2_000)
+  expect(fired.mock.calls).toEqual([])
+})
+
 test('deletions that the handler passes over do not make a batch of puts larger', async () => {
   const { bob, soon, consume, send, onError, comesTo } = await withMailer(1)
   await soon(bob.putAll(orders(100)))
@@ -173,6 +224,23 @@ describe('end', () => {
     await island.pass(100)
     await expect(soon(Promise.resolve(consuming.end?.()))).rejects.toMatchObject(error)
     expect(handle).toHaveBeenCalledTimes(1)
+  })
+
+  test('does not take the commit of another instance for its own', async () => {
+    const { island, bob, soon, consume, send, mails, onError, comesTo, holders } = await withMailer(1)
+    const handle: Handle = async (changes, tx) => {
+      await send(0)(changes, tx)
+      island.hub.cut('ada', 'alpha')
+    }
+    const consuming = consume(handle, { deadlineMs: 500, ttlMs: 60_000, onError })
+    await island.until(() => mails.length > 0)
+    const ending = consuming.end?.({ deadlineMs: 10_000 }).catch((error) => error)
+    await island.pass(1_000)
+    for (const { token } of await holders('c')) await soon(bob.freeLock('c', { token }))
+    void consume(send(0), {}, bob)
+    await comesTo('count', '1')
+    island.hub.mend('ada', 'alpha')
+    expect([await soon(Promise.resolve(ending)), mails]).toMatchObject([{ code: 'ABORTED' }, ['o/0', 'o/0']])
   })
 
   test('ends a standby, also as the listener of a signal and before it is ready', async () => {
