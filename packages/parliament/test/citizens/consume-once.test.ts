@@ -51,7 +51,7 @@ describe('the commit is repeated, and not the handler,', () => {
     ['it was lost', 'ada', 'alpha'],
     ['only its answer was lost', 'alpha', 'ada'],
   ])('if %s', async (_, from, to) => {
-    const { island, consume, send, mails, onError, comesTo } = await withMailer(2)
+    const { island, consume, send, mails, errors, onError, comesTo } = await withMailer(2)
     const handle: Handle = async (changes, tx) => {
       await send(0)(changes, tx)
       if (mails.length === 1) island.hub.cut(from, to)
@@ -61,6 +61,8 @@ describe('the commit is repeated, and not the handler,', () => {
     island.hub.mend(from, to)
     await comesTo('count', '2')
     expect(mails).toEqual(['o/0', 'o/1'])
+    // It has not taken its own commit for somebody else's change of the cursor.
+    expect(errors.filter(({ message }) => !message.includes('waits for its commit'))).toEqual([])
   })
 })
 
