@@ -18,7 +18,7 @@ const QUOTA_BYTES = 8 * 2 ** 30
  *
  * @param {string} program path of `etcd`
  * @param {string} folder for the three data folders, which must not exist yet
- * @param {'etcd3' | 'bare'} library that of the clients; the bare one can only put
+ * @param {'etcd3' | 'bare'} library that of the clients; the bare one has few calls
  * @param {boolean} withTls between the members, and at a second port of each, which `secure` names and `connect` uses
  * @param {(url: string) => Promise<string>} via gives the address at which the other members and `connect` reach one
  * @returns {Promise<import('../measure.js').Side & { url: string, urls: string[], leader: () => Promise<string> }>}

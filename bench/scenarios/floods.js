@@ -1,18 +1,23 @@
 // @ts-check
 import { Agent, get } from 'node:https'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fileURLToPath } from 'node:url'
 import { httpToken } from '@paxon/messenger'
 import { soon } from '../../testing/eventually.js'
 import { quantile } from '../../testing/figures.js'
 import { FLOODS, flood, stock } from '../../testing/processes/floods.js'
+import { Process } from '../../testing/processes/process.js'
 import { entryOf, median, timed, times } from '../measure.js'
-import { clusterOf, urlOf } from '../sides.js'
+import { clusterOf, urlOf, urlsOf } from '../sides.js'
 import { cell, table, titleOf } from '../tables.js'
 import { withClients } from '../turns.js'
 
+/** @import { Side } from '../measure.js' */
 /** @import { Figures, Scenario } from '../turns.js' */
 
 const KINDS = Object.fromEntries(['nothing', 'storm', ...FLOODS].map((kind) => [kind.replaceAll(' ', '-'), kind]))
+/** Those that etcd-flooder.js has too. */
+const OF_ETCD = ['nothing', 'lists', 'failing-transactions', 'writes']
 const ROLES = /** @type {const} */ (['president', 'follower'])
 /** Of the quiet client over HTTP, where each carries one request at a time. */
 const CONNECTIONS = 64
@@ -22,7 +27,9 @@ const READ_MS = 10_000
 /** @type {Scenario} */
 export const scenario = {
   about: "A quiet client's get beside each kind of flood. A storm is the flood of connections at all priests.",
-  sides: ['serve', 'against'],
+  sides: ['serve', 'against', 'etcd'],
+  isBare: true,
+  canRun: (side, name) => side !== 'etcd' || OF_ETCD.includes(name),
   cases: Object.keys(KINDS),
   full: { rounds: 1, seconds: 5 },
   tiny: { seconds: 0.1, cases: 'nothing,lists' },
@@ -30,7 +37,8 @@ export const scenario = {
     const sides = await run.startAll({ restart: true })
     /** @type {Record<string, number>} */
     const decrees = {}
-    for (const [name, side] of Object.entries(sides)) decrees[name] = await stock(clusterOf(side))
+    for (const [name, side] of Object.entries(sides))
+      decrees[name] = await (side.cluster ? stock(side.cluster) : stockEtcd(side))
     // The order of FLOODS matters, so each has all its rounds before the next one begins.
     for (const [name, kind] of Object.entries(KINDS).filter(([name]) => run.plan.cases.includes(name))) {
       const measure = (/** @type {string} */ side) =>
@@ -42,46 +50,78 @@ export const scenario = {
     const { cases, sides } = run.plan
     const columns = sides.flatMap((side) => ROLES.map((role) => ({ side, role })))
     const head = columns.map(({ side, role }) => `${titleOf(side)}, at the ${role}`)
-    return ['99th percentile', 'median'].map((figure) => {
+    /** @param {string} figure @param {import('../tables.js').Unit} unit @param {string} title */
+    const tableOf = (figure, unit, title) => {
+      const valuesOf = (/** @type {string} */ name) =>
+        columns.map(({ side, role }) => median(run.values(side, name, `${figure} ${role}`)))
       const rows = cases.map((name) => [
         name === 'storm' ? 'connections at all priests' : entryOf(KINDS, name),
-        ...columns.map(({ side, role }) => cell(median(run.values(side, name, `${figure} ${role}`)), 'ms')),
+        ...valuesOf(name).map((value) => cell(value, unit)),
       ])
-      return table([`${figure} of a \`get\` beside`, ...head], rows)
-    })
+      const worst = columns.map((_, at) => Math.max(...cases.map((name) => valuesOf(name)[at] || 0)))
+      if (unit === 'ms') rows.push(['**the worst flood**', ...worst.map((value) => cell(value, unit))])
+      return table([title, ...head], rows)
+    }
+    return [
+      ...['99th percentile', 'median'].map((figure) => tableOf(figure, 'ms', `${figure} of a \`get\` beside`)),
+      tableOf('flood', '/s', 'calls of the flood'),
+    ]
   },
 }
 
 /**
  * The quiet client shares the priest with the flooder, and beside a flood over HTTP also the door.
- * @param {string} kind @param {import('../measure.js').Side} side @param {number} decree @param {number} seconds
+ * @param {string} kind @param {Side} side @param {number} decree @param {number} seconds
  */
 async function beside(kind, side, decree, seconds) {
-  const cluster = clusterOf(side)
   /** @type {Figures} */
   const figures = {}
   for (const role of ROLES) {
     const at = await urlOf(side, role)
     const quiet = await side.connect({ at, learn: false })
-    const read = kind.includes('HTTP') ? readerOverHttp(cluster, at) : () => quiet.get('plan')
+    const read = kind.includes('HTTP') ? readerOverHttp(clusterOf(side), at) : () => quiet.get('plan')
     // Over HTTP this opens the connections, a few at a time, since handshakes are another kind of flood.
     for (let open = 8; open <= CONNECTIONS; open += 8) await Promise.all(times(open, read))
-    const priests = cluster.names.filter((name) => kind === 'storm' || cluster.urlOf(name) === at)
-    const flooder =
-      kind === 'nothing' ? null : await flood(cluster, kind === 'storm' ? 'connections' : kind, priests, decree)
+    const flooder = kind === 'nothing' ? null : await floodAt(side, at, kind, decree)
+    const startedAt = performance.now()
     // It reads every 10 ms, whether or not the read before has ended. Otherwise a long wait would count only once.
     const reads = []
     for (const end = performance.now() + 1_000 * seconds; performance.now() < end; await sleep(10))
       reads.push(timed(() => soon('a get', read(), READ_MS)).catch(() => Number.POSITIVE_INFINITY))
     const ms = await Promise.all(reads)
-    await flooder?.stop()
+    const floodedMs = performance.now() - startedAt
+    const { done = 0 } = (await flooder?.stop()) ?? {}
     // What the flood has left in the queues would disturb the next turn.
     await quiet.put('plan', 'ready')
     figures[`99th percentile ${role}`] = [Number(quantile(ms, 0.99)), 'ms']
     figures[`median ${role}`] = [median(ms), 'ms']
+    figures[`flood ${role}`] = [(1_000 * done) / floodedMs, '/s']
   }
   return figures
 }
+
+/** @param {Side} side @param {string} at @param {string} kind @param {number} decree */
+async function floodAt(side, at, kind, decree) {
+  const { cluster, secure } = side
+  if (cluster !== undefined) {
+    const priests = cluster.names.filter((name) => kind === 'storm' || cluster.urlOf(name) === at)
+    return await flood(cluster, kind === 'storm' ? 'connections' : kind, priests, decree)
+  }
+  const program = fileURLToPath(new URL('../peers/etcd-flooder.js', import.meta.url))
+  const url = secure?.at[urlsOf(side).indexOf(at)]
+  const flooder = new Process([process.execPath, program, kind, `${url}`, `${secure?.ca}`])
+  await flooder.line('"flooding"')
+  return { stop: () => flooder.stop().then(() => flooder.said.at(-1) ?? {}) }
+}
+
+/** The same keys as `stock` writes. @param {Side} side */
+const stockEtcd = (side) =>
+  withClients(side, async ({ connect }) => {
+    const client = await connect()
+    await Promise.all(Array.from({ length: 2_000 }, (_, i) => client.put(`items/${i}`, 'x'.repeat(200))))
+    await client.put('plan', 'ready')
+    return 0
+  })
 
 /** @param {ReturnType<typeof clusterOf>} cluster @param {string} url @returns {() => Promise<unknown>} */
 function readerOverHttp({ access: { secret, tls } }, url) {

@@ -6,6 +6,8 @@ import { type Clock, SharedTimer } from '@paxon/messenger'
  * 1. Messages of priests are handled, and the law carries out what has passed. Writes get their answers, and watches
  *    that are up to date get their changes. None of this waits for a budget, since the parliament depends on it.
  * 2. Requests that need the president go to it, in the order of QUEUES, as far as it or the link to it has room.
+ *    Each client has a window for its reads and one for its writes (read-windows.ts, write-windows.ts), since what is
+ *    under way can no longer be overtaken.
  * 3. A read that can be answered is answered at once, if the scheduler admits it. Renewals and checks always are,
  *    because a late one costs a lock.
  * 4. What is made so far leaves. So nothing of it waits for the next step.
@@ -59,12 +61,21 @@ export const QUEUES = {
 /** What a client may be served in one round. A ms of work counts as much. */
 export const ROUND_BYTES = 64 * 1024
 /**
- * The budget of one turn, which its last piece of work may exceed. A request needs several turns, so they must be
- * short. Sending replies must go on however much is asked, so it has that time for itself, as has a citizen in the
- * priest's process for reading them.
+ * The budget of one turn, which its last piece of work may exceed. A request passes through several turns, and waits
+ * for the budget of each.
  */
-export const TURN_MS_MAX = 10
-export const TURN_BYTES_MAX = 2 * 1024 * 1024
+export const TURN_MS = 2
+export const TURN_BYTES = 512 * 1024
+/**
+ * While work waits, the budget is half of the time that went to other things since the last one, up to so many times
+ * the above. Otherwise a watch could never catch up while writes make the turns long.
+ */
+export const BUDGETS_MAX = 4
+/**
+ * Sending replies must go on however much is asked, so it has this time in each turn for itself. So has a citizen in
+ * the priest's process for reading them.
+ */
+export const SENDING_MS_MAX = 10
 /** With more unread bytes a connection is blocked: its reads and watches wait, and cost no memory meanwhile. */
 export const UNREAD_BYTES_MAX = 1024 * 1024
 /** Nothing tells when a blocked connection or the disk is ready again. The pause doubles from 1 ms up to this. */
@@ -101,8 +112,9 @@ export class Scheduler {
   private readonly kinds: { readonly queue: FairQueue<unknown>; readonly worker: Worker<unknown> }[] = []
   private readonly blocked = new Set<Connection>()
   private readonly spent = { bytes: 0, ms: 0, items: 0 }
-  /** Somebody was left waiting by the last turn. */
-  private hadWork = false
+  /** When the last turn left somebody waiting; null if it did not. */
+  private leftWorkAt: number | null = null
+  private budgets = 1
   private needsRefill = false
   private refillsLater = false
   private lookMs = 1
@@ -142,28 +154,31 @@ export class Scheduler {
     this.askForTurn()
   }
 
-  /** Work that was admitted leaves a debt only if others wait, and if it has cost more than a round gives. */
+  /** Work that was admitted leaves a debt only if it has cost more than a round gives, and others have to wait. */
   charge(client: Client, bytes: number, ms: number): void {
     this.spent.bytes += bytes
     this.spent.ms += ms
     this.lookMs = 1
     const cost = bytes + Math.min(ms, CHARGED_MS_MAX) * ROUND_BYTES
-    if (this.isBusy && (cost > ROUND_BYTES || this.accounts.has(client))) this.accountOf(client).balance -= cost
+    const counts = this.accounts.has(client) || (cost > ROUND_BYTES && (this.isBusy || this.isUsedUp))
+    if (counts) this.accountOf(client).balance -= cost
   }
 
   /** Step 5 of a turn. @returns whether anybody was served */
   serve(): boolean {
-    const { spent, blocked } = this
+    const { spent, blocked, clock, leftWorkAt } = this
+    if (leftWorkAt !== null) this.budgets = Math.min(BUDGETS_MAX, Math.max(1, (clock.now() - leftWorkAt) / 2 / TURN_MS))
     for (const connection of blocked) if (!hasUnread(connection) && blocked.delete(connection)) this.wake()
     do {
       if (this.needsRefill) this.refill()
       if (this.isBusy) this.serveRounds()
     } while (this.needsRefill && !this.isFull)
-    if (blocked.size > 0) this.timer.setBy(this.clock.now() + this.lookMs)
+    if (blocked.size > 0) this.timer.setBy(clock.now() + this.lookMs)
     const hasServed = spent.items > 0
     if (hasServed || this.needsRefill || (this.isFull && this.isBusy)) this.askForTurn()
     spent.bytes = spent.ms = spent.items = 0
-    this.hadWork = this.isBusy
+    this.budgets = 1
+    this.leftWorkAt = this.isBusy ? clock.now() : null
     return hasServed
   }
 
@@ -218,12 +233,12 @@ export class Scheduler {
   }
 
   private get isUsedUp(): boolean {
-    return this.spent.bytes > TURN_BYTES_MAX || this.spent.ms > TURN_MS_MAX
+    return this.spent.bytes > this.budgets * TURN_BYTES || this.spent.ms > this.budgets * TURN_MS
   }
 
   /** Of what the last turn has left, one item is served even if admitted reads have used up the budget. */
   private get isFull(): boolean {
-    return this.isUsedUp && (this.spent.items > 0 || !this.hadWork)
+    return this.isUsedUp && (this.spent.items > 0 || this.leftWorkAt === null)
   }
 
   private refill(): void {

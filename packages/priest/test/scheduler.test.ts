@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES_MAX, UNREAD_BYTES_MAX } from '../src/scheduler.js'
+import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, UNREAD_BYTES_MAX } from '../src/scheduler.js'
 
 interface Job {
   readonly client: { name: string; unreadBytes: number }
@@ -31,10 +31,21 @@ function setUp() {
 
 test('all kinds of work share the budget of a turn', () => {
   const { scheduler, served, read, watch, a, b } = setUp()
-  read(a, 100, TURN_BYTES_MAX / 4)
-  watch(b, 100, TURN_BYTES_MAX / 4)
+  read(a, 100, TURN_BYTES / 4)
+  watch(b, 100, TURN_BYTES / 4)
   scheduler.serve()
   expect(served).toHaveLength(5)
+})
+
+test('the budget grows with the time that other things take, up to four times', () => {
+  const { clock, scheduler, served, watch, a } = setUp()
+  watch(a, 100, TURN_BYTES / 4)
+  const counts = [0, 1, 8, 1_000, 0].map((ms) => {
+    clock.advance(ms)
+    scheduler.serve()
+    return served.splice(0).length
+  })
+  expect(counts).toEqual([5, 5, 9, 17, 5])
 })
 
 test('a client has one balance, and its kinds of work alternate', () => {

@@ -31,7 +31,7 @@ import type { AccountCatchUp } from '../rights/account-catch-up.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request, statusFor } from '../rights/rules.js'
 import type { Times } from '../scaled-timeouts.js'
-import { TURN_MS_MAX } from '../scheduler.js'
+import { SENDING_MS_MAX } from '../scheduler.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
@@ -316,7 +316,7 @@ export class CitizensDoor implements Door {
     const { answered } = this
     if (answered.length === 0) return true
     const { clock, onReply } = this.options
-    const until = this.answeredBytes > UNSENT_BYTES_MAX ? Number.POSITIVE_INFINITY : clock.now() + TURN_MS_MAX
+    const until = this.answeredBytes > UNSENT_BYTES_MAX ? Number.POSITIVE_INFINITY : clock.now() + SENDING_MS_MAX
     let count = 0
     for (const citizen of answered) {
       if (count > 0 && clock.now() > until) break

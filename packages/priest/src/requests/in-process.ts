@@ -1,5 +1,5 @@
 import { type Clock, type Door, MemoryHub, MemoryNetwork, type Network } from '@paxon/messenger'
-import { TURN_MS_MAX } from '../scheduler.js'
+import { SENDING_MS_MAX } from '../scheduler.js'
 
 /** How a citizen in the same program reaches a priest: without a socket, and without a secret to prove. */
 export interface Here {
@@ -51,6 +51,6 @@ function timeOfTurn(clock: Clock, endOfTurn: (call: () => void) => void): () => 
         since = null
       })
     }
-    return clock.now() - since <= TURN_MS_MAX
+    return clock.now() - since <= SENDING_MS_MAX
   }
 }

@@ -15,6 +15,7 @@ import type { Watches } from '../store/watches.js'
 import type { Life } from './forwarding.js'
 import { ReadWindows } from './read-windows.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
+import { WriteWindows } from './write-windows.js'
 
 /** What the request table and its parts work with. */
 export interface RequestOptions {
@@ -82,6 +83,7 @@ export class OpenRequests {
   readonly deadlines: SharedTimer
   hasDeadlinePassed = false
   readonly windows: ReadWindows
+  readonly writeWindows = new WriteWindows()
   private readonly options: RequestOptions
   private readonly bytesByClient = new Map<Client, number>()
   private readonly vitalByClient = new Map<Client, number>()
@@ -139,13 +141,17 @@ export class OpenRequests {
     request.sentAt = now
     this.byTag.set(request.tag, request)
     this.underWayBytes += request.bytes
+    this.writeWindows.count(request, 1)
     return request.tag
   }
 
   /** The request is no longer under way. */
   untag(request: PendingRequest | undefined): PendingRequest | undefined {
     if (request === undefined) return undefined
-    if (request.tag !== null && this.byTag.delete(request.tag)) this.underWayBytes -= request.bytes
+    if (request.tag !== null && this.byTag.delete(request.tag)) {
+      this.underWayBytes -= request.bytes
+      this.writeWindows.count(request, -1)
+    }
     if (request.number !== null) this.byNumber.delete(request.number)
     this.windows.leave(request)
     request.tag = request.number = request.forwardedTo = null

@@ -134,7 +134,7 @@ export class Reads {
   /** Whether the citizen of a read that is to be forwarded has to get other answers first. */
   waitsForWindow(request: PendingRequest): boolean {
     const { requester } = request
-    if (requester.isPriest || requester.gone || request.isVital || becomesDecree(request.message)) return false
+    if (requester.isPriest || requester.gone || request.isVital) return false
     const waits = hasUnread(requester) || this.open.windows.isFullFor(request)
     if (waits && requester.unreadBytes > 0) this.options.scheduler.lookLater()
     return waits

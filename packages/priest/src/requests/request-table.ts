@@ -85,6 +85,8 @@ export class RequestTable {
     if (refusal !== null) return this.open.fail(request, refusal)
     if (this.reads.gathers(request)) return
     this.open.deadlines.setBy(request.deadline)
+    if (asked.type === 'inquiry' && asked.level === 'linearizable' && !request.isVital)
+      this.open.writeWindows.read(request.client, request.deadline - asked.left)
     const state = earlierStateOf(asked)
     if (state?.by === me) return this.reads.answer(request, 0)
     if (state === undefined || request.requester.isPriest) this.enqueue(request)
@@ -203,10 +205,12 @@ export class RequestTable {
     }
     const linkBytesMax = open.underWayBytes + FORWARDED_BYTES_MAX - carrier.bufferedBytes(president)
     const isFull = () => this.hasForwardedAll(1) || open.underWayBytes >= linkBytesMax
+    const mustWait = (request: PendingRequest) =>
+      becomesDecree(request.message) ? open.writeWindows.isFullFor(request, now) : reads.waitsForWindow(request)
     const isReserveFull = () => this.hasForwardedAll(1 + RESERVED_PART)
     for (const queue of open.queues)
       if (queue.row.waitsFor === 'president')
-        queue.serve(queue === reads.vital ? isReserveFull : isFull, serve, (request) => reads.waitsForWindow(request))
+        queue.serve(queue === reads.vital ? isReserveFull : isFull, serve, mustWait)
     for (const { first, all } of byOwner.values()) this.sendTo(president, all, first)
   }
 

@@ -111,23 +111,25 @@ export class Writes {
     if (left === 0 || this.waitsForBatch()) return
     const now = clock.now()
     const parliamentTime = time.now()
+    const mustWait = (request: PendingRequest) => open.writeWindows.isFullFor(request, now)
     // A petition that the core refuses during this loop is enqueued again and waits for the next turn.
     while (left > 0) {
-      const next = queue.take(left, Math.min(core.petitionRoomBytes, STEP_BYTES_MAX))
-      const taken = next.filter(
-        (request) =>
-          !request.done &&
-          !this.refusedAsLate(request, now) &&
-          !this.refusedByTerms(request) &&
-          !this.refusedByAccount(request),
-      )
+      const taken: { request: PendingRequest; tag: Tag }[] = []
+      const [before, until] = [left, queue.bytes - Math.min(core.petitionRoomBytes, STEP_BYTES_MAX)]
+      const take = (request: PendingRequest) => {
+        left -= 1
+        if (request.done || this.refusedAsLate(request, now) || this.refusedByTerms(request)) return
+        if (!this.refusedByAccount(request)) taken.push({ request, tag: open.tag(request, now) })
+      }
+      queue.serve(() => left === 0 || queue.bytes <= until, take, mustWait)
+      if (left === before) return
       const envelopes = taken.map(
-        (request) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
+        ({ request }) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
       )
       const decrees = encodeDated(envelopes, time.dateNote(law.level))
-      const petitions = taken.map((request, i) => ({ decree: decrees[i] ?? NO_BYTES, tag: open.tag(request, now) }))
+      const petitions = taken.map(({ tag }, i) => ({ decree: decrees[i] ?? NO_BYTES, tag }))
       if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
-      left = Math.min(left - next.length, core.petitionRoom)
+      left = Math.min(left, core.petitionRoom)
     }
   }
 
@@ -192,9 +194,11 @@ export class Writes {
 
   /** The decree of a request has passed, here or at the president to which it was forwarded. */
   passed({ sentAt }: PendingRequest): void {
+    const now = this.options.clock.now()
+    this.open.writeWindows.passed(now - sentAt, now)
     if (this.queue.length === 0) return
-    this.lastPassedAt = this.options.clock.now()
-    this.lastPassMs = this.lastPassedAt - sentAt
+    this.lastPassedAt = now
+    this.lastPassMs = now - sentAt
   }
 
   /** The core has proposed this petition. It may do so again, under another number. */

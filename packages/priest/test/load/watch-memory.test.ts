@@ -102,21 +102,21 @@ test('watches are refused once they take 32 MiB, until some end', () => {
   expect(endTurn()).toEqual({ state: 10_000 })
 })
 
-test('a turn makes 2 MiB of states, and the other watches get theirs later', () => {
+test('a turn makes 512 KiB of states, and the other watches get theirs later', () => {
   const { put, watch, endTurn } = setUp()
-  put('k', LARGE)
+  put('k', LARGE.slice(0, 200_000))
   watch(30, () => ({ key: 'k' }))
   expect([endTurn(true), endTurn(), endTurn()]).toEqual([{ state: 3 }, { state: 27 }, {}])
 })
 
-test('a turn takes 10 ms for states, and the next ones make the others', () => {
+test('a turn takes 2 ms for states, and the next ones make the others', () => {
   const { clock, keeper, watch, endTurn } = setUp()
   const { inquire } = keeper
   let spentMs = 0
   const now = clock.now.bind(clock)
   clock.now = () => now() + spentMs
   keeper.inquire = (question) => {
-    spentMs += 4
+    spentMs += 0.8
     return inquire(question)
   }
   watch(7, () => ({ key: 'k' }))

@@ -1,10 +1,10 @@
 import { encodeEnvelope, getQuestion, putBody } from '@paxon/law'
 import { Bench, inquiry } from './request-table-bench.js'
 
-/** Asks for a value of a MB 40 times in one turn. */
+/** Asks for a value of 200 kB 40 times in one turn. */
 function askedMuch(): Bench {
   const bench = new Bench()
-  const body = putBody('k', 'x'.repeat(1_000_000))
+  const body = putBody('k', 'x'.repeat(200_000))
   bench.executor.apply(1, encodeEnvelope({ kind: 'session', time: 0, uniqueId: 0 }))
   bench.executor.apply(2, encodeEnvelope({ kind: 'decree', session: 1, seq: 1, acked: 0, time: 0, body }))
   for (let id = 1; id <= 40; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })
@@ -12,7 +12,7 @@ function askedMuch(): Bench {
   return bench
 }
 
-test('a turn makes 2 MiB of answers; the other inquiries are answered in the next turns, in their order', () => {
+test('a turn makes 512 KiB of answers; the other inquiries are answered in the next turns, in their order', () => {
   const bench = askedMuch()
   const counts = [bench.citizen.replies.length]
   bench.ask({ ...inquiry(41, 'local'), body: getQuestion('other') })
@@ -36,13 +36,13 @@ test.each<[string, string, (bench: Bench) => void]>([
   expect(bench.citizen.told.slice(3)).toEqual(Array.from({ length: 37 }, (_, i) => `${i + 4} ${code} none`))
 })
 
-test('a turn takes 10 ms for answers, however short they are', () => {
+test('a turn takes 2 ms for answers, however short they are', () => {
   const bench = new Bench()
   const inquire = bench.executor.inquire.bind(bench.executor)
   let usedMs = 0
   jest.spyOn(bench.clock, 'now').mockImplementation(() => usedMs)
   jest.spyOn(bench.executor, 'inquire').mockImplementation((...given) => {
-    usedMs += 4
+    usedMs += 0.8
     return inquire(...given)
   })
   for (let id = 1; id <= 7; id++) bench.ask({ ...inquiry(id, 'local'), body: getQuestion('k') })

@@ -1,5 +1,5 @@
 import { ManualClock } from '@paxon/messenger'
-import { Scheduler } from '../../src/scheduler.js'
+import { Scheduler, TURN_MS } from '../../src/scheduler.js'
 import { CatchUp } from '../../src/store/catch-up.js'
 import type { Watch, Watcher } from '../../src/store/watch-kinds.js'
 
@@ -62,6 +62,6 @@ test('a reading of the history does not wait for each reading of another citizen
   const [{ scheduler, add }, flooder] = [setUp(), citizen()]
   for (let i = 0; i < 200; i++) add(flooder, i < 100 ? 2 * i : 600 + 2 * i - 200)
   const reading = add(citizen(), 500)
-  for (let turn = 0; turn < 10; turn++) scheduler.serve()
+  for (let turn = 0; turn < 100 / (TURN_MS + 1); turn++) scheduler.serve()
   expect(reading.after).toBeGreaterThan(505)
 })
