@@ -19,7 +19,7 @@ export interface LargeStep {
 interface Share {
   steps: number
   bytes: number
-  /** Of its last page. */
+  /** What its last page counts. */
   pageBytes: number
   /** Each lets a step begin. */
   readonly waiting: Set<() => void>
@@ -27,6 +27,11 @@ interface Share {
 
 /** A step that has less time left than this, or than half of its deadline, is refused instead of begun, ms. */
 const ATTEMPT_MS = 1_000
+/**
+ * A page counts so many times its bytes. The door reads and writes each entry on the priest's thread, and with several
+ * large pages under way, each turn that another request passes through would have one of them.
+ */
+const PAGE_WEIGHT = 4
 
 /**
  * Bounds what each program has under way. All callers with the same rights share one citizen, whose calls the priest
@@ -65,7 +70,7 @@ export class Shares {
       const before = step.writtenBytes()
       const result = await work(deadlineMs)
       // Nothing is written to a caller that has gone.
-      if (step.bytes === 'page') share.pageBytes = step.writtenBytes() - before || share.pageBytes
+      if (step.bytes === 'page') share.pageBytes = PAGE_WEIGHT * (step.writtenBytes() - before) || share.pageBytes
       return result
     } finally {
       share.bytes -= bytes

@@ -4,7 +4,7 @@ import { hasUnread } from '../scheduler.js'
 import { type Life, uniqueNumbers } from './forwarding.js'
 import type { PendingRequest } from './request.js'
 
-/** What is expected of the first page of a list that a citizen asks for, and of its first other answer. */
+/** What is expected of pages, and of other answers, until a citizen has had one. */
 const FIRST_PAGE_BYTES = 512 * 1024
 const FIRST_ANSWER_BYTES = 16 * 1024
 
@@ -13,9 +13,8 @@ interface ReadWindow {
   readonly client: number
   /** Expected of the reads that are under way. */
   bytes: number
-  /** Of its last page, and of its last other answer. */
-  pageBytes: number
-  answerBytes: number
+  /** Of its last answer of each kind. */
+  readonly lastBytes: Record<ReturnType<typeof kindOf>, number>
   /** When it last got an answer, by this priest's clock, ms. */
   answeredAt: number
 }
@@ -40,7 +39,7 @@ export class ReadWindows {
   /** The read is forwarded. @returns the number of its citizen */
   enter(request: PendingRequest): number {
     const window = this.windowOf(request.requester)
-    request.expectedBytes = request.isVital ? 0 : isPage(request) ? window.pageBytes : window.answerBytes
+    request.expectedBytes = request.isVital ? 0 : window.lastBytes[kindOf(request)]
     window.bytes += request.expectedBytes
     return window.client
   }
@@ -55,7 +54,7 @@ export class ReadWindows {
   answered(request: PendingRequest, bytes: number, now: number): void {
     if (request.isVital) return
     const window = this.windowOf(request.requester)
-    window[isPage(request) ? 'pageBytes' : 'answerBytes'] = bytes
+    window.lastBytes[kindOf(request)] = bytes
     window.answeredAt = now
   }
 
@@ -72,8 +71,7 @@ export class ReadWindows {
     const window = {
       client: this.nextClient(),
       bytes: 0,
-      pageBytes: FIRST_PAGE_BYTES,
-      answerBytes: FIRST_ANSWER_BYTES,
+      lastBytes: { firstPage: FIRST_PAGE_BYTES, laterPage: FIRST_PAGE_BYTES, other: FIRST_ANSWER_BYTES },
       answeredAt: Number.NEGATIVE_INFINITY,
     }
     this.windows.set(citizen, window)
@@ -81,5 +79,8 @@ export class ReadWindows {
   }
 }
 
-const isPage = ({ message: asked }: PendingRequest): boolean =>
-  asked.type === 'inquiry' && (asked.keep === true || asked.copy !== undefined)
+/** A short first page says nothing of the later ones. */
+function kindOf({ message: asked }: PendingRequest): 'firstPage' | 'laterPage' | 'other' {
+  if (asked.type !== 'inquiry') return 'other'
+  return asked.copy !== undefined ? 'laterPage' : asked.keep === true ? 'firstPage' : 'other'
+}

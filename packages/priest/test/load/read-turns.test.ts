@@ -159,6 +159,16 @@ describe('a priest that forwards', () => {
     expect(forwarded(bench)).toHaveLength(102)
   })
 
+  test('does not take later pages for short because the first ones were', () => {
+    const bench = new Bench()
+    bench.ask(firstPage(1))
+    bench.hearsNow(BETA)
+    for (const asked of forwarded(bench)) answer(bench, asked, 100)
+    for (let id = 2; id <= 100; id++) bench.ask(laterPage(id))
+    bench.endTurn()
+    expect(forwarded(bench)).toHaveLength(1 + 5)
+  })
+
   test('tells the president which reads are of one citizen, whatever that says itself', () => {
     const [bench, other] = [new Bench(), new TestRequester()]
     bench.ask({ ...inquiry(1), client: 1 })
