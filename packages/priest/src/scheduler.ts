@@ -27,6 +27,7 @@ export interface Connection {
   /** Of replies that the network has not taken yet. */
   readonly unreadBytes: number
   readonly gone?: boolean
+  readonly isPriest?: boolean
 }
 
 /**
@@ -78,12 +79,15 @@ export const BUDGETS_MAX = 4
 export const SENDING_MS_MAX = 10
 /** With more unread bytes a connection is blocked: its reads and watches wait, and cost no memory meanwhile. */
 export const UNREAD_BYTES_MAX = 1024 * 1024
+/** The same for the link to a priest. All its clients share it, and each of their answers waits behind those bytes. */
+const LINK_UNREAD_BYTES_MAX = 256 * 1024
 /** Nothing tells when a blocked connection or the disk is ready again. The pause doubles from 1 ms up to this. */
 const LOOK_MS_MAX = 50
 /** Work that took longer was interrupted by a pause of the process, which is not its client's fault. */
 const CHARGED_MS_MAX = 1_000
 
-export const hasUnread = ({ unreadBytes, gone }: Connection): boolean => unreadBytes > UNREAD_BYTES_MAX && !gone
+export const hasUnread = ({ unreadBytes, gone, isPriest }: Connection): boolean =>
+  unreadBytes > (isPriest ? LINK_UNREAD_BYTES_MAX : UNREAD_BYTES_MAX) && !gone
 
 /** Does one kind of work when the scheduler says so, and tells it the cost with {@link Scheduler.charge}. */
 export interface Worker<Item> {

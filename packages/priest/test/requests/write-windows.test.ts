@@ -2,7 +2,7 @@ import { EMPTY_QUESTION } from '@paxon/law'
 import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT, petition, TestRequester } from './request-table-bench.js'
 
 /** 16 of these fill a window. */
-const BYTES = 8 * 1024 - 512 - 64
+const BYTES = 8 * 1024 - 128 - 64
 
 describe.each(['the president', 'a follower'])('at %s', (role) => {
   /** A first write has taken this time. */
