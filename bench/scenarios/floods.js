@@ -95,7 +95,7 @@ async function beside(kind, side, decree, seconds) {
     await quiet.put('plan', 'ready')
     figures[`99th percentile ${role}`] = [Number(quantile(ms, 0.99)), 'ms']
     figures[`median ${role}`] = [median(ms), 'ms']
-    figures[`flood ${role}`] = [(1_000 * done) / floodedMs, '/s']
+    figures[`flood ${role}`] = [(1_000 * Number(done)) / floodedMs, '/s']
   }
   return figures
 }

@@ -79,6 +79,13 @@ groups:
         annotations:
           summary: "The store of {{ $labels.job }} is {{ $value | humanizePercentage }} full."
           runbook: docs/operations/RUNBOOK.md#a-full-store
+      - alert: PaxonPrefixNearlyFull
+        expr: max by (job, namespace) (paxon_prefix_used_ratio) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "A prefix of {{ $labels.job }} has reached {{ $value | humanizePercentage }} of its limit."
+          runbook: docs/operations/RUNBOOK.md#a-full-prefix
       - alert: PaxonLawSilent
         expr: paxon_law_answers == 0
         for: 2m

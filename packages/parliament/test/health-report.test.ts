@@ -249,6 +249,30 @@ test('the line names the room that is left, the cure, and a founder that neither
   expect(judgeHealth(rollOfOne({}), FOUNDERS).text).toMatch(/charter.*alpha/)
 })
 
+test('rights files that differ are a problem, also at a learner, and a priest that tells no digest is not compared', () => {
+  const having = (name: string, rightsDigest: string) => line(name, { rightsDigest })
+  const same = [having('alpha', 'a'), having('beta', 'a'), gamma]
+  expect(judgeHealth(same).health).toBe('healthy')
+  const report = judgeHealth([...same, { ...having('delta', 'b'), role: 'learner' }])
+  expect([report.health, isAtWork(report), report.problems]).toMatchObject([
+    'degraded',
+    false,
+    [{ problem: 'rights', text: expect.stringMatching(/alpha and beta, .*delta$/) }],
+  ])
+})
+
+test('the fullest prefixes are named, and are no problem', () => {
+  const prefixes = [79, 80, 100, 90, 95].map((used) => ({
+    prefix: `${used}\n`,
+    usedBytes: used,
+    limitBytes: 100,
+    usedPercent: used,
+  }))
+  const report = judgeHealth(all({ store: { keys: 9, usedBytes: 999, limitBytes: 2 ** 20, usedPercent: 0, prefixes } }))
+  expect(report).toMatchObject({ health: 'healthy', problems: [] })
+  expect(report.text).toMatch(/^[^\n"]*"100\\n" is 100%[^"]*"95\\n"[^"]*"90\\n".* 1 more$/)
+})
+
 /** Null: MONITORING says why there is none. */
 const ALERTS: Record<Problem['problem'], string | null> = {
   absent: 'PaxonPriestDown',
@@ -263,6 +287,7 @@ const ALERTS: Record<Problem['problem'], string | null> = {
   store: 'PaxonStoreNearlyFull',
   memory: 'PaxonMemoryTooSmall',
   files: 'PaxonFilesUnusable',
+  rights: null,
 }
 
 test.each(Object.keys(ALERTS) as Problem['problem'][])(

@@ -405,6 +405,7 @@ export class Priest {
       ledgerBytes: this.parts?.ledger.bytes ?? 0,
       snapshots: this.parts?.snapshots.status ?? {},
       onOtherSecrets: this.access.connectionsOnOthers,
+      rightsDigest: this.access.rightsDigest,
       ...(this.hasUnusableFiles() ? { unusableFiles: true } : {}),
       environment: this.environment,
     })
@@ -413,7 +414,14 @@ export class Priest {
   /** The text of `GET /metrics`, in the format of Prometheus. */
   metrics(): Promise<string> {
     const { counts, member, door } = this
-    const facts = { counts, member, citizens: door.size, certificateEndsAt: this.tls.endsAt, http: this.http?.counts }
+    const facts = {
+      counts,
+      member,
+      citizens: door.size,
+      storeRefusals: door.clients.storeRefusals,
+      certificateEndsAt: this.tls.endsAt,
+      http: this.http?.counts,
+    }
     return metricsText({ ...facts, status: this.status(), health: this.health() })
   }
 

@@ -67,8 +67,8 @@ const REPLY_HEAD_BYTES = 128
 
 export function replyBytes(reply: CitizenReply): number {
   if ('body' in reply) return REPLY_HEAD_BYTES + reply.body.length
-  const prefixes = reply.type === 'status' ? reply.status.store?.prefixes : undefined
-  return REPLY_HEAD_BYTES + (prefixes === undefined ? 0 : JSON.stringify(prefixes).length)
+  const { store, rights } = reply.type === 'status' ? reply.status : {}
+  return REPLY_HEAD_BYTES + (store?.prefixes || rights ? JSON.stringify([store?.prefixes, rights]).length : 0)
 }
 
 export const tooManyWaiting = (priest: string): ParliamentError =>

@@ -22,6 +22,7 @@ export interface StatusFacts {
   readonly snapshots: Pick<PriestStatus, 'keptFrom' | 'snapshot'>
   /** Null where the priest has no secret. */
   readonly onOtherSecrets: number | null
+  readonly rightsDigest?: string | null
   readonly unusableFiles?: boolean
   readonly noSeat?: boolean
   readonly lastResort?: boolean
@@ -35,7 +36,7 @@ export interface StatusFacts {
  * a god.
  */
 export function statusOf({ member, openingText, environment, snapshots, ...more }: StatusFacts): PriestStatus {
-  const { onOtherSecrets, certificateEndsAt, ...facts } = more
+  const { onOtherSecrets, rightsDigest, certificateEndsAt, ...facts } = more
   const core = member?.core
   const ballot = core?.presidingBallot ?? null
   const applied = member?.lawKeeper.number ?? 0
@@ -59,6 +60,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     ...(member === null ? {} : { held: member.core.heldTo, seats: seatsOf(member) }),
     ...(Number.isSafeInteger(diskFreeBytes) ? { diskFreeBytes } : {}),
     ...(onOtherSecrets === null ? {} : { onOtherSecrets }),
+    ...(rightsDigest ? { rightsDigest } : {}),
     lag: Math.max(0, (core?.knownTo ?? 0) - applied),
     rss: environment.residentBytes(),
     ...(environment.heapLimitBytes === undefined ? {} : { heapLimitBytes: environment.heapLimitBytes }),

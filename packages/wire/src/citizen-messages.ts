@@ -158,8 +158,10 @@ const requestSchema = () =>
       id: numberSchema,
       /** The answer has the last decrees as texts, unless rights are limited or the priest is older. */
       decrees: z.literal(true).optional(),
-      /** The answer has a body with the priest's clients. That is not so if rights are limited, or before 0.8. */
+      /** The answer has a body with the priest's clients, from 0.8 on. A team gets its own, and at 0.8 none. */
       clients: clientsQuestionSchema().optional(),
+      /** With limited rights, the status tells them. Priests up to 0.8 drop this field. */
+      rights: z.literal(true).optional(),
     }),
     /**
      * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
@@ -359,6 +361,16 @@ const makeStatusSchema = () =>
     unusableFiles: z.boolean().optional(),
     /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
     entry: z.string().optional(),
+    /** What that entry or account may do, if it has asked. `read` includes `write`, and only accounts have limits. */
+    rights: object({
+      isAccount: z.boolean(),
+      read: z.array(z.string()),
+      write: z.array(z.string()),
+      rate: numberSchema.nullable(),
+      bandwidth: numberSchema.nullable(),
+    }).optional(),
+    /** Equal at priests whose rights files have the same entries and secrets. Only the main secret is told it. */
+    rightsDigest: z.string().optional(),
     ledgerBytes: numberSchema,
     rss: numberSchema,
     /** How much data its heap can keep before the process ends. Older releases do not name it. */

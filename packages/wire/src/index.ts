@@ -7,7 +7,15 @@ export * from './error-codes.js'
 export * from './founding-schemas.js'
 export * from './frame.js'
 export * from './god-messages.js'
-export { DISK_WARN_BYTES, lawTrouble, PROBLEM_SECTIONS, type Problem, progressOf, sizeText } from './health/problems.js'
+export {
+  DISK_WARN_BYTES,
+  fullestPrefixes,
+  lawTrouble,
+  PROBLEM_SECTIONS,
+  type Problem,
+  progressOf,
+  sizeText,
+} from './health/problems.js'
 export * from './health/roll-standing.js'
 export { majorityIn, type Sighting, type Told } from './health/sightings.js'
 export * from './health/verdict.js'

@@ -3,7 +3,6 @@ import { type Network, systemClock } from '@paxon/messenger'
 import {
   type ClientList,
   type ClientsQuestion,
-  clientListOf,
   type HealthReport,
   judgeHealth,
   untoldClients,
@@ -125,11 +124,9 @@ export class Follower {
     return furthest.slice(-most).reverse()
   }
 
-  /** It waits for no priest that is known to be down, and asks nothing that would be logged as a refusal. */
+  /** It waits for no priest that is known to be down. */
   async askClients(question: ClientsQuestion): Promise<ClientList> {
     const { priests, citizens } = this
-    if (priests.some(({ status }) => status?.entry !== undefined))
-      return clientListOf(priests.map(({ name }) => untoldClients(name, 'forbidden')))
     const missing = priests.filter((priest) => !citizens.has(priest.name) || isDown(priest)).map(({ name }) => name)
     const asked = new Map([...citizens].filter(([name]) => !missing.includes(name)))
     const list = await askClients(asked, { ...question, deadlineMs: CLIENTS_MS_MAX })

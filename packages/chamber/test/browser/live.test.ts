@@ -418,14 +418,14 @@ inBrowser('the live page', isHere, (newPage) => {
         0,
       ])
       await show('Clients')
-      await page.locator('#clients .untold', { hasText: 'only to the main secret' }).waitFor()
+      await page.locator('#clients', { hasText: 'entry billing' }).waitFor()
       await show('Locks')
       await page.locator('#locks .bad', { hasText: 'billing' }).waitFor()
       await limited
         .citizen(undefined, { secret: shared, name: 'payroll.js' })
         .acquire('billing/run', { ttlMs: 600_000 })
       await page.locator('#locks input').fill('billing/')
-      await page.locator('#locks .untold', { hasText: 'only to the main secret' }).waitFor()
+      await page.locator('#locks .keeper', { hasText: 'not known' }).waitFor()
       expect(await row('billing/run').textContent()).not.toMatch(/payroll|pid/)
       await show('Keys')
       await page.locator('#keys .bad', { hasText: 'billing' }).waitFor()

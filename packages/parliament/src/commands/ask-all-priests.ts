@@ -12,7 +12,7 @@ import { secretFrom } from '../settings/shared-flags.js'
 /**
  * One line of `parliament status`. Of a priest that does not tell its status, only the address is known, and perhaps
  * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in
- * time.
+ * time. `refusesSecret`: it runs, and has refused the secret.
  */
 export type StatusLine =
   | (PriestStatus & { readonly present: boolean; readonly absent: boolean; readonly parliament: string | null })
@@ -22,6 +22,7 @@ export type StatusLine =
       readonly present: false
       readonly absent: boolean
       readonly unresolved?: string
+      readonly refusesSecret?: true
     } & {
       readonly [K in Exclude<keyof PriestStatus | 'parliament', 'name' | 'url' | 'present'>]: null
     })
@@ -125,6 +126,8 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   onOtherSecrets: null,
   unusableFiles: null,
   entry: null,
+  rights: null,
+  rightsDigest: null,
   ledgerBytes: null,
   rss: null,
   heapLimitBytes: null,
@@ -159,7 +162,9 @@ export function accessWith(
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */
 export const askStatus = (url: string, parliament: string | null, access: Access, leftMs: () => number) =>
-  persist(leftMs, () => askPriest(url, access, { request: { type: 'status', id: 1 }, parliament, leftMs }))
+  persist(leftMs, () =>
+    askPriest(url, access, { request: { type: 'status', id: 1, rights: true }, parliament, leftMs }),
+  )
 
 /** A failure within this time is an answer, such as a refused connection. No limit of a handshake is as short. */
 const AT_ONCE_MS = 1_000
@@ -189,7 +194,7 @@ export async function surveyPriests(
   addresses: PriestAddresses,
   ask: (url: string, parliament: string | null) => Promise<PriestAnswer>,
 ): Promise<StatusLine[]> {
-  const secretErrors: string[] = []
+  const secretErrors = new Map<string, string>()
   // The island may be deleted and founded again while it is watched.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
@@ -198,15 +203,17 @@ export async function surveyPriests(
     slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer
     const status = statusIn(answer)
-    if (secretError !== null) secretErrors.push(secretError)
+    if (secretError !== null) secretErrors.set(url, secretError)
     if (status === null || welcome === null) return isAbsent ? 'absent' : null
     return { status, parliament: welcome.parliament, priests: welcome.priests }
   })
-  if (secretErrors[0] !== undefined && lines.every(({ pid }) => pid === null))
-    throw new ParliamentError('WRONG_SECRET', secretErrors[0])
+  const [secretError] = secretErrors.values()
+  if (secretError !== undefined && lines.every(({ pid }) => pid === null))
+    throw new ParliamentError('WRONG_SECRET', secretError)
   if (lines.length === 0) throw noPriestFound()
   return lines.map((line) => {
     const unresolved = slowLookups.get(line.url)
+    if (line.pid === null && secretErrors.has(line.url)) return { ...line, refusesSecret: true as const }
     return line.pid === null && unresolved ? { ...line, unresolved } : line
   })
 }

@@ -49,7 +49,7 @@ const PATIENCE = 3
 
 /**
  * Adds to each holder and waiter the client that keeps its lease.
- * @returns null for an entry of the rights, which may not know clients
+ * @returns null for a team whose priests are too old to tell it its clients
  */
 export async function nameClients<L extends HeldAndAwaited>(
   values: Where,
@@ -63,7 +63,7 @@ export async function nameClients<L extends HeldAndAwaited>(
     if (error instanceof ParliamentError) return clientListOf([])
     throw error
   })
-  if (list.untold.some(({ why }) => why === 'forbidden')) return null
+  if (list.clients.length === 0 && list.untold.some(({ why }) => why === 'forbidden')) return null
   const named = withClients(locks, list)
   if (named.some(({ holders, waiting }) => [...holders, ...waiting].some(({ client }) => client === null)))
     for (const { message } of list.untold) printNote(message)

@@ -28,7 +28,7 @@ const settings = {
 export const clients = command({
   usage: 'clients',
   describe:
-    'show the clients of all priests, the busiest first; needs no majority. The exit code is 1 if no priest tells them',
+    'show the clients of all priests, the busiest first; a team sees its own. It needs no majority. The exit code is 1 if no priest tells them',
   settings,
   examples: [
     ['clients', 'which program floods the priests'],
@@ -39,7 +39,7 @@ export const clients = command({
     const asked = await askForClients(values, {}, values.deadline)
     if ((await priestAddresses(values)).guessed) sayGuessed()
     const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
-    if (forbidden !== undefined) throw new ParliamentError('FORBIDDEN', forbidden.message)
+    if (forbidden !== undefined && asked.clients.length === 0) throw new ParliamentError('FORBIDDEN', forbidden.message)
     const list = values.by === 'load' ? asked : { ...asked, clients: [...asked.clients].sort(mostWrittenFirst) }
     // Each priest that tells its clients names this command among them.
     const exit = list.clients.length > 0 ? EXIT.DONE : EXIT.NOT_DONE

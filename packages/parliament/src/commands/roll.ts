@@ -4,6 +4,7 @@ import { DOUBLED_TEXT, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { timesOf } from '../scaled-timeouts.js'
+import { founderNames } from '../settings/charter.js'
 import { asCitizen, citizenSettings, priestAddresses } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
 import { duration, priestArgument } from '../settings/value-parsers.js'
@@ -86,12 +87,14 @@ export const preside = command({
 
 async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
   const tell = waitingTeller()
+  const founders = await founderNames(values)
   // "serve" and "up" run god themselves.
   const mayRunGod = values.charter === null && (await priestAddresses(values)).folder === null
   const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
   const roll = await asCitizen(reaching, (citizen, signal) =>
     citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
   ).catch(withAdvice)
+  const isCharterOld = founders.length > 0 && `${founders.sort()}` !== `${roll.seats.map(({ name }) => name).sort()}`
   const notes = [
     `the roll is ${namesOf(roll)}`,
     ...(wish.remove === undefined ? [] : [`${wish.remove.join(', ')} may be stopped now, and the data destroyed`]),
@@ -99,6 +102,7 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
       ? [`${roll.seats.length} priests survive no more failures than ${roll.seats.length - 1}`]
       : []),
     ...(wish.add !== undefined && mayRunGod ? [DROP_FOUND] : []),
+    ...(isCharterOld ? ['the charter names other priests; "parliament url --present" prints a URL with these'] : []),
   ]
   print(json, roll, notes.join('\n'))
   return EXIT.DONE

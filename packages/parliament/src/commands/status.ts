@@ -12,6 +12,7 @@ import {
   problemTexts,
   redrawn,
   releaseText,
+  rightsText,
   statusTable,
 } from '../output/status-table.js'
 import { wrap } from '../output/wrap.js'
@@ -90,6 +91,7 @@ export const status = command({
         lastResortText(lines),
         ...holdTexts(lines).map((text) => `The ${text}.`),
         disputeText(lines),
+        rightsText(lines),
         ...prefixTexts(lines),
         ...lawTexts(lines),
         otherSecretsText(lines),

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { isOwner } from '@paxon/law'
-import { cleanCertificates, secretText } from '@paxon/messenger'
-import { cleanText, nearestName, ParliamentError, type ParliamentUrl, quoted, writeUrl } from '@paxon/wire'
+import { cleanCertificates, learntAddress, secretText } from '@paxon/messenger'
+import { cleanText, nearestName, ParliamentError, type ParliamentUrl, quoted, standingOf, writeUrl } from '@paxon/wire'
 import { charterFiles } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
@@ -9,10 +9,11 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { charter } from '../settings/charter.js'
 import { at, dir, ISLAND, priestAddresses } from '../settings/priests.js'
-import { orNull, type Settings, type Values } from '../settings/settings.js'
-import { deadline, rightsFile, roundTrip, secretFile, secretFrom } from '../settings/shared-flags.js'
+import { flag, orNull, type Settings, type Values } from '../settings/settings.js'
+import { countdown, deadline, rightsFile, roundTrip, secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
 import { accessOf } from './account.js'
+import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
 /** The flags that choose a secret, which `token` has too. */
 export const secretSettings = {
@@ -33,10 +34,14 @@ const LONGEST = 100_000
 export const url = command({
   usage: 'url',
   describe: 'print the URL with which programs connect; it has a secret in it',
-  settings: secretSettings,
+  settings: {
+    ...secretSettings,
+    present: flag('ask the priests which have seats now, and name those; by default it names those of the charter'),
+  },
   examples: [
     ['url', 'for the parliament in ./island'],
     ['url --charter charter --for billing', 'for a service, with the rights of its account or entry'],
+    ['url --charter charter --present', 'after a change of the roll'],
   ],
   run: async ({ values, json }) => {
     const { urls, guessed } = await priestAddresses(values)
@@ -44,7 +49,7 @@ export const url = command({
     const secret = values.for === null ? secretFrom(values['secret-file']) : await secretFor(values.for, values)
     const { ca = [] } = (await tlsFilesFrom(values)).tls
     const authorities = [ca].flat().flatMap((pem) => cleanCertificates(pem, `--tls-ca ${values['tls-ca']}`))
-    const url = writeUrl({ at: urls, ...secret, ca: authorities.join('') })
+    const url = writeUrl({ at: values.present ? await presentUrls(values) : urls, ...secret, ca: authorities.join('') })
     if (url.length > LONGEST)
       throw usage(
         `${authorities.length} authorities are too many for a variable: give --tls-ca only those of the priests`,
@@ -53,6 +58,17 @@ export const url = command({
     return EXIT.DONE
   },
 })
+
+/** The addresses of the priests that have seats or are about to, also of those that are down. */
+async function presentUrls(values: Values<typeof secretSettings>): Promise<string[]> {
+  const addresses = await priestAddresses(values)
+  const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls)
+  const leftMs = countdown(values.deadline)
+  const lines = await surveyPriests(addresses, (url, parliament) => askStatus(url, parliament, access, leftMs))
+  const seated = lines.filter((line) => ['seat', 'to be added', 'to be removed'].includes(`${standingOf(line, lines)}`))
+  if (seated.length > 0) return seated.map(({ url }) => learntAddress(addresses.urls, url))
+  throw new ParliamentError('UNREACHABLE', 'no priest tells the roll: name one of the present priests with --at')
+}
 
 type SecretValues = Values<typeof secretSettings> & { readonly url?: ParliamentUrl | null }
 

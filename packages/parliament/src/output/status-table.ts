@@ -12,6 +12,7 @@ import {
 } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { advice } from './advice.js'
+import { counted } from './print-and-exit-codes.js'
 import { wrap } from './wrap.js'
 
 const HEADS = [
@@ -180,6 +181,18 @@ const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent
 /** The store as the priest knows it that has got furthest. */
 const latestStoreOf = (lines: readonly StatusLine[]) =>
   lines.filter((line) => line.store).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.store
+
+/** What the account or entry may do whose secret was given; null for the main secret. */
+export function rightsText(lines: readonly StatusLine[]): string | null {
+  const [latest] = lines.filter((line) => line.rights).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))
+  if (!latest?.rights) return null
+  const { isAccount, read, write, rate, bandwidth } = latest.rights
+  const named = (prefixes: readonly string[]) =>
+    prefixes.map((prefix) => (prefix === '' ? 'all keys' : `"${showInvisible(prefix)}"`)).join(', ') || 'nothing'
+  const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
+  const limited = limits.length === 0 ? '' : ` It is limited to ${limits.join(' and ')} a second.`
+  return `The ${isAccount ? 'account' : 'entry'} ${latest.entry} may write ${named(write)}, and read ${named(read)}.${limited}`
+}
 
 /** A line for each prefix that has a limit. */
 export const prefixTexts = (lines: readonly StatusLine[]): string[] =>

@@ -69,12 +69,13 @@ test('the metrics tell what citizens do, with no key, value or name of a lock, a
     paxon_disk_free_bytes: president.disk.freeBytes(),
   })
   await settled(island, citizen.limitMemory(2 ** 20))
+  await settled(island, citizen.limitPrefix('private-', 2 ** 19))
   await island.pass(100)
   const text = await follower.priest.metrics()
   expect(samplesOf(text)).toMatchObject({ paxon_citizens: 1, paxon_watches: 1, paxon_memory_limit_bytes: 2 ** 20 })
   expect(text).not.toContain('private')
   expect(new Set(Object.keys(samplesOf(text)))).toEqual(
-    new Set([...series, 'paxon_memory_limit_bytes', 'paxon_history_oldest_seconds']),
+    new Set([...series, 'paxon_memory_limit_bytes', 'paxon_prefix_used_ratio', 'paxon_history_oldest_seconds']),
   )
 
   const page = readFileSync(join(__dirname, '../../../../docs/reference/METRICS.md'), 'utf8')

@@ -165,6 +165,14 @@ const CAUSES: readonly Cause[] = [
     },
   },
   {
+    what: 'a prefix fills up',
+    fires: ['PaxonPrefixNearlyFull'],
+    once: async ({ island, citizen }) => {
+      await settled(island, citizen.limitPrefix('shop/', 10_000))
+      await settled(island, citizen.put('shop/a', 'v'.repeat(9_000)))
+    },
+  },
+  {
     what: 'the law is not deterministic',
     fires: ['PaxonLawSilent', 'PaxonPriestNotReady'],
     options: () => ({ law: wrongLaw() }),

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { cpSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { PROGRAM } from '../../../../testing/processes/command-server.js'
@@ -36,6 +37,31 @@ test('the folder of an earlier trial is named by found, health and status, until
   expect(printed(['status', ...cluster.target])).toMatch(/beta.*#a-founder-has-no-seat/)
   await cluster.json('roll', 'add', 'beta', 'gamma')
   expect(await cluster.json('health', '--wait', '1m')).toMatchObject({ health: 'healthy', seats: 3 })
+})
+
+test('a rights file that misses a machine is told to the operator and the team, and url follows the roll', async () => {
+  const cluster = clusterOf()
+  await cluster.init()
+  const inCharter = (file: string) => join(cluster.charter, file)
+  const [missed, secretFile] = [inCharter('missed.json'), inCharter('billing.secret')]
+  writeFileSync(missed, '{}')
+  writeFileSync(secretFile, 'open sesame for billing')
+  const billing = { secretFiles: ['billing.secret'], write: ['billing/'] }
+  writeFileSync(inCharter('rights.json'), JSON.stringify({ billing }))
+  for (const name of ['alpha', 'beta']) cluster.startPriest(name)
+  cluster.startPriest('gamma', { flags: ['--rights', missed] })
+  await cluster.json('found')
+  const health = (...flags: string[]) => cluster.run('health', '--deadline', '15s', ...flags)
+  expect(await health()).toMatchObject({ code: 7, said: [{ problems: [{ problem: 'rights' }] }] })
+  const problems = [{ priest: 'gamma', text: expect.stringContaining('secret') }]
+  expect(await health('--secret-file', secretFile)).toMatchObject({ code: 7, said: [{ problems }] })
+  expect(printed(['status', ...cluster.target, '--secret-file', secretFile])).toMatch(/entry billing .*"billing\/"/)
+  cpSync(inCharter('rights.json'), missed)
+  expect(await cluster.json('health', '--wait', '1m')).toMatchObject({ health: 'healthy' })
+
+  expect(printed(['roll', 'remove', 'gamma', ...cluster.target])).toContain('url --present')
+  const { at } = readUrl(printed(['url', '--present', ...cluster.target]))
+  expect(at).toEqual(['alpha', 'beta'].map((name) => cluster.urlOf(name)))
 })
 
 test('--wait waits for a priest, but not for a full store or a small heap', async () => {

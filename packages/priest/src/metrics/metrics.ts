@@ -1,5 +1,5 @@
 import type { Clock, HttpAnswer } from '@paxon/messenger'
-import { isChangeWaiting, type PriestStatus } from '@paxon/wire'
+import { fullestPrefixes, isChangeWaiting, type PriestStatus } from '@paxon/wire'
 import type { HttpCounts } from '../http-host.js'
 import type { Member } from '../member.js'
 import type { Health } from '../status-and-ready.js'
@@ -15,6 +15,7 @@ export interface MetricsFacts {
   readonly member: Member | null
   /** How many are connected. */
   readonly citizens: number
+  readonly storeRefusals: number
   /** In ms of the time of day; null without a certificate. */
   readonly certificateEndsAt: number | null
   /** Undefined without a door for HTTP. */
@@ -82,15 +83,21 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
   ]
 }
 
-function ofCitizens({ status, counts, member, citizens }: MetricsFacts): Metric[] {
+function ofCitizens({ status, counts, member, citizens, storeRefusals }: MetricsFacts): Metric[] {
   const store = status.store ?? status.ownLaw?.memory
   const law = member?.store?.law
+  const [fullest] = fullestPrefixes(status.store)
   const overdueMs = law?.overdueMs()
   return [
     gauge('paxon_citizens', citizens, 'Connections of citizens.'),
     counterBy('paxon_requests_total', 'kind', counts.requests, 'Requests of the citizens connected to it.'),
     counterBy('paxon_refused_total', 'code', counts.refused, 'Errors that it has sent to these citizens.'),
     counter('paxon_account_limited_total', counts.limited, 'Their writes that were beyond the limit of an account.'),
+    counter(
+      'paxon_store_refused_total',
+      storeRefusals,
+      'Their requests that the store has refused, as when it is full.',
+    ),
     gauge('paxon_watches', member && (member.store?.watches.size ?? 0), 'Watches that it serves.'),
     gauge('paxon_watches_behind', member?.store?.watches.behindCount, 'Watches that have not been sent all changes.'),
     gauge('paxon_history_oldest_decree', status.historyFrom, 'The oldest decree whose changes it can tell.'),
@@ -112,6 +119,11 @@ function ofCitizens({ status, counts, member, citizens }: MetricsFacts): Metric[
     gauge('paxon_memory_used_bytes', store?.usedBytes, 'Memory that keys, values, leases and locks take.'),
     gauge('paxon_memory_limit_bytes', store?.limitBytes, 'The memory that they may take, if a limit was decreed.'),
     gauge('paxon_store_used_ratio', store && store.usedPercent / 100, 'How near the store is to its nearest limit.'),
+    gauge(
+      'paxon_prefix_used_ratio',
+      fullest && fullest.usedPercent / 100,
+      'How near the fullest prefix is to its limit.',
+    ),
   ]
 }
 

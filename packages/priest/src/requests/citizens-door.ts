@@ -49,6 +49,8 @@ const LOOKS_PER_MS = 10
 /** The most bytes of a list of clients, and the most lists that wait to be made. */
 export const CLIENT_LIST_BYTES_MAX = 3 * 1024 * 1024
 export const CLIENT_LISTS_MAX = 64
+/** So many of those may be for one team. */
+const TEAM_LISTS_MAX = 8
 
 type StatusRequest = Extract<Request, { type: 'status' }>
 
@@ -398,17 +400,17 @@ export class CitizensDoor implements Door {
     counts.requested(asked.type)
     citizen.record.requested(asked, now, Boolean(member?.store))
     const { rights } = citizen
-    if (asked.type === 'status' && asked.clients && rights === null) {
-      if (this.wantedLists.length >= CLIENT_LISTS_MAX) return citizen.reply(errorReply(asked.id, tooManyWaiting(me)))
+    if (asked.type === 'status' && asked.clients) {
+      if (!this.hasRoomForList(rights)) return citizen.reply(errorReply(asked.id, tooManyWaiting(me)))
       this.wantedLists.push([citizen, asked])
       return this.options.onReply()
     }
     if (asked.type === 'status') {
       this.status ??= status()
       // Prefixes can make a status long, so those of one turn could fill the memory.
-      if (this.status.store?.prefixes && citizen.isCongested)
+      if ((this.status.store?.prefixes || asked.rights) && citizen.isCongested)
         return refuse(citizen, asked, errorReply(asked.id, repliesUnread(me)))
-      const shown = rights === null ? this.status : statusFor(rights, this.status)
+      const shown = rights === null ? this.status : statusFor(rights, this.status, asked.rights)
       const ledger = asked.decrees && rights === null ? { decrees: member?.lastDecrees.lines ?? [] } : {}
       return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }
@@ -444,15 +446,25 @@ export class CitizensDoor implements Door {
     })
   }
 
+  /** Teams leave room for the main secret, whose operator may be looking for one that floods. */
+  private hasRoomForList(rights: Rights | null): boolean {
+    const { wantedLists } = this
+    if (rights === null) return wantedLists.length < CLIENT_LISTS_MAX
+    const own = wantedLists.filter(([citizen]) => citizen.rights?.name === rights.name)
+    return own.length < TEAM_LISTS_MAX && wantedLists.length < CLIENT_LISTS_MAX - TEAM_LISTS_MAX
+  }
+
   private tellClients(): void {
     const { me, status, onReply } = this.options
     const [citizen, asked] = this.wantedLists.shift() ?? []
     if (this.wantedLists.length > 0) onReply()
     if (citizen === undefined || asked === undefined) return
     if (citizen.isCongested) return citizen.reply(errorReply(asked.id, repliesUnread(me)))
-    const list = { ...this.clients.list(asked.clients ?? {}), entries: this.options.access.entries }
-    const body = encodeClients(list, CLIENT_LIST_BYTES_MAX)
-    citizen.reply({ type: 'status', id: asked.id, status: status(), body })
+    const { rights } = citizen
+    const list = this.clients.list(asked.clients ?? {}, rights?.name)
+    const entries = rights === null ? this.options.access.entries : undefined
+    const body = encodeClients({ ...list, entries }, CLIENT_LIST_BYTES_MAX)
+    citizen.reply({ type: 'status', id: asked.id, status: rights ? statusFor(rights, status()) : status(), body })
   }
 
   private storeFacts(): StoreFacts | null {

@@ -18,6 +18,7 @@ import { isEmptyQuestion, type Request } from '../rights/rules.js'
 export interface RecordKeeper {
   claim(lease: number, by: ClientRecord): void
   refusedForLoad(): void
+  refusedByStore(): void
   left(record: ClientRecord): void
 }
 
@@ -121,8 +122,10 @@ export class ClientRecord {
     this.sent(bytes)
     if (reply.type === 'error') this.refused(reply.code, reply.message)
     else if (reply.type !== 'answer') return
-    else if (startsWith(reply.body, REFUSAL_START) && !startsWith(reply.body, ANSWER_TO_CHECK))
+    else if (startsWith(reply.body, REFUSAL_START) && !startsWith(reply.body, ANSWER_TO_CHECK)) {
       this.refused('REFUSED_BY_LAW')
+      this.keeper.refusedByStore()
+    }
     if (this.leaseRequests?.delete(reply.id) !== true) return
     if (this.leaseRequests.size === 0) this.leaseRequests = null
     const lease = reply.type === 'answer' ? leaseIn(reply.body) : null

@@ -44,6 +44,8 @@ export interface ClientsOptions {
 
 /** The clients of one priest: those that are connected, and a bounded number of those that have left. */
 export class Clients implements RecordKeeper {
+  /** How many answers were refusals by the store, also to the citizens of the door for HTTP. */
+  storeRefusals = 0
   private readonly options: ClientsOptions
   /** Each with the connection by which the store knows its watches. */
   private readonly connected = new Map<ClientRecord, object | null>()
@@ -94,6 +96,10 @@ export class Clients implements RecordKeeper {
     this.report('refuses')
   }
 
+  refusedByStore(): void {
+    this.storeRefusals += 1
+  }
+
   /** A request has waited long for those of others. */
   delayed(): void {
     this.report('delays')
@@ -112,7 +118,8 @@ export class Clients implements RecordKeeper {
     for (const record of gone) if (record.leases !== null || now - record.lastAt < LEFT_KEPT_MS) this.remember(record)
   }
 
-  list({ most, leases: wanted, only }: ClientsQuestion): PriestClients {
+  /** @param team only the clients of the account or entry with this name, which share their leases too */
+  list({ most, leases: wanted, only }: ClientsQuestion, team?: string): PriestClients {
     const now = this.options.clock.now()
     const store = this.options.store()
     const asked = wanted && new Set(wanted)
@@ -121,7 +128,8 @@ export class Clients implements RecordKeeper {
       : [...this.connected.keys(), ...this.gone.values()]
     const isWanted = ({ isConnected, secret }: ClientRecord) =>
       only === undefined || (isConnected && secret?.version !== undefined && (only === 'accounts' || secret.isOlder))
-    const rows = [...records].filter(isWanted).map((record) => {
+    const visible = [...records].filter(({ entry }) => team === undefined || entry === team)
+    const rows = visible.filter(isWanted).map((record) => {
       const connection = this.connected.get(record)
       this.dropEndedLeases(record, store)
       return record.row(now, connection && store ? store.watchesOf(connection) : 0, [...(record.leases ?? [])])

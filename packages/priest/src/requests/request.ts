@@ -197,7 +197,10 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   let bodyBytes = 0
   for (const message of messages) {
     // The prefixes in a status can take a third of the longest head, and so can the commands of a law.
-    if ('change' in message || ('status' in message && (message.status.store?.prefixes || message.status.ownLaw))) {
+    if (
+      'change' in message ||
+      ('status' in message && (message.status.store?.prefixes || message.status.rights || message.status.ownLaw))
+    ) {
       frames.push([message])
       frame = []
       bodyBytes = 0

@@ -1,14 +1,17 @@
+import { createHash } from 'node:crypto'
 import { Accounts, type DefinedLaw, isDefinedLaw, type Law } from '@paxon/law'
 import type { AcceptedSecret, Keyring } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { Rights } from './rights.js'
 import { type BodyRule, toDefinedLawBody } from './rules.js'
-import { checkSecretsFor, type Secrets } from './secrets.js'
+import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.js'
 
 /** Who may come in at a priest, and with which rights. All its doors ask this, and it may change at any time. */
 export class Access {
   /** The rule for a law of `defineLaw`. The store brings its own. */
   readonly bodyRule: BodyRule | undefined
+  /** Of the entries and their secrets; null where the priest has no secret. */
+  rightsDigest: string | null
   private readonly law: Law | DefinedLaw | undefined
   private readonly keyring: Keyring | null
   private byName: ReadonlyMap<string, Rights> = new Map()
@@ -20,6 +23,7 @@ export class Access {
   constructor(keyring: Keyring | null, law?: Law | DefinedLaw) {
     this.keyring = keyring
     this.law = law
+    this.rightsDigest = keyring && digestOf({ others: [], rights: [] })
     this.bodyRule = isDefinedLaw(law) ? toDefinedLawBody : undefined
   }
 
@@ -76,7 +80,17 @@ export class Access {
     const { others, rights } = checkSecretsFor(secrets, this.law)
     const kept = (entry: Rights) => [this.byName.get(entry.name)].find((before) => before?.equals(entry)) ?? entry
     this.byName = new Map(rights.map((entry) => [entry.name, kept(entry)]))
+    this.rightsDigest = digestOf({ others, rights })
     this.keyring.replace(secrets.secret, others)
     for (const listener of this.listeners) listener()
   }
+}
+
+/** The main secrets are left out, since they rightly differ while they are being changed. So is any order. */
+function digestOf({ others, rights }: CheckedSecrets): string {
+  const secretsOf = (entry: string) => new Set(others.flatMap(({ name, secret }) => (name === entry ? [secret] : [])))
+  const entries = rights.map(({ name, read, write }) =>
+    JSON.stringify([name, read, write, [...secretsOf(name)].sort()]),
+  )
+  return createHash('sha256').update(`paxon rights\n${entries.sort()}`).digest('hex').slice(0, 16)
 }

@@ -85,12 +85,23 @@ export function forbidden({ type }: Request, { title }: Rights, objection: strin
   return new ParliamentError(version >= FORBIDDEN_VERSION ? 'FORBIDDEN' : older, `${title} ${objection}`)
 }
 
+/** Longer rights are left out of a status, since they might not fit into the head of a frame. */
+const TOLD_RIGHTS_CHARS_MAX = 128 * 1024
+
 /**
- * What an entry sees of a status. It could guess short values of others from the digests of the law, and the prefixes
+ * What an entry sees of a status. It could guess short values of others from the digests, and the prefixes
  * that it may not read would tell it the names of their keys.
  */
-export function statusFor(rights: Rights, status: PriestStatus): PriestStatus {
-  const shown = { ...status, law: null, entry: rights.name }
+export function statusFor(
+  rights: Rights,
+  { rightsDigest: _, ...status }: PriestStatus,
+  withRights = false,
+): PriestStatus {
+  const { name, read, write, account } = rights
+  const { rate = null, bandwidth = null } = account ?? {}
+  const fits = withRights && JSON.stringify([read, write]).length <= TOLD_RIGHTS_CHARS_MAX
+  const own = fits && { rights: { isAccount: account !== null, read: [...read], write: [...write], rate, bandwidth } }
+  const shown = { ...status, law: null, entry: name, ...own }
   if (status.store?.prefixes === undefined) return shown
   const { prefixes: all, ...store } = status.store
   const prefixes = all.filter(({ prefix }) => rights.toRead('the keys with the prefix', prefix) === null)

@@ -1,6 +1,7 @@
 import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
 import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
+import { showInvisible } from '../error-codes.js'
 import { rollOf, standingOf } from './roll-standing.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 
@@ -18,6 +19,7 @@ export const PROBLEM_SECTIONS = {
   store: 'a-full-store',
   memory: 'too-little-memory',
   files: 'an-unusable-charter',
+  rights: 'the-rights-differ',
 } as const
 
 export interface Problem {
@@ -48,6 +50,8 @@ export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Pr
   if (seat.absent) return problem('absent', name, `${name ?? url} was made absent`)
   if (seat.pid === null && seat.unresolved)
     return problem('absent', name, `${name ?? url} was not asked, since ${seat.unresolved}`)
+  if (seat.pid === null && seat.refusesSecret)
+    return problem('absent', name, `${name ?? url} runs, but does not accept this secret`)
   if (seat.pid === null) return problem('absent', name, `${name ?? 'the priest'} does not answer${url && ` at ${url}`}`)
   if (seat.role !== 'legislator' || seat.state !== 'legislator')
     return problem('no vote', name, `${name} has no vote yet`)
@@ -134,6 +138,15 @@ export function machineProblems({ name, diskFreeBytes, snapshot, safeLimitBytes,
   return problems
 }
 
+/** A client finds the one priest that still accepts its secret, so learners count too. */
+export function rightsProblems(told: readonly Told[]): Problem[] {
+  const digests = [...new Set(told.flatMap(({ rightsDigest }) => rightsDigest ?? []))]
+  if (digests.length < 2) return []
+  const namesWith = (digest: string) => told.flatMap(({ name, rightsDigest }) => (rightsDigest === digest ? name : []))
+  const groups = digests.map((digest) => `one at ${namesWith(digest).sort().join(' and ')}`).sort()
+  return [problem('rights', null, `the rights files differ, so a revoked secret may still work: ${groups.join(', ')}`)]
+}
+
 /** Why the law of a priest gives no answers, in a word or two; null if it does. */
 export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
   if (ownLaw?.halted) return 'halted'
@@ -160,6 +173,21 @@ export function storeProblems(store: PriestStatus['store']): Problem[] {
   const room =
     limitBytes === null || usedPercent >= 100 ? '' : `, and only ${sizeText(limitBytes - usedBytes)} more fit`
   return [problem('store', null, `the store is ${usedPercent}% full${room}`)]
+}
+
+/** The prefixes with a limit, the fullest first. */
+export const fullestPrefixes = (store: PriestStatus['store']) =>
+  (store?.prefixes ?? []).toSorted((a, b) => b.usedPercent - a.usedPercent)
+
+const PREFIXES_NAMED_MAX = 3
+
+/** A full prefix concerns one team, and must stop no deploy of the priests. So it is no problem, and only told. */
+export function prefixNotes(store: PriestStatus['store']): string[] {
+  const full = fullestPrefixes(store).filter(({ usedPercent }) => usedPercent >= STORE_WARN_PERCENT)
+  const notes = full
+    .slice(0, PREFIXES_NAMED_MAX)
+    .map(({ prefix, usedPercent }) => `the prefix "${showInvisible(prefix)}" is ${usedPercent}% full`)
+  return full.length > notes.length ? [...notes, `"parliament status" shows ${full.length - notes.length} more`] : notes
 }
 
 /** It rounds down, so that it promises no room that is not there. */

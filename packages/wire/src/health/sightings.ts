@@ -14,6 +14,8 @@ export interface Untold {
   readonly isDown?: boolean
   /** Why its host name was not found in time. */
   readonly unresolved?: string
+  /** A priest there has refused the observer's secret. */
+  readonly refusesSecret?: true
 }
 
 /** What came of asking one priest for its status. */

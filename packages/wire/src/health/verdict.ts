@@ -11,7 +11,9 @@ import {
   machineProblems,
   PROBLEM_SECTIONS,
   type Problem,
+  prefixNotes,
   problem,
+  rightsProblems,
   runbookAt,
   storeProblems,
   strayProblems,
@@ -89,6 +91,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     ...(isLed ? lagProblems(voters, seats.length, due, late) : []),
     ...voters.flatMap(machineProblems),
     ...told.flatMap(lawProblems),
+    ...rightsProblems(told),
     ...(isPaused ? [problem('law', null, 'the law is paused until "parliament law resume"')] : []),
     ...(obstacle ? [problem('law', null, obstacle)] : []),
     ...storeProblems(store),
@@ -124,7 +127,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     summary,
     problems,
     rollChange: changeOf(rollOf(all))?.state ?? null,
-    text: `${health}: ${[summary, ...problems.map(({ text }) => text), ...notesOn(all, founders)].join('; ')}`,
+    text: `${health}: ${[summary, ...problems.map(({ text }) => text), ...notesOn(all, founders), ...prefixNotes(told.find((one) => one.store)?.store)].join('; ')}`,
   }
 }
 

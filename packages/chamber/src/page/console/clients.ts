@@ -39,7 +39,7 @@ class ClientsReading extends RefreshedAnswer<ClientList> {
 }
 
 const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], (priests: string) => string>> = {
-  forbidden: () => 'Clients are shown only to the main secret, and this page has that of an entry of the rights.',
+  forbidden: (priests) => `The clients of ${priests} are not known: release 0.8 shows them only to the main secret.`,
   'too old': (priests) => `The clients of ${priests} are not known: only priests from release 0.8 on can list them.`,
   'no answer': (priests) => `The clients of ${priests} are not known, because no answer has come.`,
 }
