@@ -27,7 +27,8 @@ export interface Connection {
   /** Of replies that the network has not taken yet. */
   readonly unreadBytes: number
   readonly gone?: boolean
-  readonly isPriest?: boolean
+  /** In place of UNREAD_BYTES_MAX, for the link to a priest, which all its clients share. */
+  readonly unreadBytesMax?: number
 }
 
 /**
@@ -71,7 +72,7 @@ export const TURN_BYTES = 512 * 1024
  * While work waits, the budget is half of the time that went to other things since the last one, up to so many times
  * the above. Otherwise a watch could never catch up while writes make the turns long.
  */
-export const BUDGETS_MAX = 4
+const BUDGETS_MAX = 4
 /**
  * Sending replies must go on however much is asked, so it has this time in each turn for itself. So has a citizen in
  * the priest's process for reading them.
@@ -79,15 +80,13 @@ export const BUDGETS_MAX = 4
 export const SENDING_MS_MAX = 10
 /** With more unread bytes a connection is blocked: its reads and watches wait, and cost no memory meanwhile. */
 export const UNREAD_BYTES_MAX = 1024 * 1024
-/** The same for the link to a priest. All its clients share it, and each of their answers waits behind those bytes. */
-const LINK_UNREAD_BYTES_MAX = 256 * 1024
 /** Nothing tells when a blocked connection or the disk is ready again. The pause doubles from 1 ms up to this. */
 const LOOK_MS_MAX = 50
 /** Work that took longer was interrupted by a pause of the process, which is not its client's fault. */
 const CHARGED_MS_MAX = 1_000
 
-export const hasUnread = ({ unreadBytes, gone, isPriest }: Connection): boolean =>
-  unreadBytes > (isPriest ? LINK_UNREAD_BYTES_MAX : UNREAD_BYTES_MAX) && !gone
+export const hasUnread = ({ unreadBytes, unreadBytesMax = UNREAD_BYTES_MAX, gone }: Connection): boolean =>
+  unreadBytes > unreadBytesMax && !gone
 
 /** Does one kind of work when the scheduler says so, and tells it the cost with {@link Scheduler.charge}. */
 export interface Worker<Item> {
@@ -101,7 +100,7 @@ export interface Worker<Item> {
 }
 
 /** A client that waits, or has a debt. */
-interface Account {
+interface Share {
   /** It is served while this is above 0. Costs are known only afterwards, so it may then sit out several rounds. */
   balance: number
   connection: Connection | null
@@ -112,7 +111,7 @@ interface Account {
 /** Shares the budget of each turn among the clients that wait (deficit round robin). */
 export class Scheduler {
   /** In the order in which they are served. */
-  private readonly accounts = new Map<Client, Account>()
+  private readonly shares = new Map<Client, Share>()
   private readonly kinds: { readonly queue: FairQueue<unknown>; readonly worker: Worker<unknown> }[] = []
   private readonly blocked = new Set<Connection>()
   private readonly spent = { bytes: 0, ms: 0, items: 0 }
@@ -139,7 +138,7 @@ export class Scheduler {
 
   /** If so, the next turn must let in what has arrived meanwhile. */
   get isBusy(): boolean {
-    return this.accounts.size > 0
+    return this.shares.size > 0
   }
 
   attach<Item>(queue: FairQueue<Item>, worker: Worker<Item>): void {
@@ -148,13 +147,13 @@ export class Scheduler {
 
   /** Whether a read may be answered at once: the turn has time left, and the client neither waits nor has a debt. */
   admits(client: Client, connection: Connection): boolean {
-    return !this.isUsedUp && !this.accounts.has(client) && !hasUnread(connection)
+    return !this.isUsedUp && !this.shares.has(client) && !hasUnread(connection)
   }
 
   /** A client that did not wait before is the last of the present round. */
   enqueue<Item>(queue: FairQueue<Item>, item: Item, connection: Connection): void {
     queue.push(item)
-    this.accountOf(queue.clientOf(item)).connection = connection
+    this.shareOf(queue.clientOf(item)).connection = connection
     this.askForTurn()
   }
 
@@ -164,8 +163,8 @@ export class Scheduler {
     this.spent.ms += ms
     this.lookMs = 1
     const cost = bytes + Math.min(ms, CHARGED_MS_MAX) * ROUND_BYTES
-    const counts = this.accounts.has(client) || (cost > ROUND_BYTES && (this.isBusy || this.isUsedUp))
-    if (counts) this.accountOf(client).balance -= cost
+    const counts = this.shares.has(client) || (cost > ROUND_BYTES && (this.isBusy || this.isUsedUp))
+    if (counts) this.shareOf(client).balance -= cost
   }
 
   /** Step 5 of a turn. @returns whether anybody was served */
@@ -188,23 +187,23 @@ export class Scheduler {
 
   /** A client that has used up its balance gets more and goes last, so this loop comes to it again. */
   private serveRounds(): void {
-    for (const [client, account] of this.accounts) {
-      this.serveClient(client, account)
+    for (const [client, share] of this.shares) {
+      this.serveClient(client, share)
       if (this.isFull) return
-      if (account.balance <= 0) {
-        account.balance += ROUND_BYTES
-        this.accounts.delete(client)
-        this.accounts.set(client, account)
-      } else if (!this.kinds.some(({ queue }) => queue.has(client))) this.accounts.delete(client)
+      if (share.balance <= 0) {
+        share.balance += ROUND_BYTES
+        this.shares.delete(client)
+        this.shares.set(client, share)
+      } else if (!this.kinds.some(({ queue }) => queue.has(client))) this.shares.delete(client)
     }
   }
 
-  private serveClient(client: Client, account: Account): void {
+  private serveClient(client: Client, share: Share): void {
     const { kinds } = this
-    for (let tried = 0; tried < kinds.length && account.balance > 0 && !this.isFull; tried++) {
-      const kind = kinds[account.kind++ % kinds.length]
+    for (let tried = 0; tried < kinds.length && share.balance > 0 && !this.isFull; tried++) {
+      const kind = kinds[share.kind++ % kinds.length]
       if (!kind?.queue.has(client) || kind.worker.isPaused?.()) continue
-      if (account.connection !== null && this.isBlocked(account.connection) && !kind.worker.takesBlocked) continue
+      if (share.connection !== null && this.isBlocked(share.connection) && !kind.worker.takesBlocked) continue
       this.spent.items += 1
       kind.worker.serve(kind.queue.shift(client))
       tried = -1
@@ -252,10 +251,10 @@ export class Scheduler {
     this.spent.ms += this.clock.now() - startedAt
   }
 
-  private accountOf(client: Client): Account {
-    const account = this.accounts.get(client) ?? { balance: ROUND_BYTES, connection: null, kind: 0 }
-    this.accounts.set(client, account)
-    return account
+  private shareOf(client: Client): Share {
+    const share = this.shares.get(client) ?? { balance: ROUND_BYTES, connection: null, kind: 0 }
+    this.shares.set(client, share)
+    return share
   }
 }
 
@@ -338,15 +337,6 @@ export class FairQueue<Item> {
         this.delete(item)
         serve(item)
       }
-  }
-
-  /** Removes the next items: at most `count`, and none after those that reach `bytesMax` together. */
-  take(count: number, bytesMax = Number.POSITIVE_INFINITY): Item[] {
-    const taken: Item[] = []
-    const before = this.bytes
-    const isFull = () => taken.length >= count || before - this.bytes >= bytesMax
-    this.serve(isFull, (item) => taken.push(item))
-    return taken
   }
 
   /** Removes and returns the items for which the condition holds; without one, all. */

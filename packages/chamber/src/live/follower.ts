@@ -1,12 +1,6 @@
 import { askClients, Citizen, type KeyChange, ParliamentError, type RollStatus } from '@paxon/citizen'
 import { type Network, systemClock } from '@paxon/messenger'
-import {
-  type ClientList,
-  type ClientsQuestion,
-  type HealthReport,
-  judgeHealth,
-  untoldClients,
-} from '@paxon/wire'
+import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
 import { areAllAsked, isDown, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'

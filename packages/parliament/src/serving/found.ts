@@ -99,7 +99,9 @@ export async function found(options: FoundOptions): Promise<Founded> {
       const unseated = problems.filter(({ problem }) => problem === 'no seat')
       if (unseated.length > 0) throw otherRoll(parliament, unseated)
       // Waiting brings no memory, and the limit can be lowered only after the founding.
-      if (code === null && problems.every(({ problem }) => problem === 'memory')) return { parliament, isNew, text }
+      // Nor does it make rights files equal, which the text tells of.
+      const isAtWork = problems.every(({ problem }) => problem === 'memory' || problem === 'rights')
+      if (code === null && isAtWork) return { parliament, isNew, text }
       const what = isNew ? 'was founded' : 'exists, so nothing was founded'
       obstacle = new ParliamentError('NO_MAJORITY', `parliament ${parliament} ${what}, but it is ${text}`)
     }

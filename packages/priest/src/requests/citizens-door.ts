@@ -280,6 +280,7 @@ export class CitizensDoor implements Door {
   /** Called regularly. The more citizens there are, the more rarely all of them are looked at. */
   tick(now: number): void {
     this.clients.tick(now)
+    for (const priest of this.priests.values()) priest.recentBytes = 0
     if (now - this.lookedAt < this.citizens.size / LOOKS_PER_MS) return
     this.lookedAt = now
     this.disconnectSlowest()

@@ -17,7 +17,7 @@ import {
   type RequestCarrier,
   STAMPED_REQUESTS,
 } from '../carrier.js'
-import { REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
+import { READS_BYTES_MAX, REPLIES_BYTES_MAX, replyBytes } from '../request-limits.js'
 import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
 
@@ -144,6 +144,8 @@ export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
  * so many forwarded requests open at once.
  */
 const IDS_KEPT = 32_768
+/** The unread bytes on a link that is busy with replies. Each answer to any client of that priest waits behind them. */
+const LINK_UNREAD_BYTES_MAX = 256 * 1024
 
 /**
  * Another priest that forwards its citizens' requests to this one. The replies of a turn go back in one part as a rule.
@@ -153,6 +155,8 @@ export class ForwardingPriest implements Requester {
   gone = false
   /** How many of its requests have no reply yet. */
   openRequests = 0
+  /** Of its replies since the last tick. */
+  recentBytes = 0
   readonly life: Life
   private readonly name: Name
   private readonly carrier: RequestCarrier
@@ -172,6 +176,11 @@ export class ForwardingPriest implements Requester {
 
   get unreadBytes(): number {
     return this.bytes + this.carrier.bufferedBytes(this.name)
+  }
+
+  /** Decrees count as unread too, and they must not stop reads by themselves. */
+  get unreadBytesMax(): number {
+    return this.recentBytes > LINK_UNREAD_BYTES_MAX ? LINK_UNREAD_BYTES_MAX : READS_BYTES_MAX
   }
 
   get isCongested(): boolean {
@@ -194,7 +203,9 @@ export class ForwardingPriest implements Requester {
   reply(reply: CitizenReply): void {
     this.openRequests -= 1
     this.replies.push(reply)
-    this.bytes += replyBytes(reply)
+    const bytes = replyBytes(reply)
+    this.bytes += bytes
+    this.recentBytes += bytes
     this.onReply()
   }
 

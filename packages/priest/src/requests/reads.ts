@@ -146,7 +146,12 @@ export class Reads {
     const tags: Tag[] = []
     const vouched: { tag: Tag; vouch: Vouch }[] = []
     let canWait = true
-    for (const request of [...this.vital.remove(), ...this.queue.take(this.queue.length)]) {
+    const requests = this.vital.remove()
+    this.queue.serve(
+      () => false,
+      (request) => requests.push(request),
+    )
+    for (const request of requests) {
       const { effect, vouch } = request
       // Only a heartbeat confirms a renewal.
       if (effect === null && vouch !== null) {

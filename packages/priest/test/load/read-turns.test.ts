@@ -104,14 +104,6 @@ test('the reads of a citizen with many unread bytes wait until it has read them,
   expect(bench.citizen.told).toEqual(['2 answer as of 3', '1 answer as of 3'])
 })
 
-test('the reads that a priest has forwarded wait sooner, since its clients share the link', () => {
-  const [bench, priest] = [stocked(), new TestRequester(true)]
-  priest.unreadBytes = bench.citizen.unreadBytes = MIB / 2
-  for (const requester of [bench.citizen, priest]) bench.ask(get(1, 'short'), requester)
-  bench.endTurn()
-  expect([bench.citizen.told, priest.told]).toEqual([['1 answer as of 3'], []])
-})
-
 test.each([
   ['checks', EMPTY_QUESTION],
   ['renewals', renewQuestion([1])],

@@ -18,6 +18,7 @@ import {
 import { type PendingRequest, splitIntoFrames } from '../../src/requests/request.js'
 import { Access } from '../../src/rights/access.js'
 import { timesFor } from '../../src/scaled-timeouts.js'
+import { hasUnread } from '../../src/scheduler.js'
 
 const MIB = 1024 * 1024
 const BETA = nameOf('beta')
@@ -53,7 +54,7 @@ class SlowCitizen implements Connection {
 }
 
 /** The door of alpha before a request table that replies to nothing. */
-function openDoor(status?: () => PriestStatus, clock = new ManualClock()) {
+function openDoor(status?: () => PriestStatus, clock = new ManualClock(), buffered = 0) {
   const replies: CitizenReply[] = []
   const requesters: Requester[] = []
   const carried: Uint8Array[] = []
@@ -67,7 +68,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock()) {
     times: timesFor(300),
     me: nameOf('alpha'),
     clock,
-    carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => 0, isConnected: () => true },
+    carrier: { forward: (_, bytes) => carried.push(bytes), bufferedBytes: () => buffered, isConnected: () => true },
     parliament: () => '0'.repeat(32),
     citizensUrls: () => new Map(),
     status:
@@ -199,6 +200,18 @@ describe('requests that priests forward to each other', () => {
     carrier.isConnected.mockReturnValue(true)
     priest.flush()
     expect(carrier.forward).toHaveBeenCalledTimes(sent)
+  })
+
+  test('large replies block the link to a priest until the next tick, and decrees alone do not', () => {
+    const { door, requesters } = openDoor(undefined, undefined, 2 ** 20)
+    door.receiveForwarded(FROM_BETA, encodeForwardedRequests(LIFE, [session(1)]))
+    const isBlocked = () => requesters.map(hasUnread)
+    expect(isBlocked()).toEqual([false])
+    requesters[0]?.reply(answer(1, 300_000))
+    door.flushForwarded()
+    expect(isBlocked()).toEqual([true])
+    door.tick(0)
+    expect(isBlocked()).toEqual([false])
   })
 
   test('a priest that reads its replies slowly is congested like a citizen', () => {
