@@ -24,11 +24,11 @@ const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FO
 const ATOMICALLY: TxCall = {
   name: 'atomically',
   ownSteps: 0,
-  onLate: (key) =>
-    warn(
-      'PAXON_LATE_WRITE',
-      `The function of atomically has used ${quoted(key)} after it had returned, so its transaction goes without that: await all of its work, as forEach(async …) does not.`,
-    ),
+  onLate(key) {
+    const message = `${quoted(key)} is used after the function of atomically has returned, so its transaction goes without it: await all of its work, as forEach(async …) does not.`
+    warn('PAXON_LATE_WRITE', message)
+    return message
+  },
 }
 
 type States = ReadonlyMap<string, KeyState>

@@ -28,8 +28,11 @@ export interface TxCall {
   readonly name: string
   /** How many of the reads and writes are not the program's. */
   readonly ownSteps: number
-  /** Hears of the first key that is used after the function has returned, since the program may catch that error. */
-  onLate(key: string): void
+  /**
+   * Hears of the first key that is used after the function has returned, since the program may catch that error.
+   * @returns the message of that error, which may also be the last thing that the program prints
+   */
+  onLate(key: string): string
 }
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
@@ -46,9 +49,12 @@ export class Attempt implements Tx {
   /** A read that has failed has no condition. So the call fails even if the function catches the error. */
   #failure: { readonly error: unknown } | null = null
   #excess: ParliamentError | null = null
+  /** The error of the first put of what is no string. */
+  wrongValue: unknown = null
   #isOver = false
-  /** The function has returned in time, and has used no key since. */
+  /** The function has returned in time. */
   #hasReturned = false
+  #lateText: string | null = null
   /** Why the transaction has ended before its function. */
   #cutShortBy: unknown
 
@@ -106,7 +112,12 @@ export class Attempt implements Tx {
   }
 
   put(key: string, value: string, options?: TxPutOptions): void {
-    checkText(`The value of ${quoted(String(key))}`, value)
+    try {
+      checkText(`The value of ${quoted(String(key))}`, value)
+    } catch (error) {
+      this.wrongValue ??= error
+      throw error
+    }
     this.putLater(key, value, options)
   }
 
@@ -173,8 +184,8 @@ export class Attempt implements Tx {
       throw new ParliamentError('BAD_REQUEST', message, 'none', { cause })
     }
     if (this.#hasReturned) {
-      this.#hasReturned = false
-      this.#call.onLate(key)
+      this.#lateText ??= this.#call.onLate(key)
+      throw badRequest(this.#lateText)
     }
     if (this.#isOver)
       throw badRequest(

@@ -84,6 +84,7 @@ export function consume(
 async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<void>, deadlineMs: number) {
   let isCommitted = null as boolean | null
   let failure = null as { readonly error: unknown } | null
+  job.isEnding = true
   job.afterWork((hasPassed) => {
     isCommitted = hasPassed
     job.stop()

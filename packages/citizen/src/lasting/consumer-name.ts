@@ -91,5 +91,5 @@ function textOf({ key, prefix }: Watched): string {
 
 const takenError = (name: string, theirs: string): ParliamentError =>
   badRequest(
-    `The consumer ${quoted(name)} already runs for other keys (${quoted(theirs)}), and each would skip the changes of the other: give this one another name. To change the keys of a consumer, stop all of its old instances first. One that was killed counts until its ttlMs is over.`,
+    `The consumer ${quoted(name)} already runs for other keys (${quoted(theirs)}), and each would skip the changes of the other: give this one another name. To change the keys of a consumer, let its old instances catch up and stop them all first; the new keys are then handled from its cursor on. An instance that was killed counts until its ttlMs is over.`,
   )

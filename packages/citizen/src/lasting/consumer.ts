@@ -133,6 +133,7 @@ export class Consumer {
     const text = textOfProgress(progress)
     const transaction = new CursorTransaction(this.#term, text, (key) => job.strayed(order.name, run, key))
     const { tx } = transaction
+    const earlier = job.committed
     let load = null as Load | null
     const handler = async () => {
       const begunAt = clock.now()
@@ -146,28 +147,29 @@ export class Consumer {
     try {
       await transaction.begin(this.#stored.text, this.#conflict?.keys)
       await transaction.run(handler, changes.length === 1)
+      job.committed = run
       await transaction.commit()
       this.#note(text, progress)
       backlog.drop(batch.events, progress.count)
-      if (load !== null) this.#passed(first, batch, load, tx.excess)
+      if (load !== null) this.#passed(first, batch, load, tx.excess ?? tx.wrongValue)
     } catch (error) {
       if (load === null) throw error
       this.#failed(first, batch, load, error, transaction.changed)
     } finally {
-      if (transaction.mayHavePassed) job.committed = run
+      if (!transaction.mayHavePassed) job.committed = earlier
       transaction.close()
       job.workEnded(this.#stored.text === text)
     }
   }
 
-  #passed(first: Change, batch: Batch, load: Load, excess: ParliamentError | null): void {
+  #passed(first: Change, batch: Batch, load: Load, caught: unknown): void {
     const { changes } = batch
     this.#job.size.passed(changes, load)
     this.#conflict = null
     if (this.#suspects !== null) this.#suspects.left -= changes.length
     if (this.#suspects?.left === 0) this.#suspects = null
-    if (excess !== null)
-      this.#tell(`has committed ${nameOf(first, batch)} without a write whose error its function has caught`, excess)
+    if (caught !== null)
+      this.#tell(`has committed ${nameOf(first, batch)} without a write whose error its function has caught`, caught)
   }
 
   /** Carries out the verdict on a batch, and tells the program. @throws what makes the loop of retries go on */
@@ -205,7 +207,8 @@ export class Consumer {
     const { order, lock } = this.#term
     const { code } = lock.signal.reason
     if (code === 'LEASE_ENDED' || this.#job.isFailing) return
-    const message = `The consumer ${quoted(order.name)} was stopped before it had committed ${nameOf(first, batch)}, which may be handled again. To finish a batch first, stop it with end().`
+    const advice = this.#job.isEnding ? '' : ' To finish a batch first, stop it with end().'
+    const message = `The consumer ${quoted(order.name)} was stopped before it had committed ${nameOf(first, batch)}, which may be handled again.${advice}`
     report(order, new ParliamentError(code, message, 'unknown'))
   }
 

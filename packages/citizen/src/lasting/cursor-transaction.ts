@@ -45,7 +45,7 @@ export class CursorTransaction {
   #leaveTurn = () => {}
 
   /** @param onLate hears if the handler uses `tx` after it has returned */
-  constructor(term: Term, cursor: string, onLate: (key: string) => void = () => {}) {
+  constructor(term: Term, cursor: string, onLate: (key: string) => string = () => '') {
     const { parts, limits } = term
     this.#term = term
     this.#cursor = cursor

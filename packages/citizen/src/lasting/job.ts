@@ -42,8 +42,10 @@ export class Job {
   readonly size = new BatchSizes()
   /** How many runs there were. */
   runs = 0
-  /** The last run whose commit may have passed. */
+  /** The last run whose commit is under way, or may have passed. */
   committed: Run | null = null
+  /** The program has called `end`. */
+  isEnding = false
   /** How often the one change after this cursor has taken too long. */
   late: { readonly cursor: string | null; readonly attempts: number } | null = null
   readonly #stop = new AbortController()
@@ -89,12 +91,17 @@ export class Job {
     else this.#waiting.push(callback)
   }
 
-  /** A run has used a key after it had returned. The program may catch the error of that, so the call ends too. */
-  strayed(name: string, run: Run, key: string): void {
-    if (run.number >= (this.#stray?.run.number ?? Number.POSITIVE_INFINITY)) return
+  /**
+   * A run has used a key after it had returned. The program may catch the error of that, so the call ends too.
+   * @returns the message of that error
+   */
+  strayed(name: string, run: Run, key: string): string {
+    if (this.#stray !== null && this.#stray.run.number <= run.number) return this.#strayText(this.#stray)
     this.#stray = { name, run, key }
-    if (this.#isOver) warn('PAXON_LATE_WRITE', this.#strayText(this.#stray))
+    const text = this.#strayText(this.#stray)
+    if (this.#isOver) warn('PAXON_LATE_WRITE', text)
     else this.stop()
+    return text
   }
 
   /** The call is over, and it is known which commits were sent. @throws what it rejects with */

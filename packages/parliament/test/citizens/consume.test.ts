@@ -424,3 +424,33 @@ test('a name that this citizen uses for other keys is refused until that call is
   stop.abort()
   await expect(soon(refunds())).resolves.toBeUndefined()
 })
+
+test('the error of a late write itself names the way back, since it may end the process', async () => {
+  const { bob, soon, consume, storeCursor, pause, read } = await setUp()
+  await storeCursor()
+  const [cursor, caught] = [await read('c'), jest.fn()]
+  await soon(bob.put('o/1', ''))
+  const handle: Handle = (_, tx) => {
+    for (const key of 'ab')
+      void pause(300)
+        .then(() => tx.put(key, ''))
+        .catch(caught)
+  }
+  await soon(consume(handle).catch(() => {}))
+  const advice = { message: expect.stringContaining(`parliament put c ${cursor}`) }
+  expect(caught.mock.calls).toMatchObject([[advice], [advice]])
+})
+
+test('a put of what is no string is reported, although the handler catches its error', async () => {
+  const { bob, soon, consume, storeCursor, comesTo } = await setUp()
+  await storeCursor()
+  await soon(bob.put('o/1', ''))
+  const onError = jest.fn()
+  const handle = catching(async (_, tx) => {
+    await add(tx, 'count', 1)
+    tx.put('sent', 17 as never)
+  })
+  void consume(handle, { onError })
+  await comesTo('count', '1')
+  expect(onError.mock.calls).toMatchObject([[{ message: expect.stringMatching(/"o\/1".*"sent"/) }]])
+})
