@@ -52,8 +52,9 @@ export class Caller implements LawCalls {
 
   readonly times = (): Times => this.#environment.times
 
+  /** A limit breaks a chain at each write that it refuses, and counts the later ones, which then change nothing. */
   takesChains(): boolean {
-    return this.pending.link.current?.can('take chained writes') === true
+    return !this.pending.isLimited && this.pending.link.current?.can('take chained writes') === true
   }
 
   readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal

@@ -8,6 +8,7 @@ import {
   decodeMirrorPace,
   decodeSessionId,
   endsCall,
+  isAccountLimit,
   type Level,
   ParliamentError,
   tryDecode,
@@ -32,6 +33,9 @@ import { retryPauseMs } from '../retry-backoff.js'
 import { type Answer, Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
 import { SendQueue } from './send-queue.js'
+
+/** A client counts as limited for so long after a refusal, ms. */
+const LIMITED_MS = 60_000
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 
@@ -86,6 +90,7 @@ export class PendingCalls implements LinkOwner {
   #onSettled: (() => void) | null = null
   #parliament = new AbortController()
   #lastId = 0
+  #limitedAt = Number.NEGATIVE_INFINITY
   #isSendingDue = false
   #isClosed = false
 
@@ -152,6 +157,11 @@ export class PendingCalls implements LinkOwner {
   #failFast(call: Call): void {
     const refusal = call.failsFast && call.lastConnection === null ? this.link.touch.refusal() : null
     if (refusal !== null) this.#fail(call, refusal)
+  }
+
+  /** Whether the limit of its account has refused a write of this client lately. */
+  get isLimited(): boolean {
+    return this.#options.clock.now() - this.#limitedAt < LIMITED_MS
   }
 
   /** It is no call of the program, so it is neither published nor counted against a limit. */
@@ -416,6 +426,7 @@ export class PendingCalls implements LinkOwner {
     if (outcome === 'unknown') call.isDoubtful = true
     if (endsCall(code)) return this.#failFinally(call, error)
     if (outcome === 'none') this.#queue.refused(call)
+    if (isAccountLimit(error)) this.#limitedAt = clock.now()
     if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || whereToRetry(code) === 'here')
       call.attemptsNotSlow += 1
     this.#retryLater(call, error)

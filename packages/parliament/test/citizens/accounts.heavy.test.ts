@@ -95,6 +95,17 @@ describe('access', () => {
     expect(clients).toMatchObject([{ entry: 'billing', isAccount: true, total: { connects: 1 } }])
   })
 
+  test('a narrowing ends the leases that have something outside of the new prefixes, and no others', async () => {
+    await found()
+    const billing = clientOf(await add())
+    const inside = await done(billing.acquire('billing/lock', { ttlMs: 2_000 }))
+    const lease = await done(billing.lease({ ttlMs: 1_000 }))
+    await done(billing.put('jobs/a', '1', { lease }))
+    await done(admin.accounts.set('billing', { write: ['billing/'] }))
+    await island.pass(4_000)
+    expect([inside.signal.aborted, lease.signal.aborted, await stored('jobs/a')]).toEqual([false, true, null])
+  })
+
   test('an account takes over the locks of an entry with its name, whose secrets it does not end', async () => {
     await found({ billing: BILLING })
     const entry = island.as('billing')
@@ -350,6 +361,14 @@ describe('a limit', () => {
       expect(await metric(host, 'paxon_account_limited_total')).toBeGreaterThan(0)
       expect(host.log.filter((line) => line.startsWith('busiest clients'))).toEqual([])
     }
+  })
+
+  test('lets each of many updates of one key count once', async () => {
+    await found()
+    const billing = clientOf(await add({ ...BILLING, rate: 10 }))
+    const addOne = () => billing.update('billing/n', (value) => `${Number(value) + 1}`)
+    await done(Promise.all(Array.from({ length: 40 }, addOne)))
+    expect(await stored('billing/n')).toBe('40')
   })
 
   test('lets a large write pass, and names itself until the debt is paid', async () => {
