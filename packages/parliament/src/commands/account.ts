@@ -2,6 +2,7 @@ import type { Account, AccountAccess, AccountChanged, AccountList, AccountSettin
 import { withoutControls } from '@paxon/law'
 import { cleanText, listOf, ParliamentError } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
@@ -219,7 +220,7 @@ function accountLines(account: AccountList['accounts'][number]): string[] {
     })
   const more = lines.length - CLIENTS_SHOWN_MAX
   const details = [
-    ...(isRotating ? [`two secrets work, until "parliament account rotate ${name} --finish"`] : []),
+    ...(isRotating ? [`two secrets work, until "${advice('account rotate', [name], { finish: true })}"`] : []),
     ...(lines.length === 0 ? ['no client is connected'] : lines.slice(0, CLIENTS_SHOWN_MAX)),
     ...(more > 0 ? [`${more} more are shown with --json`] : []),
   ]

@@ -6,7 +6,8 @@ export const advice = (command: string, args: readonly string[] = [], flags: She
   commandLine(command, args, { ...flags, ...runningCommand.reach })
 
 /** The whole lines that messages name, such as those of the libraries, which know no flags. */
-const BARE_LINE = /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?)"/g
+const BARE_LINE =
+  /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?|account (?:list|url [\w.-]+))"/g
 
 /** Lets each of them go to the parliament that this command has reached. */
 export const withReach = (text: string): string => text.replace(BARE_LINE, (_, words: string) => `"${advice(words)}"`)

@@ -78,12 +78,15 @@ test('the life of an account with a released client leaves its secrets in no fil
   const second = await urlFrom('account', 'rotate', 'billing')
   const fresh = service({ url: second })
   expect([await old('get', 'billing/a'), await fresh('get', 'billing/a')]).toEqual([{ value: '1' }, { value: '1' }])
-  expect((await account()).stdout).toMatch(/^billing may write "billing\/" and read "cfg\/".*older secret: old worker/s)
+  const listed = (await account()).stdout
+  expect(listed).toMatch(/^billing may write "billing\/" and read "cfg\/".*older secret: old worker/s)
   expect(await account('rotate', 'billing', '--finish')).toMatchObject({
     stderr: expect.stringContaining('old worker'),
   })
   await old.program.stop()
-  await eventually('the end of the rotation', async () => (await account('rotate', 'billing', '--finish')).code === 0)
+  const [, advised = ''] = /until "parliament (.*)"/.exec(listed) ?? []
+  await eventually('the end of the rotation', async () => (await terminal.run(advised.split(' '))).code === 0)
+  expect((await terminal.run(advised.split(' '))).stderr).toContain('no rotation to finish')
   expect(await service({ url: first })('get', 'billing/a')).toMatchObject({ code: 'WRONG_SECRET' })
 
   expect((await account('set', 'billing', '--bandwidth', '1KiB')).stdout).toContain('at most 1 KiB a second')
