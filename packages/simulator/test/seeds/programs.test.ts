@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen, type Consuming } from '@paxon/citizen'
 import { KeyValueLaw } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { Attempt } from '../../../citizen/src/keys/attempt.js'
@@ -104,9 +104,13 @@ describe('a planted bug is found:', () => {
   test('consume is ready before it has read its start', async () => {
     const { consume } = Citizen.prototype
     jest.spyOn(Citizen.prototype, 'consume').mockImplementation(function (this: Citizen, ...given) {
-      const begin = () => consume.apply(this, given)
+      let real: Consuming | undefined
+      const begin = () => {
+        real = consume.apply(this, given)
+        return real
+      }
       const late = this.put('detour', '').then(begin, begin)
-      return Object.assign(late, { ready: Promise.resolve() })
+      return Object.assign(late, { ready: Promise.resolve(), end: async () => await real?.end?.() })
     })
     expect(await firstComplaint(only({ jobs: ['write', 'consume'], lifeMs: 1e9 }))).toMatch(/the consumer has skipped/)
   })
