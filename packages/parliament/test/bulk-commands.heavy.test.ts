@@ -1,5 +1,5 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
-import type { Citizen, HistoryChange } from '@paxon/citizen'
+import { Citizen, type HistoryChange, ParliamentError } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
 import { eventually } from '../../../testing/eventually.js'
@@ -170,3 +170,19 @@ test.each(Object.keys(COMMANDS) as (keyof typeof COMMANDS)[])(
   },
   120_000,
 )
+
+test('the JSON of a sync whose second decree gets no answer has the line for the first, and the keys of the second', async () => {
+  const entries = pairs('', 0, 65, 'new')
+  writeFileSync('names.json', JSON.stringify(Object.fromEntries(entries)))
+  const { transact } = Citizen.prototype
+  jest
+    .spyOn(Citizen.prototype, 'transact')
+    .mockImplementationOnce(transact)
+    .mockRejectedValueOnce(new ParliamentError('OUTCOME_UNKNOWN', 'No answer came.', 'unknown'))
+  const { code, stdout } = await runLine(`import names.json --prefix lost/ --sync --json --at ${parliament.at[0]}`)
+  process.exitCode = undefined
+  const { error, result } = JSON.parse(stdout)
+  expect([code, error.outcome, result]).toMatchObject([3, 'unknown', { ok: false, written: 64, unknown: ['lost/k64'] }])
+  expect(await runLine(result.undo.replace('parliament ', ''))).toMatchObject({ code: 0 })
+  expect((await stateOf('lost/')).size).toBe(0)
+})

@@ -13,6 +13,9 @@ const BURST_SECONDS = 2
 export const isInOneBurst = (earlier: HistoryChange | undefined, later: HistoryChange | undefined): boolean =>
   later?.who === earlier?.who && secondsOf(later) - secondsOf(earlier) < BURST_SECONDS
 
+export const continues = (earlier: HistoryChange, later: HistoryChange): boolean =>
+  earlier.operation === later.operation && isInOneBurst(earlier, later)
+
 /** Only for short differences, so each month may have 31 days. NaN without a date. */
 function secondsOf(change: HistoryChange | undefined): number {
   const [year, month = 0, day = 0, hour = 0, minute = 0, second = 0] = change?.time?.split(/[-T:Z]/).map(Number) ?? []
@@ -31,8 +34,6 @@ export async function burstBeside(
   [first, last]: readonly [HistoryChange, HistoryChange],
   { signal }: PlanOptions = {},
 ): Promise<Span> {
-  const continues = (earlier: HistoryChange, later: HistoryChange) =>
-    earlier.operation === later.operation && isInOneBurst(earlier, later)
   /** The first change of each decree, without those of consumers and of the ends of keys, which go on all the time. */
   async function* decreesAfter(after: number) {
     let decree = after

@@ -3,6 +3,7 @@ import type { Citizen } from '../citizen.js'
 import type { HistoryChange } from '../watches/history.js'
 import type { PastEntry } from '../watches/past.js'
 import type { Watched } from '../watches/watch.js'
+import { continues } from './bursts.js'
 import { joined, type Span } from './own-writes.js'
 import {
   commonPrefix,
@@ -19,6 +20,8 @@ import {
 export interface UndoPlan extends Plan {
   /** The first and the last change that it undoes; null if there is none. */
   readonly ends: readonly [HistoryChange, HistoryChange] | null
+  /** A decree between those was not given, and looks like a part of the same action. */
+  readonly hasGap: boolean
 }
 
 /** A key that the given decrees have changed. */
@@ -55,7 +58,7 @@ export async function planUndo(
 ): Promise<UndoPlan> {
   const spans = joined([decrees].flat())
   const from = spans[0]?.from ?? 1
-  const { touched, moved, ends } = await touchedBy(citizen, what, spans, signal).catch((cause: unknown) => {
+  const { touched, moved, ends, hasGap } = await touchedBy(citizen, what, spans, signal).catch((cause: unknown) => {
     if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
     const message = `Decree ${from} is older than the history or the last restore, so it cannot be undone: take the keys from a backup.`
     throw new ParliamentError('STATE_GONE', message, 'none', { cause })
@@ -79,7 +82,7 @@ export async function planUndo(
     else if (lifetime !== 'permanent') leftOut.push({ key, why: 'wasExpiring' })
     else changes.push({ key, version, before, after })
   }
-  return { changes, unchanged, leftOut, ends }
+  return { changes, unchanged, leftOut, ends, hasGap }
 }
 
 /**
@@ -101,12 +104,15 @@ async function touchedBy(
   const moved = new Map<string, ProgressKind>()
   const lastByOthers = new Map<string, number>()
   let ends: UndoPlan['ends'] = null
+  let hasGap = false
   let at = 0
   const history = citizen.history(what, { after: (spans[0]?.from ?? 1) - 1, signal })
   for await (const change of history) {
     const { decree, key, value } = change
     while (decree > (spans[at]?.to ?? decree)) at += 1
     const isGiven = decree >= (spans[at]?.from ?? Number.POSITIVE_INFINITY)
+    if (!isGiven && at < spans.length && ends !== null)
+      hasGap ||= continues(ends[1], change) && progressKind(key, value) === null
     const kind = isGiven && what.key === undefined ? progressKind(key, value) : null
     if (kind !== null) {
       moved.set(key, kind)
@@ -123,7 +129,7 @@ async function touchedBy(
   }
   const [{ to: last }, to] = [await history.reach(), spans.at(-1)?.to ?? 0]
   if (to > last) throw badRequest(`Decree ${to} has not passed: the last one is ${last}.`)
-  return { touched, moved, ends }
+  return { touched, moved, ends, hasGap }
 }
 
 /**

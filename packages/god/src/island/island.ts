@@ -631,7 +631,7 @@ class StoppedPriests {
     if (2 * this.stopped.size < this.names().length) return
     // Also those that were started at the same time and are about to end because of their STOPPED.json.
     const all = this.names().filter((each) => this.stopped.has(each) || hasStoppedFile(join(this.dir, each)))
-    const start = ['parliament', ...this.argumentsOf(name), '--resume'].map(shellWord).join(' ')
+    const start = commandLine(this.argumentsOf(name).map(shellWord).join(' '), [], { resume: true })
     this.settle(
       new ParliamentError(
         'USAGE',

@@ -102,7 +102,8 @@ export const importKeys = command({
         )
       const lineToStrip = (stripped: string) =>
         advice('import', file === null ? [] : [file], {
-          ...{ 'strip-prefix': stripped, prefix, format, separator, document: document?.join(',') ?? null },
+          'strip-prefix': stripPrefix + stripped,
+          ...{ prefix, format, separator, document: document?.join(',') ?? null },
           ...{ sync: true, yes: values.yes, 'dry-run': values['dry-run'], json },
         })
       const wish = {
@@ -112,7 +113,8 @@ export const importKeys = command({
         isDryRun: values['dry-run'],
         isConfirmed: values.yes,
         json,
-        lineToStrip: stripPrefix === '' && (isExport || isDoubled) ? lineToStrip : null,
+        lineToStrip: isExport || isDoubled ? lineToStrip : null,
+        isStripped: stripPrefix !== '',
       }
       return await asCitizen(values, (citizen, signal, onServed) => sync(citizen, wish, signal, onServed))
     }

@@ -38,9 +38,12 @@ export const undo = command({
     const decrees = decreesFrom(values, topic)
     return await asCitizen(values, async (citizen, signal, onServed) => {
       const plan = await planUndo(citizen, topic, decrees, { signal }).catch((error: unknown) => {
-        if (!(values.all && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
-        const instead = 'In place of --all, give each of your prefixes with --prefix, one after the other.'
-        throw new ParliamentError(error.code, `${error.message} ${instead}`, 'none', { cause: error })
+        if (!(topic.key === undefined && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
+        // An import without --prefix prints a line for what all its keys begin with.
+        const instead = 'If the keys have several of your prefixes, give each with --prefix, one after the other.'
+        throw new ParliamentError(error.code, `${error.message.replace(/\.?$/, '.')} ${instead}`, 'none', {
+          cause: error,
+        })
       })
       onServed()
       if (plan.changes.length + plan.unchanged.length + plan.leftOut.length === 0) throw noChange(topic)
@@ -86,10 +89,10 @@ function spansFrom(text: string): Span[] {
 }
 
 /** Whoever gives one decree of an import would otherwise take the part that comes back for the whole. */
-async function noteBurst(citizen: Citizen, topic: Watched, { ends, changes }: UndoPlan, signal: AbortSignal) {
+async function noteBurst(citizen: Citizen, topic: Watched, { ends, hasGap, changes }: UndoPlan, signal: AbortSignal) {
   if (topic.key !== undefined || ends === null || changes.length === 0) return
   const { from, to } = await burstBeside(citizen, topic, ends, { signal })
-  if (from < ends[0].decree || to > ends[1].decree)
+  if (hasGap || from < ends[0].decree || to > ends[1].decree)
     printNote(
       `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. If no command has printed this line, see whether the others belong to it: ${historyLine(topic, from - 1)}`,
     )

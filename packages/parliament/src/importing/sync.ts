@@ -13,8 +13,10 @@ export interface Sync {
   /** `--yes` */
   readonly isConfirmed: boolean
   readonly json: boolean
-  /** Gives the same command with `--strip-prefix`. Null unless the keys of the input may still have their old prefix. */
+  /** Gives the line that also strips this text. Null unless the keys of the input may still have their old prefix. */
   readonly lineToStrip: ((stripped: string) => string) | null
+  /** It has a `--strip-prefix` already. */
+  readonly isStripped: boolean
 }
 
 /** Whether a prefix covers only what lies below it: `app` would also cover `apple/`. */
@@ -59,13 +61,16 @@ function firstDiffering(first: Plan, second: Plan, entries: Sync['entries']): st
 }
 
 /** An export has whole keys. Below another prefix they replace every key by one that no program reads. */
-function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip }: Sync): string | null {
+function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip, isStripped }: Sync): string | null {
   const present = changes.filter(({ before }) => before !== null)
   if (lineToStrip === null || unchanged.length > 0 || present.length === 0) return null
   if (present.some(({ after }) => after !== null)) return null
   const [first = ''] = entries.keys()
   const names = Array.from(entries.keys(), (key) => key.slice(prefix.length))
-  const stripped = oldPrefixOf(names, prefix, new Set(present.map(({ key }) => key.slice(prefix.length))))
+  const presentNames = new Set(present.map(({ key }) => key.slice(prefix.length)))
+  const stripped = oldPrefixOf(names, prefix, presentNames)
+  // A --strip-prefix counts as too short, as without its last slash, only if a longer one keeps a key.
+  if (isStripped && !names.some((name) => presentNames.has(name.slice(stripped?.length)))) return null
   const what = `it would delete every key under ${quoted(prefix)}, and write keys such as ${quoted(first)}. If that is meant, delete the old keys first`
   return stripped === undefined
     ? `${what}. Otherwise export only the keys with one prefix, and name that with --strip-prefix`

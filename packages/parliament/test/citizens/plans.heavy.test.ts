@@ -105,6 +105,7 @@ test.each([
       isConfirmed: false,
       json: true,
       lineToStrip: null,
+      isStripped: false,
     }
     expect(await sync(citizen, wish, new AbortController().signal, () => {})).toBe(exit)
     process.exitCode = undefined

@@ -84,6 +84,22 @@ test('--sync is hard to misuse', async () => {
   expect(await deploy('safe.', 'a: {b: 1}', '--separator', '.')).toMatchObject({ code: 0 })
 })
 
+test('a deploy of profiles needs their numbers, in the order of the file', async () => {
+  const profile = (name: string) => `#---\nspring.profiles=${name}\ndb=${name}\n`
+  writeFileSync(terminal.path('app.properties'), `time=5\ndb=none\n${profile('dev')}fake=true\n${profile('prod')}`)
+  const run = (...flags: string[]) => terminal.run(['import', 'app.properties', '--prefix', 'db/', '--sync', ...flags])
+  for (const flags of [[], ['--document', '3,1']])
+    expect(await run(...flags)).toMatchObject({ code: 2, stderr: expect.stringContaining('1,3') })
+  expect(await run('--document', '1,3')).toMatchObject({ code: 0, stderr: expect.stringContaining('document 2 of') })
+  expect(await keysUnder('db/')).toEqual({ time: '5', db: 'prod', 'spring.profiles': 'prod' })
+})
+
+test('a deploy without keys names the line that deletes all', async () => {
+  await citizen.put('no keys/a', '1')
+  expect(await paste((await deploy('no keys/', '{}')).stderr, 'under the prefix: ')).toMatchObject({ code: 0 })
+  expect(await keysUnder('no keys/')).toEqual({})
+})
+
 test('a deploy is no success while a key of its file is going to expire', async () => {
   await citizen.put('brief/log', 'debug', { ttlMs: 600_000 })
   for (const code of [3, 1])
@@ -162,6 +178,19 @@ test.each([
   expect(await keysUnder(prefix)).toEqual({ 'db/host': 'new', 'db/mailer': before['db/mailer'] })
 })
 
+test('a --strip-prefix that is too short is refused, and one that fits may replace every key', async () => {
+  await citizen.put('short/db/host', 'old')
+  const input = '{"key":"staging/db/host","value":"new","version":1}'
+  const run = (input: string, stripped: string) =>
+    terminal.run(['import', '--strip-prefix', stripped, '--prefix', 'short/', '--sync', '--yes'], { input })
+  const { code, stderr } = await run(input, 'staging')
+  expect([code, await keysUnder('short/')]).toEqual([2, { 'db/host': 'old' }])
+  expect(await paste(stderr, 'input to: ', input)).toMatchObject({ code: 0 })
+  expect(await keysUnder('short/')).toEqual({ 'db/host': 'new' })
+  expect(await run(input.replace('db/', 'mail/'), 'staging/')).toMatchObject({ code: 0 })
+  expect(await keysUnder('short/')).toEqual({ 'mail/host': 'new' })
+})
+
 test('--strip-prefix refuses a key without it, and a setting with the name of a cursor is no success', async () => {
   expect(await deploy('strip/', '{a/b: 1, c: 2}', '--strip-prefix', 'a/')).toMatchObject({
     code: 2,
@@ -196,6 +225,41 @@ test('undo of one decree of an import says that there are more, and a list may c
   writeFileSync(terminal.path('decrees.txt'), `\uFEFF${decree - 1}\r\n${decree - 2}, ${decree}\r\n`)
   expect(await terminal.run(['undo', 'burst/', '--prefix', '--decrees-file', 'decrees.txt'])).toMatchObject({ code: 0 })
   expect(await keysUnder('burst/')).toEqual({})
+})
+
+test('undo of only the first and the last decree of an import says that there are more between them', async () => {
+  const { decree: last } = await citizen.putAll(['a', 'b', 'c'].map((name) => [`gap/${name}`, '']))
+  const notesFor = async (decrees: string) =>
+    (await terminal.run(['undo', 'gap/', '--prefix', '--decrees', decrees, '--dry-run'])).stderr
+  expect(await notesFor(`${last - 2},${last}`)).toContain(`decrees ${last - 2} to ${last} `)
+  expect(await notesFor(`${last - 2}-${last}`)).not.toContain('succession')
+})
+
+test('a team whose line covers more than its prefixes is told to undo each of them', async () => {
+  const own = new Terminal()
+  try {
+    writeFileSync(own.path('secret'), 'open-sesame-for-everybody')
+    await own.start(['up', '--priests', '1', '--port', '0', '--secret-file', 'secret']).line('ready')
+    const add = ['account', 'add', 'team', '--write', 'shop/,search/,orders/', '--secret-file', 'secret']
+    const env = { PARLIAMENT_URL: (await own.run(add)).stdout.trim() }
+    for (const [other, topic] of [
+      ['orders/', '--all'],
+      ['search/', 's --prefix'],
+    ] as const) {
+      writeFileSync(own.path('keys.json'), JSON.stringify({ 'shop/a': '1', [`${other}a`]: '1' }))
+      const { stderr } = await own.run(['import', 'keys.json'], { env })
+      const line = /to undo it: parliament (.*)/.exec(stderr)?.[1] ?? ''
+      const undo = (instead: string) => own.run(line.replace(topic, instead).split(' '), { env })
+      expect(await undo(topic)).toMatchObject({ code: 1, stderr: expect.stringContaining('one after the other') })
+      for (const prefix of ['shop/', other])
+        expect(await undo(`${prefix} --prefix`)).toMatchObject({
+          code: 0,
+          stdout: expect.stringContaining(`delete\t${prefix}a`),
+        })
+    }
+  } finally {
+    await own.clear()
+  }
 })
 
 test('lines of advice go to the parliament that was reached, and not to that of the current folder', async () => {
