@@ -410,9 +410,10 @@ export class Citizen {
    * more than 125 reads and writes, more than a decree, or three times in a row twice `deadlineMs`; others as
    * {@link lead}. It also rejects with what `onGap` throws, or `handle` for one change, except for a `ParliamentError`
    * that may heal. The cursor then stays before that change, and `onError` or a warning says how to skip it.
-   * @example await citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
+   * @example const consuming = citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
    *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
-   * }, { signal: AbortSignal.timeout(1_000) })
+   * })
+   * await consuming.end?.()
    */
   consume(
     name: string,

@@ -172,6 +172,13 @@ export function decode<T extends LawAnswer>(
   return answer as Exclude<T, Refusal>
 }
 
+/** The memory limit for which the law has refused a write. That of the whole store has the empty prefix. */
+export function limitNamedIn({ message }: ParliamentError): { readonly prefix: string; readonly bytes: number } | null {
+  const [, prefix = '""', bytes] =
+    /(?:with the prefix (".*") )?may take (\d+) bytes of memory, [^"]*$/s.exec(message) ?? []
+  return bytes === undefined ? null : { prefix: JSON.parse(prefix), bytes: Number(bytes) }
+}
+
 function readOrExplain<T>(read: (bytes: Uint8Array) => T, bytes: Uint8Array, outcome: Outcome): T {
   try {
     return read(bytes)

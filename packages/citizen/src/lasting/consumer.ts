@@ -148,7 +148,7 @@ export class Consumer {
       await transaction.begin(this.#stored.text, this.#conflict?.keys)
       await transaction.run(handler, changes.length === 1)
       job.committed = run
-      await transaction.commit()
+      await transaction.commit(changes.length > 1)
       this.#note(text, progress)
       backlog.drop(batch.events, progress.count)
       if (load !== null) this.#passed(first, batch, load, tx.excess ?? tx.wrongValue)

@@ -1,4 +1,6 @@
+import { attachedBytes } from '@paxon/law'
 import { badRequest, mayHeal, ParliamentError, quoted, withTrouble } from '@paxon/wire'
+import { limitNamedIn } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { abortedError, lockLostError } from '../errors.js'
 import { wereTrueTogether } from '../keys/atomically.js'
@@ -120,8 +122,11 @@ export class CursorTransaction {
         )
   }
 
-  /** Sends the same transaction for as long as the lock is held and the error may heal. */
-  async commit(): Promise<void> {
+  /**
+   * Sends the same transaction for as long as the lock is held and the error may heal.
+   * @param isDivisible whether its changes could also be handled in smaller batches
+   */
+  async commit(isDivisible = false): Promise<void> {
     const term = this.#term
     const { parts, order, limits } = term
     const pauseAfter = (error: ParliamentError) => {
@@ -133,7 +138,13 @@ export class CursorTransaction {
       this.#leaveTurn()
       return lastingPauseMs(term.failures++, parts.chance())
     }
-    const obstacle = await repeating(parts.clock, () => this.#send(), pauseAfter, limits.signal).catch((error) =>
+    const send = () =>
+      this.#send().catch((error: ParliamentError) =>
+        isDivisible && this.#mayNeverFit(error)
+          ? new ParliamentError('TOO_LARGE', error.message, 'none', { cause: error })
+          : Promise.reject(error),
+      )
+    const obstacle = await repeating(parts.clock, send, pauseAfter, limits.signal).catch((error) =>
       mayHeal(error, true) ? Promise.reject(error) : this.#blame(error),
     )
     if (obstacle !== null) throw obstacle
@@ -168,6 +179,14 @@ export class CursorTransaction {
     }
     if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
+  }
+
+  /** Whether its puts alone would take over half of the limit that has refused them. */
+  #mayNeverFit(error: ParliamentError): boolean {
+    const limit = limitNamedIn(error)
+    if (limit === null) return false
+    const puts = [...this.tx.writes].filter(([key]) => key.startsWith(limit.prefix))
+    return 2 * puts.reduce((bytes, [, put]) => bytes + attachedBytes(put?.value ?? null), 0) > limit.bytes
   }
 
   /** Reads that never were true together may be the cause of any error, so that is a conflict. */

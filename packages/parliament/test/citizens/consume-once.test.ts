@@ -95,6 +95,22 @@ describe('the handler runs again, and onError hears why,', () => {
     await soon(updating)
   })
 
+  test('in smaller batches, if waiting cannot make room for the whole one', async () => {
+    const { island, bob, soon, consume, errors, onError, read } = await withMailer(0)
+    await soon(bob.limitPrefix('jobs/', 65_536))
+    await soon(bob.transact(inOneDecree(orders(8))))
+    const handle: Handle = (changes, tx) => {
+      for (const { key } of changes) tx.put(`jobs/${key}`, 'x'.repeat(10_000))
+      return count(changes, tx)
+    }
+    void consume(handle, { onError })
+    for (let round = 0; round < 20 && (await read('count')) !== '8'; round++) {
+      await island.pass(200)
+      await soon(bob.deletePrefix('jobs/'))
+    }
+    expect([await read('count'), errors[0]?.code]).toEqual(['8', 'TOO_LARGE'])
+  })
+
   test('only once after its lock was freed', async () => {
     const { bob, consume, send, mails, errors, onError, comesTo } = await withMailer(1)
     const handle: Handle = async (changes, tx) => {
