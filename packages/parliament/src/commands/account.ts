@@ -1,6 +1,6 @@
 import type { Account, AccountAccess, AccountChanged, AccountList, AccountSettings, Accounts } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { cleanText, listOf, ParliamentError } from '@paxon/wire'
+import { cleanText, ParliamentError } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
@@ -16,7 +16,11 @@ const prefixes = (what: string): Setting<readonly string[] | null> => ({
   default: null,
   isFlagOnly: true,
   read: (texts) => {
-    const given = texts.flatMap((text) => (listOf(text).length === 0 ? [''] : listOf(text)))
+    const given = texts.flatMap((text) => {
+      // Other lists are split at spaces too, but the part of a prefix before a space would reach more keys.
+      const parts = cleanText(text).split(',').map(cleanText).filter(Boolean)
+      return parts.length === 0 ? [''] : parts
+    })
     if (given.includes('')) throw new RangeError(`it is empty: see whether a variable is not set, or write '*' or none`)
     if (given.some((prefix) => prefix !== '*' && prefix.endsWith('*')))
       throw new RangeError('a prefix is no pattern, so leave out the * at its end')
