@@ -96,6 +96,10 @@ export function decreeJsonString(decree: Uint8Array, law: string): string {
   return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${decodeUtf8(body)}}`
 }
 
+/** Whether a messagebook has the bytes of a decree, and not its JSON. Those of an account would show its salts. */
+export const isBytesInBook = (decree: Uint8Array, law: string): boolean =>
+  law !== KEY_VALUE && decree.length > 0 && decodeEnvelope(decree)?.kind !== 'account'
+
 /** A decree as a short text, such as `put KEY VALUE`, or `b64 …` where there is no better form. */
 export const decreeText = (decree: Uint8Array, law: string): string => decreeJsonText(decreeJson(decree, law))
 

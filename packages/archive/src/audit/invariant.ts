@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { decreeJsonString, KeyValueLaw } from '@paxon/law'
+import { decreeJsonString, isBytesInBook } from '@paxon/law'
 import type { HeldDecree } from '@paxon/ledger'
 import {
   type BallotOnRecord,
@@ -211,7 +211,7 @@ function comparableDecrees(of: InvariantOnRecord, form: 'whole' | 'digest' | nul
 }
 
 function wholeInBook(bytes: Decree, law: string): BookDecree {
-  if (law === KeyValueLaw.NAME || bytes.length === 0) return JSON.parse(decreeJsonString(bytes, law))
+  if (!isBytesInBook(bytes, law)) return JSON.parse(decreeJsonString(bytes, law))
   return { b64: Buffer.from(bytes).toString('base64') }
 }
 

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { decreeJsonString, KeyValueLaw, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from '@paxon/law'
+import { decreeJsonString, isBytesInBook, KeyValueLaw, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from '@paxon/law'
 import type { Decree, Run } from '@paxon/synod'
 
 /** How decrees are written in a messagebook: whole, or as the SHA-256 of their bytes. */
@@ -42,7 +42,7 @@ export class DecreeTexts {
 
   ofDecree(decree: Decree): string {
     if (this.form === 'digest') return `"${hash('sha256', decree)}"`
-    if (this.law === KeyValueLaw.NAME || decree.length === 0) return decreeJsonString(decree, this.law)
+    if (!isBytesInBook(decree, this.law)) return decreeJsonString(decree, this.law)
     return `{"b64":"${Buffer.from(decree.buffer, decree.byteOffset, decree.length).toString('base64')}"}`
   }
 }

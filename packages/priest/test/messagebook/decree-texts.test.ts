@@ -44,6 +44,15 @@ test('the text of a run is made once, and forgotten after 4 MiB of others', () =
   expect(texts.ofRun(run)).not.toBe(text)
 })
 
+test('the salt of an account is left out, also with a law of your own', () => {
+  const terms = { read: [], write: [''], rate: null, bandwidth: null, salts: ['ab'.repeat(32)] }
+  const decrees = [encodeEnvelope({ kind: 'account', after: 5, name: 'billing', terms }), put('v')]
+  expect(pairs(new DecreeTexts('whole', 'bank'), { from: 7, decrees })).toMatchObject([
+    [7, { body: { op: 'account', name: 'billing', terms: { salts: 1 } } }],
+    [8, { b64: expect.any(String) }],
+  ])
+})
+
 test('digests are the SHA-256 of the exact bytes, in hex', () => {
   const decrees = [put('v'), put('v'.repeat(100_000)), OLIVE_DAY]
   expect(pairs(new DecreeTexts('digest', KeyValueLaw.NAME), { from: 7, decrees })).toEqual(
