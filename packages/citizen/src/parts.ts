@@ -46,7 +46,7 @@ export interface Parts {
   readonly chance: () => number
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
-  /** That which the program has given, also if a priest in its own process needs none. */
+  /** That which it proves. Null also at a priest in its own process, which asks for no proof. */
   readonly secret: Secret | null
 }
 

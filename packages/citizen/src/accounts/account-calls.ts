@@ -71,7 +71,7 @@ class AccountCall {
     if (parts.secret === null)
       throw new ParliamentError(
         'USAGE',
-        "Accounts need the parliament's main secret, since their secrets are derived from it. Give it, or start the priests with one if they have none.",
+        "Accounts need the parliament's main secret, since their secrets are derived from it. Give it with the addresses of the priests, since a priest in the same program checks no secret. If they have none, start them with one.",
       )
     this.#parts = parts
     this.#options = options

@@ -1,5 +1,14 @@
 import { type AccountSettings, askClients, type Citizen, type CitizenOptions } from '@paxon/citizen'
-import { ACCOUNTS_MAX, defineLaw, endBody, getQuestion, putBody, renewQuestion, unlockBody } from '@paxon/law'
+import {
+  ACCOUNTS_MAX,
+  defineLaw,
+  endBody,
+  getQuestion,
+  KeyValueLaw,
+  putBody,
+  renewQuestion,
+  unlockBody,
+} from '@paxon/law'
 import { readUrl } from '@paxon/wire'
 import { failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, rightsOf, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
@@ -176,6 +185,9 @@ describe('changes', () => {
     for (const [call, why] of refusals) expect(await failed(call)).toEqual(said('BAD_REQUEST', 'none', why))
     const withoutSecret = island.as('', island.follower, { secret: undefined })
     expect(await failed(withoutSecret.accounts.add('shop', BILLING))).toEqual(said('USAGE', 'none', /main secret/))
+    // Nothing would prove that this is the secret from which the priests derive theirs.
+    const inProcess = island.as('shared', island.follower, { at: island.follower.priest })
+    expect(await failed(inProcess.accounts.add('shop', BILLING))).toEqual(said('USAGE', 'none', /addresses/))
   })
 
   test('the largest accounts are added at the same time up to their limit, and listed', async () => {
@@ -324,6 +336,82 @@ describe.each<[string, () => Promise<unknown>]>([
     await done(takeAway())
     await done(first.release())
     expect(await done(admin.acquire('jobs/lock', { waitMs: 2_300 }))).not.toBeNull()
+  })
+})
+
+describe('while a law is rebuilt', () => {
+  let rebuilt: Host
+  let twisted: Host | null
+  beforeEach(async () => {
+    twisted = null
+    await found({}, (name) => {
+      const law = new KeyValueLaw()
+      const apply = law.apply.bind(law)
+      law.apply = (...decree) => (twisted?.name === name ? Uint8Array.of(...apply(...decree), 32) : apply(...decree))
+      return { law }
+    })
+    rebuilt = island.follower
+  })
+
+  /** The law is put back to its first state, and stays there while its disk is slow. */
+  async function beginRebuild(): Promise<void> {
+    twisted = rebuilt
+    const { decree } = await done(admin.put('filler', '1'))
+    await island.until(() => rebuilt.status.applied >= decree)
+    twisted = null
+    stall(rebuilt)
+    await island.until(() => rebuilt.status.law?.state === 'rebuilding')
+  }
+
+  async function endRebuild(): Promise<void> {
+    expect(rebuilt.status.law?.state).toBe('rebuilding')
+    rebuilt.syncMs = () => 1
+    await island.until(() => rebuilt.status.law?.state === 'good', 30_000)
+  }
+
+  test('an account that was removed before does not come back', async () => {
+    const old = await add()
+    await done(admin.accounts.remove('billing'))
+    await beginRebuild()
+    const read = () => failed(clientOf(old, rebuilt).get('jobs/a', { ...SOON, level: 'local' }))
+    expect(await read()).toEqual(said('WRONG_SECRET', 'none'))
+    await endRebuild()
+    expect(await read()).toEqual(said('WRONG_SECRET', 'none'))
+  })
+
+  test('a removal holds at once for writes, and a watch gets no later change', async () => {
+    const billing = clientOf(await add(), rebuilt)
+    await done(billing.put('jobs/a', 'before'))
+    const events: unknown[] = []
+    const watching = (async () => {
+      for await (const event of billing.watch({ prefix: 'jobs/' })) events.push(event)
+    })().catch((error) => error.code)
+    await island.until(() => events.length > 0)
+    await beginRebuild()
+    await done(admin.accounts.remove('billing'))
+    await done(admin.put('jobs/a', 'later'))
+    await failed(billing.put('jobs/a', 'removed', SOON))
+    await endRebuild()
+    expect([await done(watching, 30_000), await stored('jobs/a')]).toEqual(['WRONG_SECRET', 'later'])
+    expect(JSON.stringify(events)).not.toContain('later')
+  })
+
+  test('a lease outside of the narrowed prefixes is not renewed, and the others are', async () => {
+    const added = await add()
+    const holders = [clientOf(added, rebuilt), clientOf(added, rebuilt)]
+    await done(
+      Promise.all(['billing/lock', 'jobs/lock'].map((lock, at) => holders[at]?.acquire(lock, { ttlMs: 60_000 }))),
+    )
+    const leases = [await leaseOf('billing/lock'), await leaseOf('jobs/lock')]
+    await done(admin.accounts.set('billing', { write: ['billing/'] }))
+    await beginRebuild()
+    const { answer } = await done(clientOf(added, rebuilt).inquire(renewQuestion(leases)))
+    expect(
+      Buffer.from(answer)
+        .toString()
+        .match(/\w+\/lock/g),
+    ).toEqual(['billing/lock'])
+    await endRebuild()
   })
 })
 

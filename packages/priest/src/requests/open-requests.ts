@@ -34,6 +34,7 @@ export interface RequestOptions {
     | 'inFormOfLevel'
     | 'levelOf'
     | 'effectOf'
+    | 'narrowed'
     | 'needsPreparing'
     | 'namesTtl'
     | 'prepare'

@@ -175,9 +175,22 @@ export class Reads {
     if (request === undefined) return
     invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
     if (request.effect !== null && this.failIfStale(request)) return
+    if (request.effect !== null) this.narrowRenewal(request)
     // The effect was possible when the round began, but another ballot or a decree may have come between.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)
     if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
+  }
+
+  /** The priest of an account's citizen cannot tell what a lease has while its law is rebuilt, so this looks again. */
+  private narrowRenewal(request: PendingRequest): void {
+    const { law, store } = this.options
+    const { message: asked, stamp } = request
+    const account = stamp === undefined ? undefined : law.accounts.withVersion(stamp)
+    if (account === undefined || store === null || asked.type !== 'inquiry') return
+    const body = store.narrowed(asked.body, account)
+    if (body === null) return
+    request.message = { ...asked, body }
+    request.effect = store.effectOf(request.message, request.owner)
   }
 
   /** The law has applied this decree. */

@@ -4,7 +4,8 @@ import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
 /*
  * A lease outlasts the request that began it, so it may have locks and keys under a prefix that its entry has lost
- * since. The priest of the citizen looks that up in its own law, because it alone decides on the citizen's rights.
+ * since. The priest of the citizen looks that up in its own law, because it alone knows the rights of an entry.
+ * For an account the president does so too.
  */
 
 type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
@@ -19,7 +20,11 @@ const RELEASE_BYTES_MAX = 1_100
  * answer says that they have ended, which clients of all releases understand. A refusal would hit the other leases too.
  * @returns null if the question stays as it is
  */
-export function withoutForbiddenLeases(question: Uint8Array, rights: Rights, law: OwnLeases): Uint8Array | null {
+export function withoutForbiddenLeases(
+  question: Uint8Array,
+  rights: Pick<Rights, 'name' | 'write'>,
+  law: OwnLeases,
+): Uint8Array | null {
   const read = isRenewal(question) ? readQuestion(question) : ''
   if (typeof read === 'string' || !('renew' in read)) return null
   const isForbidden = (lease: number) => law.hasLease(lease, rights.name) && !law.isLeaseWithin(lease, rights.write)

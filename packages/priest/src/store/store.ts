@@ -86,7 +86,7 @@ export class Store {
   }
 
   /** The part of a question that these rights allow; null if they allow all of it. */
-  narrowed(question: Uint8Array, rights: Rights): Uint8Array | null {
+  narrowed(question: Uint8Array, rights: Pick<Rights, 'name' | 'write'>): Uint8Array | null {
     return this.leases && withoutForbiddenLeases(question, rights, this.law)
   }
 

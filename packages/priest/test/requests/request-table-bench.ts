@@ -112,6 +112,7 @@ export class Bench {
         namesTtl: () => false,
         bodyRule: undefined,
         freedBy: () => null,
+        narrowed: () => null,
         prepare: () => this.hasSwept,
         copies: this.copies,
       },
