@@ -1,6 +1,7 @@
 import { getQuestion, putBody } from '@paxon/law'
 import { drawer, type Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
+import { TestGod } from '../../../../testing/priest/test-god.js'
 
 const THREE = ['alpha', 'beta', 'gamma']
 const FIVE = [...THREE, 'delta', 'epsilon']
@@ -12,8 +13,8 @@ function slowDown(hosts: readonly Host[], ms: number): void {
 }
 
 /** @param turn rotates the followers, of which the first has the citizen */
-async function parliament(names: readonly string[], turn = 0) {
-  const island = await Island.founded(...names)
+async function parliament(names: readonly string[], turn = 0, founding = Island.founded(...names)) {
+  const island = await founding
   const { president } = island
   const followers = names.filter((name) => name !== president.name).map((name) => island.host(name))
   const others = [...followers.slice(turn), ...followers.slice(0, turn)]
@@ -138,3 +139,28 @@ test.each(['dead', 'cut off from all'])(
     expect([island.president.name, ballots()]).toEqual([president.name, before])
   },
 )
+
+test('a candidate waits for a slow priest that needs five syncs for its first vote, as when it begins a page', async () => {
+  // With α = 1 it presides only once the decree that it has taken over has passed.
+  const island = new Island(...THREE)
+  new TestGod(island, island.names, null, 1)
+  for (const name of THREE) void island.host(name).start()
+  const founding = island.until(() => THREE.every((name) => island.host(name).status.president !== null))
+  const { president, others, write, ballots } = await parliament(
+    THREE,
+    0,
+    founding.then(() => island),
+  )
+  const [quick, slow] = others as [Host, Host]
+  slow.syncMs = () => 400
+  for (let n = 0; n < 3; n++) await write().then(() => island.pass(1_000))
+  // Only the quick priest votes for the last decree, so the next president has to take it over.
+  island.hub.cut(president.name, slow.name)
+  president.syncMs = () => 1_000
+  const [before, written] = [ballots(), write()]
+  await new Promise<void>((done) => island.clock.after(50, done))
+  president.kill()
+  slow.syncMs = () => (quick.log.at(-1)?.startsWith('quorum:') ? 5 * 400 : 400)
+  await written
+  expect([ballots() - before, island.president.name]).toEqual([1, quick.name])
+})

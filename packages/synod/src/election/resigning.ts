@@ -61,8 +61,9 @@ export interface Standing {
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
   const { canBeRelieved, usualSyncMs, paceMs, othersPaceMs } = standing
-  const isStuck = waitedMs >= patienceMs(electionMs, paceMs)
-  if (presidedMs === null) return isStuck ? 'its ballot was not answered' : null
+  // A slow priest may have to write the decrees that it lacks, and begin a page, before its first vote. The next
+  // candidate would need the same disk for as many syncs again.
+  if (presidedMs === null) return waitedMs >= patienceMs(electionMs, 2 * paceMs) ? 'its ballot was not answered' : null
   // A new president has heard from the others only after an election time.
   const isSettled = presidedMs >= electionMs
   // An election costs the others two syncs. A disk that is usually as slow as theirs gets twice that, for its outliers.
@@ -70,7 +71,7 @@ export function whyResign(standing: Standing): ResignReason | null {
     isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
-  if (isStuck) return 'decrees are under way and none passes'
+  if (waitedMs >= patienceMs(electionMs, paceMs)) return 'decrees are under way and none passes'
   // A follower may reach good disks that this priest is cut off from. If none does, a short wait would depose each
   // president before a slow disk has voted, and nothing would pass.
   const givesWay = canBeRelieved && blockedMs >= 2 * Math.max(electionMs, othersPaceMs)

@@ -22,7 +22,7 @@ const ALONE = 'no majority answers its beats'
 
 test.each<[Partial<Standing>, keyof Standing, number, string]>([
   [{ presidedMs: null }, 'waitedMs', 600, UNANSWERED],
-  [{ presidedMs: null, hasMajority: false, paceMs: 400 }, 'waitedMs', 1_800, UNANSWERED],
+  [{ presidedMs: null, hasMajority: false, paceMs: 400 }, 'waitedMs', 3_000, UNANSWERED],
   [{}, 'waitedMs', 600, STUCK],
   [{ electionMs: 1_200 }, 'waitedMs', 1_200, STUCK],
   [{ paceMs: 400 }, 'waitedMs', 1_800, STUCK],
