@@ -131,7 +131,7 @@ test('changed bytes are refused and change nothing, or mean what their JSON mean
       body = Buffer.concat([body.subarray(0, at), Buffer.from(added), body.subarray(at + removed)])
     }
     const [law, other] = [lawAt(ATTACHED_LEVEL), lawAt(ATTACHED_LEVEL)]
-    const [answer, read] = [law.apply(body, 1), readOperation(body)]
+    const [answer, read] = [law.apply(body, 1), readOperation(body, ATTACHED_LEVEL)]
     counts[typeof read === 'string' ? 'refused' : 'read'] += 1
     if (typeof read === 'string') expect(parseAttached(answer)).toEqual({ refused: read })
     else same(asPlainJson(answer), other.apply(asPlainJson(body), 1))

@@ -43,7 +43,7 @@ async function firstComplaint(wanted = /./): Promise<string | null> {
 
 test('a parliament whose roll changes again and again is clean', async () => {
   let changes = 0
-  for (const seed of SEEDS.slice(0, 2)) {
+  for (const seed of SEEDS.slice(0, 3)) {
     const outcome = await simulate({ seed, changePlan: withManyChanges })
     if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
     changes += outcome.rollChanges
