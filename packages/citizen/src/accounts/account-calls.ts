@@ -108,7 +108,8 @@ class AccountCall {
       const old = termsIn(table, name)
       return { ...old, salts: [...old.salts, salt].slice(0, 2) }
     })
-    return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)) }
+    const wasRotating = !terms.salts.includes(salt)
+    return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)), wasRotating }
   }
 
   async finishRotation(name: string, force: boolean) {

@@ -95,8 +95,14 @@ export interface Accounts {
     settings: AccountSettings,
     options?: CallOptions,
   ): Promise<AccountChanged & { readonly isNarrowed: boolean }>
-  /** Gives an account a second secret. Until the rotation is finished, each call gives the same one. */
-  rotate(name: string, options?: CallOptions): Promise<AccountChanged & AccountAccess>
+  /**
+   * Gives an account a second secret. Until the rotation is finished, each call gives the same one.
+   * @returns `wasRotating` says that an earlier call has made this secret
+   */
+  rotate(
+    name: string,
+    options?: CallOptions,
+  ): Promise<AccountChanged & AccountAccess & { readonly wasRotating: boolean }>
   /**
    * Ends the older secret. Once it resolves, no later call can use that.
    * @throws ParliamentError `BAD_REQUEST` if the account has only one, or if a client is connected with the older one

@@ -1,6 +1,6 @@
 import type { Account, AccountAccess, AccountChanged, AccountList, AccountSettings, Accounts } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { cleanText, ParliamentError } from '@paxon/wire'
+import { cleanText, ParliamentError, quoted } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
@@ -103,7 +103,14 @@ const rotate = command({
   run: async ({ values, args: { name = '' }, json }) => {
     const { finish, force } = values
     if (force && !finish) throw new ParliamentError('USAGE', '--force ends the older secret: give it with --finish')
-    if (!finish) return printUrl(json, await withAccounts(values, (all, signal) => all.rotate(name, { signal })))
+    if (!finish) {
+      const rotated = await withAccounts(values, (all, signal) => all.rotate(name, { signal }))
+      if (rotated.wasRotating)
+        printNote(
+          'a rotation is under way, so this URL is not new. If it has leaked, finish that rotation and begin another',
+        )
+      return printUrl(json, rotated)
+    }
     const finished = await withAccounts(values, (all, signal) => all.finishRotation(name, { force, signal }))
     return printChange(json, finished, `the older secret of ${name} has ended`)
   },
@@ -162,6 +169,10 @@ const withAccounts = <T>(
 ): Promise<T> => asCitizen({ ...values, knowsSecret: true }, (citizen, signal) => act(citizen.accounts, signal))
 
 function settingsFrom({ read, write, rate, bandwidth }: Values<typeof settings>): AccountSettings {
+  for (const prefix of [...(read ?? []), ...(write ?? [])].filter((each) => /[\p{L}\p{N}]$/u.test(each)))
+    printNote(
+      `the prefix ${quoted(prefix)} also covers keys such as ${quoted(`${prefix}-old/a`)}: a folder ends with /`,
+    )
   const limitOf = (given: number | 'none' | null) => (given === 'none' ? null : (given ?? undefined))
   return { read: read ?? undefined, write: write ?? undefined, rate: limitOf(rate), bandwidth: limitOf(bandwidth) }
 }

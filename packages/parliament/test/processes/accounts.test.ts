@@ -76,6 +76,10 @@ test('the life of an account with a released client leaves its secrets in no fil
   expect(await old('put', 'cfg/a', '1')).toMatchObject({ code: 'FORBIDDEN' })
 
   const second = await urlFrom('account', 'rotate', 'billing')
+  expect(await account('rotate', 'billing')).toMatchObject({
+    stdout: `${second}\n`,
+    stderr: expect.stringContaining('not new'),
+  })
   const fresh = service({ url: second })
   expect([await old('get', 'billing/a'), await fresh('get', 'billing/a')]).toEqual([{ value: '1' }, { value: '1' }])
   const listed = (await account()).stdout
@@ -93,7 +97,7 @@ test('the life of an account with a released client leaves its secrets in no fil
   expect(await fresh('put', 'billing/a', 'x'.repeat(500_000))).toEqual({})
   const limited = await fresh('put', 'billing/a', '2', SOON)
   expect(limited).toEqual({ code: 'OVERLOADED', message: expect.stringContaining('1024 bytes') })
-  await account('set', 'billing', '--bandwidth', 'none')
+  expect((await account('set', 'billing', '--bandwidth', 'none', '--read', 'cfg/,job')).stderr).toContain('"job-old/a"')
   expect(await fresh('put', 'billing/a', '3')).toEqual({})
 
   const backup = join(cluster.folder, 'the.backup')
