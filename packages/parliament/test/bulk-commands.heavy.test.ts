@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { eventually } from '../../../testing/eventually.js'
 import { parliament as runLine, workInTemporaryFolder } from './in-process.js'
 
-/** Each command that changes many keys, beside a second writer, a consumer and a quota, and then its line to undo it. */
+/** Each command that changes many keys, beside a second writer, a consumer and a quota, and then its undo line. */
 
 workInTemporaryFolder()
 let parliament: TestParliament

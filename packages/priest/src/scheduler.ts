@@ -320,7 +320,7 @@ export class FairQueue<Item> {
     return item
   }
 
-  /** Removes and serves items until `isFull`. A client whose next item `mustWait` is passed over and keeps its place. */
+  /** Removes and serves items until `isFull`. A client whose next item `mustWait` is skipped and keeps its place. */
   serve(isFull: () => boolean, serve: (item: Item) => void, mustWait?: (item: Item) => boolean): void {
     for (const [client, line] of this.lines)
       for (const item of line.items) {

@@ -31,7 +31,7 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'pace changes': ({ version }) => version >= CHANGES_VERSION,
   /** From 0.7 on, and only with the built-in law. */
   'take attached texts': ({ attached }) => attached === true,
-  /** Only the built-in law has them. A priest of 0.8 would refuse one as forbidden, if the client has limited rights. */
+  /** Only the built-in law has them. A priest of 0.8 would refuse one as forbidden to a client with limited rights. */
   'take chained writes': ({ attached, level = 0 }) => attached === true && level >= CHAINS_LEVEL,
   /** From 0.7 on. An older priest serves an ordinary watch instead. */
   'tell a history': (_, firstReply) => firstReply?.type === 'watching' && firstReply.reach !== undefined,

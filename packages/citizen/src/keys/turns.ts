@@ -123,7 +123,7 @@ export class Turns {
   }
 }
 
-/** Only the call right behind a chain may join it, so that updates keep their order, and none overtakes `atomically`. */
+/** Only the call right behind a chain may join it, so updates keep their order and none overtakes `atomically`. */
 function extendChain(queue: Queue): void {
   const { chain, places } = queue
   if (!chain?.isOpen) return

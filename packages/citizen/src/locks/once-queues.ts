@@ -3,7 +3,7 @@ import { settleable, whenAborted } from '../signals.js'
 
 /** What a caller of `runOnce` tells the others of its citizen when it leaves. */
 export type Parting =
-  /** Only the next one looks for the note. If all did, work that always throws would cost the square of their number. */
+  /** Only the next one looks for the note. If all did, work that always throws would have a quadratic cost. */
   | 'still to do'
   /** All read the note. */
   | 'noted'

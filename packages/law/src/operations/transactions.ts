@@ -17,8 +17,8 @@ import { type Access, namesOf, type Row, reads, writes } from './row.js'
 /** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
 
 /**
- * Each feature level that adds a condition, a step or a field needs an operation of its own. Within a known operation an
- * older priest would ignore the new field, and tell of success.
+ * Each feature level that adds a condition, a step or a field needs an operation of its own. Within a known operation
+ * an older priest would ignore the new field, and tell of success.
  */
 export const TRANSACT_LEVELS = {
   transact: TRANSACTIONS_LEVEL,

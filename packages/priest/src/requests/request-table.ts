@@ -47,8 +47,8 @@ import { Writes } from './writes.js'
  * All requests of citizens that this priest has not replied to.
  *
  * A request arrives over a citizen's connection, or from another priest that forwards it, and `submit` puts it into a
- * queue (QUEUES in scheduler.ts). At the end of each turn `dispatch` lets {@link Reads} and {@link Writes} take what can
- * go on. If another priest presides, it forwards the requests instead, and `forwardedReply` passes the replies on.
+ * queue (QUEUES in scheduler.ts). At the end of each turn `dispatch` lets {@link Reads} and {@link Writes} take what
+ * can go on. If another priest presides, it forwards the requests instead, and `forwardedReply` passes the replies on.
  *
  * Each request gets exactly one reply: an answer, or an error that says whether the decree may still pass. The error
  * comes at the latest at the request's deadline (`expire`), when the link to the president is lost (`peerLost`) or
