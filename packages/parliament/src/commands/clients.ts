@@ -28,7 +28,7 @@ const settings = {
 export const clients = command({
   usage: 'clients',
   describe:
-    'show the clients of all priests, the busiest first; a team sees its own. It needs no majority. The exit code is 1 if no priest tells them',
+    "show the clients of all priests, the busiest first; a team's URL shows its own. It needs no majority. The exit code is 1 if no priest tells them",
   settings,
   examples: [
     ['clients', 'which program floods the priests'],
@@ -40,6 +40,14 @@ export const clients = command({
     if ((await priestAddresses(values)).guessed) sayGuessed()
     const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
     if (forbidden !== undefined && asked.clients.length === 0) throw new ParliamentError('FORBIDDEN', forbidden.message)
+    // The list names this command too. A script that was given the wrong file must not take a team's for the whole.
+    const isOfTeam =
+      asked.clients.length > 0 && asked.leftOut === 0 && asked.clients.every(({ entry }) => entry !== null)
+    if (isOfTeam && values.url === null)
+      throw new ParliamentError(
+        'FORBIDDEN',
+        'this is the secret of a team, which cannot see all clients. To see its own, give its URL with --url or PARLIAMENT_URL',
+      )
     const list = values.by === 'load' ? asked : { ...asked, clients: [...asked.clients].sort(mostWrittenFirst) }
     // Each priest that tells its clients names this command among them.
     const exit = list.clients.length > 0 ? EXIT.DONE : EXIT.NOT_DONE

@@ -128,6 +128,9 @@ test('a released client has the rights of an account as those of an entry', asyn
   expect(await account('add', ...BILLING)).toMatchObject({ code: 2, stdout: '' })
   const { stdout, stderr } = await account('add', ...BILLING, '--secret-file', 'secret')
   expect(stderr).toContain('the rights file of alpha has an entry billing too')
+  expect(await parliament('clients', '--secret-file', 'entry')).toMatchObject({ code: 1, stdout: '' })
+  const own = await terminal.run(['clients', '--url', stdout.trim()])
+  expect(own).toMatchObject({ code: 0, stdout: expect.stringContaining('account billing') })
   expect(await tried(RELEASE, secretIn(stdout), cluster.urlOf('alpha'))).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
 })
 
