@@ -1,9 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+import { existsSync } from 'node:fs'
 import { eventually } from '../../../../testing/eventually.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
 import type { Process } from '../../../../testing/processes/process.js'
+import { patternOf, startService, stepsBySection, typeLines } from './page-steps.js'
 import { type StartOptions, Terminal } from './terminal.js'
 
 /**
@@ -11,15 +10,7 @@ import { type StartOptions, Terminal } from './terminal.js'
  * a shell.
  */
 
-const page = readFileSync(join(__dirname, '../../../../docs/operations/RUNBOOK.md'), 'utf8')
-const sections = new Map(
-  page.split(/^## /m).map((section) => {
-    const steps = [...section.matchAll(/```\w+\n(.*?)```/gs)]
-      .flatMap(([, block = '']) => block.split(/^ *\$ /m).filter((step) => step !== ''))
-      .map((step) => ({ line: step.slice(0, step.indexOf('\n')), shown: step.slice(step.indexOf('\n')) }))
-    return [section.slice(0, section.indexOf('\n')), steps]
-  }),
-)
+const sections = stepsBySection('RUNBOOK')
 const SETUP = 'Before you start'
 
 const terminal = new Terminal()
@@ -55,34 +46,13 @@ async function failGammasDisk(): Promise<void> {
   expect(existsSync(terminal.path('data/gamma/STOPPED.json'))).toBe(true)
 }
 
-/** Starts a script of a package, which does this work and then stays connected. */
 async function service(path: string, work: string): Promise<Process> {
-  const name = dirname(path)
-  mkdirSync(terminal.path(name))
-  writeFileSync(terminal.path(`${name}/package.json`), JSON.stringify({ name, type: 'module' }))
   const { stdout: url } = await terminal.run(['url', '--charter', 'charter'])
-  const client = pathToFileURL(join(__dirname, '../../../../dist/entries/client.js'))
-  const lines = [`import { Citizen } from '${client}'`, `const citizen = new Citizen('${url.trim()}')`, work]
-  writeFileSync(terminal.path(path), [...lines, "console.log('done')"].join('\n'))
-  const started = terminal.start([], { shell: `exec "$0" ${path}` })
-  await started.line('done')
-  return started
+  return startService(terminal, path, url, work)
 }
 
 const withOurHosts = (text: string) =>
   text.replace(/([abc])\.example\.org:4701/g, (_, letter) => `${hosts['abc'.indexOf(letter)]}`)
-
-/** Priests, machines and numbers of several digits differ from run to run, and `…` stands for any text. */
-function patternOf(shown: string): RegExp {
-  const pattern = withOurHosts(shown.trim())
-    .replace(/(?<=on )web-\d, [^)]*|(?<=at )\w+(?= for at least)/g, '…')
-    .replace(/[.*+?^${}()|[\]\\]/g, '\\$&')
-    .replace(/\d{2,}/g, '\\d+')
-    .replace(', alpha presides', ', \\w+ presides')
-    .replace(/ ?… ?/g, '.+')
-    .replace(/\s+/g, '\\s+')
-  return new RegExp(`^${pattern}\\s*$`, 's')
-}
 
 /** Runs the section's next command, and compares its output with the page. */
 type Next = (options?: { readonly code?: number; readonly token?: string }) => Promise<string>
@@ -132,7 +102,6 @@ const TROUBLES: Record<string, (next: Next) => Promise<unknown>> = {
     warmer.kill('SIGKILL')
     await next()
     expect(await put('cache/b')).toMatchObject({ code: 0 })
-    await next()
     await next()
     expect(await put('cache/c')).toMatchObject({ code: 0 })
   },
@@ -198,9 +167,9 @@ test.each(Object.entries(TROUBLES))('%s', async (title, follow) => {
   await follow(async ({ code = 0, token } = {}) => {
     const { line = 'exit 99', shown = '' } = steps.shift() ?? {}
     const typed = withOurHosts(line).replace(/--token \d+/, `--token ${token}`)
-    const shell = ['program=$1; parliament() { "$0" "$program" "$@"; }', ...setup, typed].join('\n')
-    const ended = await terminal.run([], { shell })
-    expect({ line, ...ended }).toMatchObject({ line, code, stdout: expect.stringMatching(patternOf(shown)) })
+    const ended = await typeLines(terminal, [...setup, typed])
+    const stdout = expect.stringMatching(patternOf(withOurHosts(shown)))
+    expect({ line, ...ended }).toMatchObject({ line, code, stdout })
     return ended.stdout
   })
   expect(steps).toEqual([])
