@@ -63,6 +63,12 @@ describe('each rule finds its violations:', () => {
     ['no comment silences the type checker or the linter', 'packages/a/src/a.ts', '// @ts-ignore'],
     ['no comment silences the type checker or the linter', 'bench/a.js', '// biome-ignore lint: why'],
     ['chaos/ and bench/ share code only through testing/', 'bench/a.js', "import { x } from '../chaos/x.js'"],
+    ['the manual and messages say "the main secret", and "absent" of a priest', 'docs/a.md', 'the shared secret'],
+    [
+      'the manual and messages say "the main secret", and "absent" of a priest',
+      'packages/a/src/a.ts',
+      "'a priest is down'",
+    ],
     ['only tests expect type errors', 'packages/a/src/a.ts', '// @ts-expect-error'],
   ])('%s in %s: %s', (name, path, text) => {
     expect(brokenRules(path, text)).toEqual([name])

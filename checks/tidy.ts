@@ -12,10 +12,15 @@ export interface Rule {
 
 const LINES_MAX = 800
 
+/** The runbook's heading "A priest is down" stays, since alerts and JSON have its address. */
+const OTHER_NAMES =
+  /(?:parliament's|cluster's|shared)(?: own)? secret|secret of the parliament|(?<!A )priests? (?:is|are|was|were) (?:down|away)|missing priest/g
+
 const matches = (pattern: RegExp) => (text: string) => text.match(pattern) ?? []
 
 const isCode = (path: string) => /\.[cm]?[jt]sx?$|\.sh$|^(?:scripts|\.ci)\/\w+$/.test(path)
 const isTest = (path: string) => /(?:^|\/)test\/|\.test\.ts$|^(?:checks|testing)\//.test(path)
+const isManual = (path: string) => /^README\.md$|^docs\/(?!internals\/).*\.md$/.test(path)
 const isLock = (path: string) => path.endsWith('package-lock.json')
 /** The rules and their tests contain what they forbid. */
 const isOwn = (path: string) => path.startsWith('checks/tidy')
@@ -59,6 +64,11 @@ export function rules(root: string): Rule[] {
       name: 'only tests expect type errors',
       appliesTo: (path) => isCode(path) && !isTest(path),
       violations: matches(/@ts-expect-error\b/g),
+    },
+    {
+      name: 'the manual and messages say "the main secret", and "absent" of a priest',
+      appliesTo: (path) => isManual(path) || /^packages\/\w+\/src\//.test(path),
+      violations: (text) => matches(OTHER_NAMES)(text.replaceAll(/^\s*(?:\/\/|\/\*| \*).*/gm, '')),
     },
     {
       name: `no source file of more than ${LINES_MAX} lines`,

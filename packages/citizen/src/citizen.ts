@@ -615,7 +615,7 @@ export class Citizen {
    * and a key counts for each that covers it.
    * @param bytes as docs/reference/LIMITS.md counts them; null removes the limit
    * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN` without
-   * the parliament's own secret; others as {@link put}
+   * the main secret; others as {@link put}
    * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
@@ -625,7 +625,7 @@ export class Citizen {
   /**
    * Calls a law that was made with {@link defineLaw}. Give its type, as in `citizen.law<typeof Bank>()`: the client
    * needs none of its code. Arguments and results are JSON. Before the first call of a command, all priests in reach
-   * are asked whether they have it, which takes up to a second while one is down.
+   * are asked whether they have it, which takes up to a second while one is absent.
    * @param options hold for each call of the result; `level` and `atLeast` only for questions
    * @throws ParliamentError from the calls: `REFUSED_BY_LAW` if the function throws or the state is full; `BAD_REQUEST`
    * for an unknown name, or an argument that is no JSON; others as {@link put}
@@ -740,7 +740,7 @@ export class Citizen {
    * priests with an edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers
    * questions. If it rejects, the law may be paused all the same: call it again, or resume.
    * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
-   * parliament's own secret; others as {@link backup}
+   * main secret; others as {@link backup}
    * @example const { decree } = await citizen.pauseLaw()
    */
   pauseLaw(options?: CallOptions): Promise<{ readonly decree: number }> {

@@ -33,7 +33,7 @@ export interface PriestHere {
 export interface CitizenOptions {
   /**
    * The addresses of priests, `ws://host:port` or `wss://host:port`, with a path where a reverse proxy needs one. One
-   * that can be reached is enough; with several the citizen can begin while one of them is down. A text may hold
+   * that can be reached is enough; with several the citizen can begin while one of them is absent. A text may hold
    * several, with commas between them.
    *
    * A `Priest` in the same program can be given instead. The citizen then uses that priest alone, without a socket.
@@ -75,8 +75,8 @@ export interface CitizenOptions {
    */
   readonly followRestore?: boolean | undefined
   /**
-   * The parliament's secret: the content of the file that its priests were started with (`--secret-file`), line end
-   * included or not. It is never sent, only proved. Leave it out where the priests have none.
+   * The main secret, which is the content of the priests' `--secret-file`, or the secret of an account or entry. A
+   * line end is ignored. It is never sent, only proved. Leave it out where the priests have none.
    */
   readonly secret?: Secret | undefined
   /**

@@ -134,7 +134,7 @@ export const historyLine = z.union([
     kind: z.literal('change'),
     decree,
     time: z.string().nullable().describe('When it was proposed, in ISO 8601.'),
-    who: z.string().nullable().describe('The entry of the rights that made it.'),
+    who: z.string().nullable().describe('The account or entry of the rights file that made it.'),
     operation: z.string(),
     key,
     value: value.nullable(),

@@ -91,8 +91,8 @@ describe.each<[what: string, spoil: () => void, named: RegExp]>([
   ['an entry without secretFiles', withShop({ read: [] }), /"secretFiles" .*shop/],
   ['a prefix that is no list', withShop({ secretFiles: [], write: 'shop/' }), /"write" .*shop/],
   ['one secret for two entries', withShop(BILLING), /rights.json.* billing and shop/],
-  ['an entry with the shared secret', withShop({ secretFiles: ['secret'] }), /shop .*parliament/],
-  ['the secret of an entry among the accepted', () => write('accepted/b', sesame('billing')), /billing .*parliament/],
+  ['an entry with the shared secret', withShop({ secretFiles: ['secret'] }), /shop .*main secret/],
+  ['the secret of an entry among the accepted', () => write('accepted/b', sesame('billing')), /billing .*main secret/],
 ])('%s', (_, spoil, named) => {
   test('keeps a process from starting, with one sentence', async () => {
     spoil()

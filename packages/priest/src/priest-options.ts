@@ -24,7 +24,7 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   /** A lower-case letter, and up to 30 more of `a-z`, `0-9` and `-`. */
   readonly name: string
   /**
-   * The data directory. This priest's ledger is in `DIR/NAME/ledger`. A relative path counts from the working folder
+   * The data folder. This priest's ledger is in `DIR/NAME/ledger`. A relative path counts from the working folder
    * when the Priest is made.
    */
   readonly dir: string
@@ -89,8 +89,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly messagebook?: BookForm | undefined
   /**
    * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
-   * every decree. Watches can read at least half of it. The ledger always keeps what priests need that were away for a
-   * short time.
+   * every decree. Watches can read at least half of it. The ledger always keeps what priests need that were absent for
+   * a short time.
    */
   readonly history?: number | 'all' | undefined
   /** How much passes between two snapshots while this priest presides; default 100,000 decrees or 32 MiB. */

@@ -33,7 +33,7 @@ export type ClientsAnswer = (PriestClients & { readonly priest: string }) | Unto
 const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], string>> = {
   'no answer': 'did not answer',
   'too old': 'is too old to say who its clients are',
-  forbidden: 'is so old that it tells its clients only to the secret of the parliament itself',
+  forbidden: 'is so old that it tells its clients only to the main secret',
 }
 
 export const untoldClients = (priest: string, why: UntoldClients['why']): UntoldClients => ({

@@ -25,7 +25,7 @@ export interface ClientIdentity {
   readonly release: string | null
   /** As the priest sees it. Of several connections it is that of the busiest. */
   readonly address: string
-  /** Its account or entry of the rights; null for the secret of the parliament itself. */
+  /** Its account or entry of the rights file; null for the main secret. */
   readonly entry: string | null
   /** How many it has open. A client that has left has none. */
   readonly connections: number

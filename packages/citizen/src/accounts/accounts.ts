@@ -75,7 +75,7 @@ export interface FinishRotationOptions extends CallOptions {
 
 /**
  * Gives services access, slows them down or shuts them out (docs/operations/TEAMS.md). Each call needs a majority,
- * and asks every priest for its clients and entries, which takes up to 2 s while one is down. It rejects with
+ * and asks every priest for its clients and entries, which takes up to 2 s while one is absent. It rejects with
  * `FORBIDDEN` without the main secret, with `USAGE` without any secret or at a priest in the same program, with
  * `BAD_REQUEST` below feature level 9, for an unknown name or for settings beyond the limits, and otherwise as `put`
  * does.

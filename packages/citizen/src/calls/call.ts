@@ -114,7 +114,7 @@ export interface PetitionId {
  */
 export type Numbered = (id: PetitionId) => Uint8Array | null
 
-const MAJORITY = ' A majority of the priests must run and reach each other: "parliament status" shows who is missing.'
+const MAJORITY = ' A majority of the priests must run and reach each other: "parliament status" shows who is absent.'
 /** What to do after a deadline at which certainly nothing was done. */
 const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   UNREACHABLE: ' See whether the priests run, and whether their addresses are right.',

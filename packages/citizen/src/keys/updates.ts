@@ -25,7 +25,7 @@ export type Updated<Value = string> = Stored<Value> & {
 export interface UpdateOptions extends PutOptions {
   /**
    * Whether the key keeps the lease that it has. Otherwise it outlives the program that holds the lease, and Node warns
-   * of that once unless you give `false`. If the lease is of another entry of the rights, you get `LEASE_ENDED`.
+   * of that once unless you give `false`. If the lease is of another account or entry, you get `LEASE_ENDED`.
    */
   readonly keepLease?: boolean | undefined
 }

@@ -10,7 +10,7 @@ export interface HistoryChange {
   readonly decree: number
   /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
   readonly time: string | null
-  /** The entry of the rights; null for the parliament's own secret, and when a TTL or a lease has run out. */
+  /** The account or entry of the rights file; null for the main secret, and when a TTL or a lease has run out. */
   readonly who: string | null
   /** `put`, `delete`, `cas`, `increment`, `deletePrefix`, `transact`, `ttl` or `leaseEnd`. */
   readonly operation: string

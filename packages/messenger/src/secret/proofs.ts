@@ -45,7 +45,7 @@ export class SecretProofs {
   constructor(secret: Secret, mac: Mac) {
     const weakness = secretWeakness(secret)
     if (weakness !== null)
-      throw new ParliamentError('USAGE', `the secret ${weakness}: give the text of the parliament's secret file`)
+      throw new ParliamentError('USAGE', `the secret ${weakness}: give the text of the file that has the main secret`)
     this.#secret = utf8(secretText(secret))
     this.#mac = mac
   }

@@ -24,7 +24,7 @@ export const authority = command({
       [
         `The new authority is in ${cert} and ${key}. Let all priests and clients trust it before it is used:`,
         `  cat ${shellWord(cert)} >> ${shellWord(files.ca)}`,
-        'docs/operations/SECURITY.md has all steps, under "Change the secret and the authority".',
+        'docs/operations/SECURITY.md has all steps, under "Change the main secret and the authority".',
       ].join('\n'),
     )
     return EXIT.DONE

@@ -85,7 +85,7 @@ async function putKeepingLease(citizen: Citizen, key: string, text: string, sign
     return { decree, version: version ?? decree }
   } catch (error) {
     if (!(error instanceof ParliamentError) || error.code !== 'LEASE_ENDED') throw error
-    const why = `the lease of ${shown(key)} belongs to another entry of the rights, so nothing was written: use the secret of that entry, or the parliament's own`
+    const why = `the lease of ${shown(key)} belongs to another account or entry of the rights file, so nothing was written: use its secret, or the main secret`
     throw new ParliamentError(error.code, why, error.outcome, { cause: error })
   }
 }

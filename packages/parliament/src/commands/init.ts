@@ -12,10 +12,14 @@ const CHARTER = 'charter'
 
 export const init = command({
   usage: 'init <host...>',
-  describe: 'write the charter of a new parliament: its founders, a secret, and an authority for TLS',
+  describe: 'write the charter of a new parliament: its founders, its main secret, and an authority for TLS',
   settings: {
     charter: { ...charterPath, describe: 'the folder to write', defaultText: `./${CHARTER}` },
-    'secret-file': { ...secretFile, describe: 'keep the secret of a parliament that runs', defaultText: 'a new one' },
+    'secret-file': {
+      ...secretFile,
+      describe: 'keep the main secret of a parliament that runs',
+      defaultText: 'a new one',
+    },
     compose,
   },
   args: { host: 'where each founder will run: HOST, or NAME=HOST:PORT; by default alpha, beta… at port 4701' },
@@ -29,7 +33,7 @@ export const init = command({
     const founders = await writeCharter({ charter, hosts: all, ...secretFrom(values['secret-file']) })
     if (values['secret-file'] !== null && origins['secret-file'] !== '--secret-file')
       warn(
-        `the secret was copied from ${origins['secret-file']}: if this is to be another parliament, delete the new charter, unset that, and run init again`,
+        `the main secret was copied from ${origins['secret-file']}: if this is to be another parliament, delete the new charter, unset that, and run init again`,
       )
     for (const { host } of founders.filter(({ host }) => /_|-(?:\.|$)/.test(host)))
       warn(
@@ -55,7 +59,7 @@ export const init = command({
       json,
       { charter, founders: founders.map(({ name, url }) => ({ name, url })) },
       [
-        `The charter is in ${charter}. It has the secret and the authority's key, so keep it private.`,
+        `The charter is in ${charter}. It has the main secret and the authority's key, so keep it private.`,
         ...(values.compose ? [forCompose] : steps),
       ].join('\n'),
     )

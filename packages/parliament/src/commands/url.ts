@@ -17,7 +17,7 @@ import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
 /** The flags that choose a secret, which `token` has too. */
 export const secretSettings = {
-  for: orNull('an account or an entry of the rights, whose last secret it gets', cleanText, 'all rights'),
+  for: orNull('an account or an entry of the rights file, whose last secret it gets', cleanText, 'all rights'),
   charter,
   'secret-file': secretFile,
   rights: { ...rightsFile, describe: 'the rights file, for --for', defaultText: 'that of --charter' },
@@ -89,7 +89,8 @@ export async function secretFor(name: string, values: SecretValues): Promise<{ r
 /** Reads the rights as a priest does, which refuses an entry that has the parliament's secret. */
 async function secretOfEntry(name: string, values: SecretValues): Promise<{ secret: string } | { missing: string }> {
   const file = values.rights ?? (values.charter === null ? null : charterFiles(values.charter).rights)
-  if (file === null) return { missing: 'for an entry of the rights, give --charter, or --rights and --secret-file' }
+  if (file === null)
+    return { missing: 'for an entry of the rights file, give --charter, or --rights and --secret-file' }
   if (values.rights === null && !existsSync(file)) return { missing: `there is no ${file}` }
   const { rights = {} } = (await readSecrets({ ...values, 'accept-secrets': null, rights: file }))?.value.secrets ?? {}
   if (!Object.hasOwn(rights, name)) {

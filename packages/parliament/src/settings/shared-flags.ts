@@ -34,14 +34,14 @@ export function countdown(ms: number): () => number {
 
 /** `--secret-file` of every command that listens or connects. */
 export const secretFile: Setting<string | null> = value<string | null>(
-  'a file with the secret that priests, citizens and god must know',
+  'a file with the main secret; a client may have the secret of a service instead',
   secretPath,
   { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
 )
 
 /** `--accept-secrets` of `god`, `priest` and `up`. */
 export const acceptSecrets = value<string | null>(
-  'a folder with more secrets that are accepted, one in each file, while the secret is being changed',
+  'a folder with more secrets that are accepted, one in each file, while the main secret is being changed',
   secretPath,
   { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
 )

@@ -281,8 +281,8 @@ describe('options of a priest', () => {
     [{ rights: { billing: { secrets, read: 'cfg/' } } }, /"read" .*billing/],
     [{ rights: { billing: { secrets, read: ['\ud83d'] } } }, /"read" .*billing/],
     [{ rights: { billing: { secrets }, shop: { secrets: [`${secrets[0]}\n`] } } }, /billing and shop/],
-    [{ rights: { billing: { secrets: [SECRET] } } }, /billing .*parliament/],
-    [{ rights: { billing: { secrets } }, acceptSecrets: secrets }, /billing .*parliament/],
+    [{ rights: { billing: { secrets: [SECRET] } } }, /billing .*main secret/],
+    [{ rights: { billing: { secrets } }, acceptSecrets: secrets }, /billing .*main secret/],
     [{ rights: rightsOf(PREFIXES), law: new CountingLaw() }, /billing .*law/],
     [{ rights: rightsOf(PREFIXES), law: new (class extends KeyValueLaw {})() }, /billing .*law/],
   ])('%j are refused', (options, named) => {

@@ -187,7 +187,9 @@ const CHANGES = [[SECRETS, CERTIFICATES], [SECRETS], [SECRETS, CERTIFICATES], [C
 /** Runs the lines of the manual. One machine is ahead in each step, and a restart makes new connections meanwhile. */
 async function changeSecretAndAuthority(all: readonly string[]): Promise<void> {
   const manual = readFileSync(join(__dirname, '../../../../docs/operations/SECURITY.md'), 'utf8')
-  const [, recipe = ''] = manual.slice(manual.indexOf('## Change the secret and the authority')).split(/```(?:sh)?\n/)
+  const [, recipe = ''] = manual
+    .slice(manual.indexOf('## Change the main secret and the authority'))
+    .split(/```(?:sh)?\n/)
   const steps = recipe.split(/^(?=# \d)/m)
   expect(steps).toHaveLength(CHANGES.length)
   for (const [index, step] of steps.entries()) {

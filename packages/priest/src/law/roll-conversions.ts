@@ -82,7 +82,7 @@ function unreadyText({ state, lag }: Readiness, absence: string): string {
 
 function unconnectedText(name: string, failure: DialFailure | null): string {
   if (failure === null)
-    return `has not come, or is loading a snapshot: if it does not run, start it with "parliament serve --charter DIR --host ${name}=HOST", or as a "priest" with this parliament's secret and god; "up" starts it by itself`
+    return `has not come, or is loading a snapshot: if it does not run, start it with "parliament serve --charter DIR --host ${name}=HOST", or as a "priest" with the main secret and this parliament's god; "up" starts it by itself`
   if (failure.kind === 'unproved') return 'has another secret'
   return `${failure.kind === 'rejected' ? 'is not accepted' : 'cannot be reached'} (${failure.message})`
 }

@@ -121,7 +121,7 @@ export function refusalOfChange(text: string | undefined, hasKeys: boolean): Par
   return badRequest(`only the built-in store has prefixes: with a law of your own give '*' (in the library "") or none`)
 }
 
-const onlyShared = (what: string): string => `may not ${what}: that needs the secret of the parliament itself`
+const onlyShared = (what: string): string => `may not ${what}: that needs the main secret`
 
 export const isEmptyQuestion = (body: Uint8Array): boolean =>
   body.length === EMPTY_QUESTION.length && body.every((byte, at) => byte === EMPTY_QUESTION[at])

@@ -13,7 +13,7 @@ import { Rights } from './rights.js'
 
 /** All secrets that a priest knows. docs/operations/SECURITY.md explains them. */
 export interface Secrets {
-  /** The secret of the parliament, with which the priest dials too. */
+  /** The main secret, with which the priest dials too. */
   readonly secret: Secret
   /** More secrets with all rights, while the secret is being changed. They are never used to dial. */
   readonly acceptSecrets?: readonly Secret[] | undefined
@@ -49,7 +49,7 @@ export interface CheckedSecrets {
  */
 export function checkSecrets({ secret, acceptSecrets = [], rights = {} }: Secrets, isBuiltIn: boolean): CheckedSecrets {
   const accepted = secretsIn('the accepted secrets', acceptSecrets, ACCEPTED_SECRETS_MAX)
-  const shared = [...secretsIn('the secret of the parliament', [secret], 1), ...accepted]
+  const shared = [...secretsIn('the main secret', [secret], 1), ...accepted]
   const others: OtherSecret[] = accepted.map((text) => ({ secret: text, name: null }))
   const users = new Map<string, string | null>(shared.map((text) => [text, null]))
   const checked = entriesIn(rights, 'secrets').map(([name, entry]) => {
@@ -123,7 +123,7 @@ const isObject = (given: unknown): given is Fields => Object.prototype.toString.
 const usedTwice = (name: string, other: string | null): ParliamentError =>
   usage(
     other === null
-      ? `the entry ${name} has a secret of the parliament itself, which has all rights: give it a secret of its own`
+      ? `the entry ${name} has a main secret, which has all rights: give it a secret of its own`
       : `the entries ${other} and ${name} have the same secret: give each a secret of its own`,
   )
 
