@@ -19,16 +19,28 @@ export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean
   return encodePage('{"entries":[', entriesIn(entries, range), limit, (last) => endWith(last?.[0] ?? null), room)
 }
 
+/**
+ * To count the bytes of a text costs as much as to write it. So a page is first made as if each character were a byte.
+ * If that one has all entries and fits, counting would have given the same.
+ */
 function attachedPage(all: Iterable<ListEntry>, limit: number, bytesMax: number): Uint8Array {
+  const guessed = cutPage(all, limit, bytesMax, (text) => text?.length ?? 0)
+  const bytes = guessed.isFull ? null : encodeAttached(guessed.page)
+  if (bytes !== null && bytes.length <= bytesMax) return bytes
+  const { page, isFull } = cutPage(guessed.page.entries, limit, bytesMax, attachedBytes)
+  return encodeAttached(isFull ? page : guessed.page)
+}
+
+function cutPage(all: Iterable<ListEntry>, limit: number, bytesMax: number, bytesOf: (text: string | null) => number) {
   const entries: ListEntry[] = []
   let bytes = 0
   for (const entry of all) {
-    bytes += attachedBytes(entry[0]) + attachedBytes(entry[1]) + digitsOf(entry[2]) + '[,,],'.length
-    if (entries.length >= limit || (entries.length > 0 && bytes > bytesMax))
-      return encodeAttached({ entries, next: entries.at(-1)?.[0] })
+    if (entries.length >= limit) return { page: { entries, next: entries.at(-1)?.[0] }, isFull: false }
+    bytes += bytesOf(entry[0]) + bytesOf(entry[1]) + digitsOf(entry[2]) + '[,,],'.length
+    if (entries.length > 0 && bytes > bytesMax) return { page: { entries, next: entries.at(-1)?.[0] }, isFull: true }
     entries.push(entry)
   }
-  return encodeAttached({ entries, next: null })
+  return { page: { entries, next: null }, isFull: false }
 }
 
 export const pageOfLocks = (places: Iterable<LockEntry>): Uint8Array =>

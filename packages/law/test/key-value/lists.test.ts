@@ -1,5 +1,9 @@
+import fc from 'fast-check'
 import { bytesOf, textOf } from '../../../../testing/law/helpers.js'
+import { attachedBytes, encodeAttached } from '../../src/attached-texts.js'
 import {
+  ATTACHED_LEVEL,
+  attachedQuestion,
   casBody,
   deleteBody,
   endBody,
@@ -82,6 +86,26 @@ test('a page is also cut by bytes, but has one entry at least', () => {
   for (let i = 0; i < LIST_ENTRIES_MAX; i++) store.put(`${i}`, '')
   const page = store.list({ limit: LIST_ENTRIES_MAX + 1 }) as ListAnswer
   expect([page.entries.length, page.next]).toEqual([LIST_ENTRIES_MAX, '9999'])
+})
+
+test('a page with attached texts ends before the entry whose bytes do not fit, whatever its characters are', () => {
+  const value = fc.tuple(fc.constantFrom('x', '"', 'é', '😀', '\u0001'), fc.constantFrom(0, 1, 10, 40, 300, 1_100))
+  const values = fc.array(value, { maxLength: 9 }).map((all) => all.map(([unit, count]) => unit.repeat(count)))
+  const check = (texts: string[], limit: number, room: number) => {
+    const store = new Store(new KeyValueLaw(), ATTACHED_LEVEL)
+    for (const [i, text] of texts.entries()) store.put(`${i}`, text)
+    const all = texts.map((text, i) => [`${i}`, text, i + 1] as const)
+    let bytes = 0
+    const entries = all.filter(([key, text], i) => {
+      bytes += attachedBytes(key) + attachedBytes(text) + '[,,1],'.length
+      return i === 0 || (i < limit && bytes <= room)
+    })
+    const next = entries.length < all.length ? entries.at(-1)?.[0] : null
+    expect(store.law.queryWithin(room, attachedQuestion({ list: { limit } }))).toEqual(
+      encodeAttached({ entries, next }),
+    )
+  }
+  fc.assert(fc.property(values, fc.integer({ min: 1, max: 10 }), fc.nat(4_000), check), { numRuns: 500 })
 })
 
 test('the answer to a renewal is cut by bytes, too, after one lease at least', () => {
