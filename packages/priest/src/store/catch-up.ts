@@ -2,7 +2,7 @@ import type { Clock } from '@paxon/messenger'
 import { FairQueue, type Scheduler } from '../scheduler.js'
 import type { ChangeHistory, Stretch } from './change-history.js'
 import { concerns, encodeWithCause, encodeWithEffects, type SharedBody, sharedBody } from './topics.js'
-import { hasRoom, isCongested, isReading, send, type Watch, type Watcher } from './watch-kinds.js'
+import { hasRoom, isCongested, isReading, send, type Watch, type Watcher, wantsEachChange } from './watch-kinds.js'
 
 export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
@@ -34,6 +34,8 @@ export class CatchUp {
   private readonly forState = new FairQueue<Watch>(({ watcher }) => watcher)
   /** The next stretch is read once all of these have had the present one. */
   private readonly forStretch = new FairQueue<Watch>(({ watcher }) => watcher)
+  /** For each citizen, how many of its watches are behind and may be mirrors. */
+  private readonly owed = new WeakMap<object, number>()
   private shared: { readonly stretch: Stretch; readonly bodies: SharedBody[] } | null = null
   private reading: object | null = null
   private readings = 0
@@ -51,8 +53,14 @@ export class CatchUp {
     return this.behind
   }
 
+  /** Whether a watch of this citizen is behind that may be a mirror. */
+  owes(citizen: object): boolean {
+    return (this.owed.get(citizen) ?? 0) > 0
+  }
+
   add(reader: Watch): void {
     this.dequeue(reader)
+    if (!this.behind.has(reader)) this.countOwed(reader, 1)
     this.behind.add(reader)
     if (reader.after === null) return this.options.scheduler.enqueue(this.forState, reader, reader.watcher)
     this.options.history.keepTail(true)
@@ -62,6 +70,7 @@ export class CatchUp {
 
   delete(reader: Watch): void {
     if (!this.behind.delete(reader)) return
+    this.countOwed(reader, -1)
     this.dequeue(reader)
     if (this.behind.size === 0) this.reset()
   }
@@ -71,6 +80,10 @@ export class CatchUp {
     for (const reader of this.forStretch.remove()) this.waiting.add(reader)
     this.shared = this.reading = this.stuckSince = null
     this.options.history.keepTail(false)
+  }
+
+  private countOwed(reader: Watch, sign: 1 | -1): void {
+    if (!wantsEachChange(reader)) this.owed.set(reader.watcher, (this.owed.get(reader.watcher) ?? 0) + sign)
   }
 
   private dequeue(reader: Watch): void {

@@ -147,13 +147,8 @@ export class Watches {
 
   /** `owed`: a watch of this citizen that may be a mirror lacks changes that the law has applied. */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
-    const byCitizen: ReadonlyMap<object, ReadonlyMap<number, Watch>> = this.byWatcher
-    const own = byCitizen.get(citizen)
-    if (own === undefined) return 'no watcher'
-    const { readers } = this.catchUp
-    if (readers.size > 0)
-      for (const watch of own.values()) if (!wantsEachChange(watch) && readers.has(watch)) return 'owed'
-    return 'served'
+    const byCitizen: ReadonlyMap<object, unknown> = this.byWatcher
+    return !byCitizen.has(citizen) ? 'no watcher' : this.catchUp.owes(citizen) ? 'owed' : 'served'
   }
 
   /** A check of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */

@@ -33,7 +33,7 @@ function setUp() {
     catchUp.add(watch)
     return watch
   }
-  return { scheduler, add }
+  return { scheduler, catchUp, add }
 }
 
 test.each([
@@ -64,4 +64,15 @@ test('a reading of the history does not wait for each reading of another citizen
   const reading = add(citizen(), 500)
   for (let turn = 0; turn < 100 / (TURN_MS + 1); turn++) scheduler.serve()
   expect(reading.after).toBeGreaterThan(505)
+})
+
+test('a citizen is owed changes while one of its mirrors is behind', () => {
+  const [{ scheduler, catchUp, add }, own, other] = [setUp(), citizen(), citizen()]
+  const [first] = [add(own), add(own), add(other, 0)]
+  catchUp.add(first)
+  catchUp.delete(first)
+  catchUp.delete(first)
+  expect([catchUp.owes(own), catchUp.owes(other)]).toEqual([true, false])
+  scheduler.serve()
+  expect(catchUp.owes(own)).toBe(false)
 })
