@@ -135,6 +135,9 @@ export function cpuTimeOf(pids) {
   return TICK_US * sum(stats.map((fields) => Number(fields[11]) + Number(fields[12])))
 }
 
+/** What a process has for itself, without files such as its program, which processes share. @param {number} pid */
+export const ownMiBOf = (pid) => Number(/^RssAnon:\s+(\d+)/m.exec(procFile(`${pid}/status`))?.[1]) / 1024
+
 /** The most memory that a process has had since its start. @param {number} pid */
 export const peakMiBOf = (pid) => Number(/^VmHWM:\s+(\d+)/m.exec(procFile(`${pid}/status`))?.[1]) / 1024
 

@@ -1,7 +1,7 @@
 // @ts-check
 import { setTimeout as sleep } from 'node:timers/promises'
-import { cpuMs, residentBytes } from '../../testing/processes/machine.js'
-import { entryOf, inParallel, keyOf, MIB, sum } from '../measure.js'
+import { cpuMs } from '../../testing/processes/machine.js'
+import { entryOf, inParallel, keyOf, ownMiBOf, sum } from '../measure.js'
 import { figuresTable } from '../tables.js'
 import { VALUE } from '../values.js'
 
@@ -15,7 +15,8 @@ export const scenario = {
   about: 'The CPU time and memory of three servers that are idle, or get a few puts a second.',
   sides: ['serve', 'against', 'etcd'],
   cases: Object.keys(RATES),
-  full: { rounds: 3, seconds: 5, 'warm-up': 5 },
+  // V8 goes on compiling and shrinking its heap for about two minutes after a start.
+  full: { rounds: 3, seconds: 5, 'warm-up': 180 },
   tiny: { seconds: 0.2 },
   isBare: true,
   lacks: () => (process.platform === 'linux' ? null : 'Linux'),
@@ -51,7 +52,7 @@ async function costAt(rate, { pids, client }, seconds) {
   const share = (100 * (sum(pids.map(cpuMs)) - before)) / (performance.now() - begin)
   if (rate > 0) return { [`at ${rate} puts a second`]: [share, '%'] }
   return {
-    'memory when idle': [sum(pids.map(residentBytes)) / MIB, 'MiB'],
+    'their own memory when idle': [sum(pids.map(ownMiBOf)), 'MiB'],
     'share of one core when idle': [share, '%'],
   }
 }
