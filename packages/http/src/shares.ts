@@ -32,6 +32,11 @@ const ATTEMPT_MS = 1_000
  * large pages under way, each turn that another request passes through would have one of them.
  */
 const PAGE_WEIGHT = 4
+/**
+ * After a page that fills its program's share, the next step waits for this time, ms. The small requests that have
+ * arrived during that page are answered meanwhile, and would otherwise wait for the next one too.
+ */
+const PAGE_PAUSE_MS = 3
 
 /**
  * Bounds what each program has under way. All callers with the same rights share one citizen, whose calls the priest
@@ -73,13 +78,19 @@ export class Shares {
       if (step.bytes === 'page') share.pageBytes = PAGE_WEIGHT * (step.writtenBytes() - before) || share.pageBytes
       return result
     } finally {
-      share.bytes -= bytes
-      share.steps -= 1
-      if (share.steps === 0) this.byProgram.delete(program)
-      for (const next of share.waiting) {
-        if (share.bytes >= SHARE_BYTES) break
-        next()
-      }
+      const pauses = step.bytes === 'page' && bytes >= SHARE_BYTES && share.waiting.size > 0
+      if (pauses) this.host.clock.after(PAGE_PAUSE_MS, () => this.end(program, share, bytes))
+      else this.end(program, share, bytes)
+    }
+  }
+
+  private end(program: string, share: Share, bytes: number): void {
+    share.bytes -= bytes
+    share.steps -= 1
+    if (share.steps === 0) this.byProgram.delete(program)
+    for (const next of share.waiting) {
+      if (share.bytes >= SHARE_BYTES) break
+      next()
     }
   }
 

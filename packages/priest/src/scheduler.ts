@@ -13,7 +13,8 @@ import { type Clock, SharedTimer } from '@paxon/messenger'
  * 4. What is made so far leaves. So nothing of it waits for the next step.
  * 5. The Scheduler spends the rest of the turn's budget on the work that waits: reads that were not admitted, and the
  *    states, missed changes and past keys of watches. It serves clients in rounds, by their balances, so that a client
- *    that asks for little does not wait for all that another one has asked for.
+ *    that asks for little does not wait for all that another one has asked for. After a turn that has used up its
+ *    time, it first lets the reads of other clients come back from the majority, but waits at most for one budget.
  */
 
 /**
@@ -118,6 +119,10 @@ export class Scheduler {
   /** When the last turn left somebody waiting; null if it did not. */
   private leftWorkAt: number | null = null
   private budgets = 1
+  /** Clients without a share whose reads have arrived since work was last served, and have no answer yet. */
+  private readonly expected = new Set<Client>()
+  /** Until when the work waits for them. It is infinite until that wait begins. */
+  private givesWayUntil = 0
   private needsRefill = false
   private refillsLater = false
   private lookMs = 1
@@ -150,6 +155,11 @@ export class Scheduler {
     return !this.isUsedUp && !this.shares.has(client) && !hasUnread(connection)
   }
 
+  /** A read of this client goes to a majority first. One piece of work can take ten times as long as that way. */
+  expects(client: Client): void {
+    if (this.isBusy && !this.shares.has(client)) this.expected.add(client)
+  }
+
   /** A client that did not wait before is the last of the present round. */
   enqueue<Item>(queue: FairQueue<Item>, item: Item, connection: Connection): void {
     queue.push(item)
@@ -162,6 +172,7 @@ export class Scheduler {
     this.spent.bytes += bytes
     this.spent.ms += ms
     this.lookMs = 1
+    if (this.expected.size > 0) this.expected.delete(client)
     const cost = bytes + Math.min(ms, CHARGED_MS_MAX) * ROUND_BYTES
     const counts = this.shares.has(client) || (cost > ROUND_BYTES && (this.isBusy || this.isUsedUp))
     if (counts) this.shareOf(client).balance -= cost
@@ -170,6 +181,10 @@ export class Scheduler {
   /** Step 5 of a turn. @returns whether anybody was served */
   serve(): boolean {
     const { spent, blocked, clock, leftWorkAt } = this
+    if (this.givesWay()) {
+      spent.bytes = spent.ms = 0
+      return false
+    }
     if (leftWorkAt !== null) this.budgets = Math.min(BUDGETS_MAX, Math.max(1, (clock.now() - leftWorkAt) / 2 / TURN_MS))
     for (const connection of blocked) if (!hasUnread(connection) && blocked.delete(connection)) this.wake()
     do {
@@ -179,10 +194,20 @@ export class Scheduler {
     if (blocked.size > 0) this.timer.setBy(clock.now() + this.lookMs)
     const hasServed = spent.items > 0
     if (hasServed || this.needsRefill || (this.isFull && this.isBusy)) this.askForTurn()
+    this.givesWayUntil = hasServed && spent.ms > TURN_MS ? Number.POSITIVE_INFINITY : 0
     spent.bytes = spent.ms = spent.items = 0
     this.budgets = 1
     this.leftWorkAt = this.isBusy ? clock.now() : null
     return hasServed
+  }
+
+  private givesWay(): boolean {
+    if (this.expected.size === 0) return false
+    const now = this.clock.now()
+    this.givesWayUntil = Math.min(this.givesWayUntil, now + TURN_MS)
+    if (now < this.givesWayUntil) this.timer.setBy(this.givesWayUntil)
+    else this.expected.clear()
+    return now < this.givesWayUntil
   }
 
   /** A client that has used up its balance gets more and goes last, so this loop comes to it again. */

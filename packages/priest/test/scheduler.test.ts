@@ -1,9 +1,10 @@
 import { ManualClock } from '@paxon/messenger'
-import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, UNREAD_BYTES_MAX } from '../src/scheduler.js'
+import { FairQueue, ROUND_BYTES, Scheduler, TURN_BYTES, TURN_MS, UNREAD_BYTES_MAX } from '../src/scheduler.js'
 
 interface Job {
   readonly client: { name: string; unreadBytes: number }
   readonly bytes: number
+  readonly ms: number
 }
 
 /** Two kinds of work, `read` and `watch`, and two clients, `a` and `b`. */
@@ -15,14 +16,14 @@ function setUp() {
   const adderOf = (kind: string) => {
     const queue = new FairQueue<Job>(({ client }) => client)
     scheduler.attach(queue, {
-      serve: ({ client, bytes }) => {
+      serve: ({ client, bytes, ms }) => {
         served.push(`${client.name} ${kind}`)
-        scheduler.charge(client, bytes, 0)
+        scheduler.charge(client, bytes, ms)
       },
       refill: () => counts.refills++,
     })
-    return (client: Job['client'], count: number, bytes: number) => {
-      for (let i = 0; i < count; i++) scheduler.enqueue(queue, { client, bytes }, client)
+    return (client: Job['client'], count: number, bytes: number, ms = 0) => {
+      for (let i = 0; i < count; i++) scheduler.enqueue(queue, { client, bytes, ms }, client)
     }
   }
   const clients = { a: { name: 'a', unreadBytes: 0 }, b: { name: 'b', unreadBytes: 0 } }
@@ -64,6 +65,41 @@ test('a debt keeps reads from being admitted, and is forgotten when nobody waits
   expect(scheduler.admits(a, a)).toBe(false)
   scheduler.serve()
   expect([scheduler.admits(a, a), scheduler.isBusy]).toEqual([true, false])
+})
+
+describe('after a piece of work that has taken longer than the budget', () => {
+  function busy() {
+    const all = setUp()
+    all.read(all.a, 10, 1, 5 * TURN_MS)
+    all.scheduler.serve()
+    return all
+  }
+
+  test('the next one waits until the read of another client has come back from the majority', () => {
+    const { scheduler, b } = busy()
+    scheduler.expects(b)
+    expect([scheduler.serve(), scheduler.admits(b, b)]).toEqual([false, true])
+    scheduler.charge(b, 1, 0)
+    expect(scheduler.serve()).toBe(true)
+  })
+
+  test('it waits for one budget at most, however many reads follow', () => {
+    const { clock, scheduler, counts, b } = busy()
+    const turns = [0, TURN_MS / 2, TURN_MS / 2].map((ms) => {
+      counts.turns = 0
+      clock.advance(ms)
+      scheduler.expects(b)
+      return { isWoken: counts.turns > 0, serves: scheduler.serve() }
+    })
+    expect(turns.map(({ serves }) => serves)).toEqual([false, false, true])
+    expect(turns.at(-1)?.isWoken).toBe(true)
+  })
+
+  test('it does not wait for the reads of a client that waits itself', () => {
+    const { scheduler, a } = busy()
+    scheduler.expects(a)
+    expect(scheduler.serve()).toBe(true)
+  })
 })
 
 test('a blocked client is looked at ever more rarely, and its reads and watches go on together', () => {

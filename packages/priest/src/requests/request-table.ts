@@ -85,8 +85,10 @@ export class RequestTable {
     if (refusal !== null) return this.open.fail(request, refusal)
     if (this.reads.gathers(request)) return
     this.open.deadlines.setBy(request.deadline)
-    if (asked.type === 'inquiry' && asked.level === 'linearizable' && !request.isVital)
+    if (asked.type === 'inquiry' && asked.level === 'linearizable' && !request.isVital) {
       this.open.writeWindows.read(request.client, request.deadline - asked.left)
+      this.options.scheduler.expects(request.client)
+    }
     const state = earlierStateOf(asked)
     if (state?.by === me) return this.reads.answer(request, 0)
     if (state === undefined || request.requester.isPriest) this.enqueue(request)

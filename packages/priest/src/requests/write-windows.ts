@@ -4,8 +4,8 @@ import { becomesDecree, type PendingRequest } from './request.js'
 /** What a client may have under way beside readers, where the quickest write takes up to WINDOW_MS. */
 const WRITE_WINDOW_BYTES = 128 * 1024
 const WINDOW_MS = 8
-/** What the work for a write costs beside its bytes. */
-const WRITE_BYTES = 128
+/** What the work for a write costs beside its bytes: one of 4 kB takes five times as long as a tiny one. */
+const WRITE_BYTES = 768
 /** For so long after a read, more are expected, ms. */
 const READER_MS = 1_000
 /** The quickest write is that of this period and the one before, since the way to a majority can become longer. */

@@ -2,7 +2,7 @@ import { EMPTY_QUESTION } from '@paxon/law'
 import { BETA, Bench, inquiry, NO_BYTES, PARLIAMENT, petition, TestRequester } from './request-table-bench.js'
 
 /** 16 of these fill a window. */
-const BYTES = 8 * 1024 - 128 - 64
+const BYTES = 8 * 1024 - 768 - 64
 
 describe.each(['the president', 'a follower'])('at %s', (role) => {
   /** A first write has taken this time. */
@@ -14,8 +14,8 @@ describe.each(['the president', 'a follower'])('at %s', (role) => {
     const tags = () => [...bench.tags, ...forwarded().map(({ id }) => id)]
     let [asked, passed] = [0, 0]
     /** @returns how many writes are under way afterwards */
-    const write = (count: number, citizen = bench.citizen) => {
-      for (let i = 0; i < count; i++) bench.ask({ ...petition(++asked, BYTES), left: 60_000 }, citizen)
+    const write = (count: number, citizen = bench.citizen, bytes = BYTES) => {
+      for (let i = 0; i < count; i++) bench.ask({ ...petition(++asked, bytes), left: 60_000 }, citizen)
       for (let turn = 0; turn < 3; turn++) {
         bench.endTurn()
         bench.clock.advance(5 * turn)
@@ -47,6 +47,20 @@ describe.each(['the president', 'a follower'])('at %s', (role) => {
     expect(write(0)).toBe(17)
     bench.pass(1_000)
     expect(write(0)).toBe(46)
+  })
+
+  test('the scheduler expects a read that needs a majority, and no other', () => {
+    const { bench } = setUp()
+    const expects = jest.spyOn(bench.scheduler, 'expects')
+    bench.ask(inquiry(2, 'local'), new TestRequester())
+    bench.ask(inquiry(3))
+    expect(expects.mock.calls).toEqual([[bench.citizen]])
+  })
+
+  test('small writes count with the work that each costs', () => {
+    const { bench, write } = setUp()
+    bench.ask(inquiry(1), new TestRequester())
+    expect(write(500, bench.citizen, 192)).toBe(128)
   })
 
   test('its own reads, and the checks and local reads of others, do not limit it', () => {
