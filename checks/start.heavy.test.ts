@@ -67,7 +67,7 @@ function writeProject(): NodeJS.ProcessEnv {
   write('compiler/tsc.js', '#!/usr/bin/env node\n')
   for (const path of ['tsconfig.json', 'packages/parliament/tsconfig.json', 'packages/parliament/package.json'])
     write(path, '{}')
-  write('scripts/build-chamber.js', '')
+  for (const name of ['chamber', 'licences']) write(`scripts/build-${name}.js`, '')
   write(
     'scripts/build-package.js',
     `import { mkdirSync, writeFileSync } from 'node:fs'

@@ -1,8 +1,9 @@
-import { copyFileSync, readdirSync, readFileSync } from 'node:fs'
+import { appendFileSync, copyFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { gzipSync } from 'node:zlib'
 import { build } from 'esbuild'
+import { licencesOf } from './build-licences.js'
 
 /**
  * Bundles the chamber page into static files, which any web server or a double click can open. `live.html` shows a
@@ -13,7 +14,7 @@ import { build } from 'esbuild'
 const PACKAGE = fileURLToPath(new URL('../packages/chamber', import.meta.url))
 const [, , folder = join(PACKAGE, 'dist/site')] = process.argv
 
-await build({
+const { metafile } = await build({
   // Both pages have one script, since they share the drawing and much of the protocol.
   entryPoints: [
     { in: join(PACKAGE, 'dist/page/start.js'), out: 'chamber' },
@@ -27,7 +28,12 @@ await build({
   minify: true,
   logLevel: 'warning',
   outdir: folder,
+  metafile: true,
 })
+// The script has the licences itself, since it is served and copied without the rest of the package.
+const inputs = Object.values(metafile.outputs).flatMap((output) => Object.keys(output.inputs))
+const licences = ['This page contains code of these packages.\n', ...licencesOf('.', inputs)]
+appendFileSync(join(folder, 'chamber.js'), `/*!\n${licences.join('\n')}*/\n`)
 for (const file of ['index.html', 'live.html', 'icon.svg'])
   copyFileSync(join(PACKAGE, 'page', file), join(folder, file))
 

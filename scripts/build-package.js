@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join, relative, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { licencesOf } from './build-licences.js'
 import { isBuilt, STAMP, sourcesHash } from './build-stamp.cjs'
 
 /**
@@ -214,16 +215,9 @@ function writeTypes() {
 
 /** @param {string[]} inputs the files that went into the bundles */
 function writeLicences(inputs) {
-  const folders = new Set(inputs.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path) ?? []))
-  const texts = [...folders].sort().map((folder) => {
-    const { name, version } = readJson(`${folder}/package.json`)
-    const file = readdirSync(join(ROOT, folder)).find((each) => /^licen[cs]e/i.test(each))
-    if (file === undefined) throw new Error(`${name} is copied into the bundles, but has no file with its licence`)
-    return `===== ${name} ${version} =====\n\n${readFileSync(join(ROOT, folder, file), 'utf8').trim()}\n`
-  })
   write(
     join(DIST, 'LICENSES.txt'),
-    ['The bundles in this folder contain code of these packages.\n', ...texts].join('\n'),
+    ['The bundles in this folder contain code of these packages.\n', ...licencesOf(ROOT, inputs)].join('\n'),
   )
 }
 

@@ -20,6 +20,7 @@ function sourcesHash() {
     'tsconfig.json',
     'scripts/build-package.js',
     'scripts/build-chamber.js',
+    'scripts/build-licences.js',
   ]
   for (const folder of packages()) {
     files.push(join(folder, 'tsconfig.json'), join(folder, 'package.json'))

@@ -3,7 +3,7 @@ import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
-import { PageHistory, SAMPLES_MAX } from '../src/live/history.js'
+import { PageHistory } from '../src/live/history.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
 import { rollOf, stateOf } from '../src/live/priest-rows.js'
 import { shortNumber } from '../src/scene/labels.js'
@@ -185,13 +185,13 @@ describe('the history', () => {
     ])
   })
 
-  test('has a sample a second, a gap where nobody looked, and no more than a minute', () => {
+  test('is completed by what the priests tell of the time before it, which replaces what it has only found so', () => {
     const history = new PageHistory()
-    history.latencyMs = 3
-    for (let at = 0; at <= 2_000; at += 250) history.add(at, healthy({ passed: 5_000 + at / 10 }))
-    expect(history.samples).toEqual(Array(2).fill({ decreesPerSecond: 100, latencyMs: 3, usedBytes: null }))
-    history.add(3_600_000, healthy({ passed: 5_200 }))
-    expect(history.samples.map((one) => one.decreesPerSecond)).toEqual([...Array(SAMPLES_MAX - 1).fill(null), 0])
+    history.add(9_000, healthy())
+    const told = (at: number, text: string) =>
+      ({ at, kind: 'election', subject: 'president', text, isInitial: false }) as const
+    expect(history.completedBy([told(9_500, 'later')])).toMatchObject([{ kind: 'election', isInitial: true }])
+    expect(history.completedBy([told(9_500, 'later'), told(5_000, 'earlier')])).toEqual([told(5_000, 'earlier')])
   })
 })
 

@@ -667,11 +667,11 @@ export class Citizen {
   }
 
   /**
-   * Tells the chamber page the status and the last decrees of a priest, or its clients.
+   * Tells the chamber page the status and the last decrees of a priest, or its clients, or its samples.
    * @internal
    */
-  static glance(citizen: Citizen, options: CallOptions, clients?: ClientsQuestion) {
-    return citizen.#calls.glance(options, clients)
+  static glance(citizen: Citizen, options: CallOptions, more?: ClientsQuestion | 'samples') {
+    return citizen.#calls.glance(options, more)
   }
 
   /**

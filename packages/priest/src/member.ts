@@ -483,6 +483,7 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onApplied(number: number, outcome: DecreeOutcome): void {
+    this.options.counts.applied(number, outcome)
     if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
     // Watches get their changes first: a mirror takes an answer as of this decree to mean that it has got them.
     this.store?.applied(number)

@@ -36,6 +36,11 @@ export class MemoryCheck {
     return this.largestBytes > this.safeBytes ? { safeLimitBytes: this.safeBytes } : {}
   }
 
+  /** Null for a law that does not count its memory. */
+  get usedBytes(): number | null {
+    return this.store?.use.usedBytes ?? null
+  }
+
   /** A lower limit deletes nothing, and a store of the first release has none. */
   private get largestBytes(): number {
     const use = this.store?.use

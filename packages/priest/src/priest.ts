@@ -40,6 +40,7 @@ import { Member } from './member.js'
 import { openMessagebook } from './messagebook/messagebook.js'
 import { Counts } from './metrics/counts.js'
 import { metricsPage, metricsText } from './metrics/metrics.js'
+import { Samples } from './metrics/samples.js'
 import { logOpened, openLedgerOf } from './open-ledger.js'
 import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, wrongLawReason } from './peer-hello.js'
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
@@ -115,6 +116,7 @@ export class Priest {
     (birth) => this.member?.core.roll.some((seat) => seat.birth === birth) === true,
   )
   private readonly counts = new Counts()
+  private readonly samples: Samples
   private readonly door: CitizensDoor
   private readonly http: HttpDoor | undefined
   private readonly listener: PriestListener
@@ -169,6 +171,13 @@ export class Priest {
     this.forwardingLife = lifeOf(this.life)
     this.faultLog = new FaultLog(this.log, environment.clock)
     this.note = options.stoppedNote ?? stoppedFile(this.environment.disk.absolute(join(options.dir, this.name)))
+    this.samples = new Samples(this.life, this.counts, {
+      ballot: () => this.member?.core.presidingBallot ?? null,
+      absent: () => this.member?.attendance.rollCall.absent.map(({ name }) => name) ?? [],
+      storeRefusals: () => this.door.clients.storeRefusals,
+      syncingMs: () => this.health().syncingMs,
+      memory: () => ({ rss: environment.residentBytes(), usedBytes: this.member?.memoryCheck.usedBytes ?? null }),
+    })
     const limits = connectionLimitsOf(environment)
     this.door = new CitizensDoor({
       me: this.name,
@@ -184,6 +193,7 @@ export class Priest {
       member: () => this.member,
       openingText: this.openingText,
       counts: this.counts,
+      samples: () => this.samples.told(environment.clock.now()),
       access: this.access,
       onForbidden: (refusal) => this.faultLog.forbidden(refusal),
       onLoad: (how, busiest) => logBusiestClients(this.log, how, busiest),
@@ -618,7 +628,10 @@ export class Priest {
         openBook: openMessagebook(this.options, { founding, ledger, disk }, this.log, isWanted),
         isWanted,
         onBroken: (error) => this.broken(error),
-        onTick: (...facts) => godClient.tick(...facts),
+        onTick: (now, ...facts) => {
+          this.samples.tick(now)
+          godClient.tick(now, ...facts)
+        },
         onAccounts: (accounts) => this.access.setAccounts(accounts),
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),

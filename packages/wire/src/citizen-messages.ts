@@ -160,6 +160,8 @@ const requestSchema = () =>
       decrees: z.literal(true).optional(),
       /** The answer has a body with the priest's clients, from 0.8 on. A team gets its own, and at 0.8 none. */
       clients: clientsQuestionSchema().optional(),
+      /** The answer has a body with the priest's samples instead. It needs the main secret, and version 5. */
+      samples: z.literal(true).optional(),
       /** With limited rights, the status tells them. Priests up to 0.8 drop this field. */
       rights: z.literal(true).optional(),
     }),
@@ -452,7 +454,7 @@ const replySchema = () =>
       id: numberSchema,
       status: rareSchema(makeStatusSchema),
       decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
-      /** Of a body with its clients, which could be longer than a head may be. */
+      /** Of a body with its clients or samples, which could be longer than a head may be. */
       bytes: bytesSchema.optional(),
     }),
     /** A watch begins after this decree, as its citizen has asked. One that is behind is also told its progress so. */
@@ -526,7 +528,7 @@ export interface WatchEvent {
 type StateHead = Extract<ReplyHead, { type: 'state' }>
 type State = Omit<StateHead, 'bytes'> & { readonly body: Uint8Array }
 type Status = Omit<Extract<ReplyHead, { type: 'status' }>, 'bytes'>
-type StatusWithClients = Status & { readonly body: Uint8Array }
+type StatusWithBody = Status & { readonly body: Uint8Array }
 type InquiryHead = Extract<RequestHead, { type: 'inquiry' }>
 type Inquiry = Omit<InquiryHead, 'bytes'> & { readonly body: Uint8Array }
 /** What a citizen asks for, with its body. */
@@ -537,7 +539,7 @@ export type CitizenReply =
   | WatchEvent
   | State
   | Status
-  | StatusWithClients
+  | StatusWithBody
   | Exclude<ReplyHead, { type: 'answers' | 'events' | 'state' | 'status' }>
 
 const requestHeads = new HeadCodec(requestSchema, [petitionsSchema, inquiriesSchema], 'request of a citizen')
@@ -610,7 +612,7 @@ function addEvent(heads: ReplyHead[], { id, decree, body }: WatchEvent): void {
   } else heads.push({ type: 'events', ids: [id], decrees: [decree], bytes: [body.length] })
 }
 
-const headOf = <M extends Inquiry | State | StatusWithClients>({ body, ...head }: M) => ({
+const headOf = <M extends Inquiry | State | StatusWithBody>({ body, ...head }: M) => ({
   ...head,
   bytes: body.length,
 })

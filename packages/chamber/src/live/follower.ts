@@ -11,8 +11,8 @@ const ASK_MS = 250
 const ANSWER_MS = 1_000
 /** The first question waits for the connections too, which a browser makes one after another. */
 const FIRST_ANSWER_MS = 3_000
-/** A priest under load may take so long to list its clients. */
-const CLIENTS_MS_MAX = 4_000
+/** A priest under load may take so long to list its clients or its samples. */
+const LISTS_MS_MAX = 4_000
 /** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
 const ROUND_MS = 150
 /** A priest lags if it lacks a decree for so long. */
@@ -123,8 +123,14 @@ export class Follower {
     const { priests, citizens } = this
     const missing = priests.filter((priest) => !citizens.has(priest.name) || isDown(priest)).map(({ name }) => name)
     const asked = new Map([...citizens].filter(([name]) => !missing.includes(name)))
-    const list = await askClients(asked, { ...question, deadlineMs: CLIENTS_MS_MAX })
+    const list = await askClients(asked, { ...question, deadlineMs: LISTS_MS_MAX })
     return { ...list, untold: [...list.untold, ...missing.map((name) => untoldClients(name, 'no answer'))] }
+  }
+
+  /** @returns undefined if the priest tells none @throws ParliamentError */
+  async askSamples(name: string): Promise<Uint8Array | undefined> {
+    const citizen = this.citizens.get(name)
+    return citizen && (await Citizen.glance(citizen, { deadlineMs: LISTS_MS_MAX }, 'samples')).samples
   }
 
   close(): void {
@@ -199,12 +205,11 @@ export class Follower {
     this.verdict = judgeHealth(all, { founders, due })
   }
 
-  /** The president answers this like a linearizable read, so it also measures the latency, and writes nothing. */
+  /** The president answers this like a linearizable read, so it writes nothing. */
   private async askRoll(): Promise<void> {
     this.nextRollAt = Number.POSITIVE_INFINITY
     const begin = systemClock.now()
     this.roll = await this.citizen.roll({ deadlineMs: 2 * ANSWER_MS }).catch(() => null)
-    this.history.latencyMs = this.roll === null ? null : systemClock.now() - begin
     this.nextRollAt = begin + ROLL_MS
   }
 

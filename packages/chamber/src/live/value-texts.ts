@@ -36,3 +36,9 @@ export const dateText = (iso: string | null): string =>
 
 /** Only an entry of the rights has a name. */
 export const authorText = (who: string | null): string => (who === null ? 'the main secret' : oneLine(who))
+
+/** The time of day in UTC, as `08:15:05`. */
+export const clockText = (unixMs: number): string =>
+  [(unixMs / 3_600_000) % 24, (unixMs / 60_000) % 60, (unixMs / 1_000) % 60]
+    .map((part) => `${Math.floor(part)}`.padStart(2, '0'))
+    .join(':')

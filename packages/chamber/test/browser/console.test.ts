@@ -60,7 +60,7 @@ inBrowser(
       await page.goto(link)
       await shows('#decrees li', /put cfg\/db\/password\d{4}-.* UTC, by /)
       await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}seatlegislator`)
-      await shows('#plots', 'decrees/s')
+      await shows('#hour [data-name=writes]', /\d\/s/)
       expect(await page.locator('#stage, a[target]').filter({ visible: true }).count()).toBe(0)
       await expectUsable()
       await show('Paxos at work')

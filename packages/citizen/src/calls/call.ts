@@ -76,6 +76,7 @@ export type Operation =
       readonly kind: 'status'
       readonly decrees?: true
       readonly clients?: ClientsQuestion
+      readonly samples?: true
       /** The priest gets a moment to apply this decree. */
       readonly seen?: number
       readonly done: (glance: Glance) => void
@@ -86,6 +87,8 @@ export interface Glance {
   status: PriestStatus
   decrees: [number: number, text: string][] | undefined
   clients: PriestClients | undefined
+  /** Only the console decodes them, so that no other client carries the code for it. */
+  samples: Uint8Array | undefined
 }
 
 /** Where a call is. Times are ms of the clock. */
@@ -296,8 +299,10 @@ export class Call {
         return { type: 'saved', id, left, decree: operation.decree, offset: operation.offset }
       case 'roll':
         return { ...operation.request, id, left }
-      case 'status':
-        return { type: 'status', id, ...definedOf({ decrees: operation.decrees, clients: operation.clients }) }
+      case 'status': {
+        const { decrees, clients, samples } = operation
+        return { type: 'status', id, ...definedOf({ decrees, clients, samples }) }
+      }
     }
   }
 }

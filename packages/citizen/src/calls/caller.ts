@@ -125,8 +125,9 @@ export class Caller implements LawCalls {
     )
   }
 
-  glance(options: CallOptions, clients?: ClientsQuestion): Promise<Glance> {
-    const wanted = clients === undefined ? ({ decrees: true } as const) : { clients }
+  glance(options: CallOptions, more?: ClientsQuestion | 'samples'): Promise<Glance> {
+    const yes = true as const
+    const wanted = more === undefined ? { decrees: yes } : more === 'samples' ? { samples: yes } : { clients: more }
     return newCall(this.clock, (done, fail) =>
       this.pending.add({ kind: 'status', ...wanted, done }, this.#limits(options), fail),
     )

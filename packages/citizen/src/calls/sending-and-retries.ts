@@ -389,12 +389,13 @@ export class PendingCalls implements LinkOwner {
     const { done, seen = 0 } = call.operation
     if (status.applied < seen && this.#isNew(call))
       return this.#retryLater(call, behindError(status.name, status.applied, seen))
-    const isTold = connection.can('tell its clients', reply) && 'body' in reply
+    const samples = call.operation.samples && 'body' in reply ? reply.body : undefined
+    const isTold = samples === undefined && connection.can('tell its clients', reply) && 'body' in reply
     const clients = isTold ? tryDecode(decodeClients, reply.body) : undefined
     if (clients instanceof BadFrame)
       return this.#fail(call, new ParliamentError('UNREACHABLE', `${status.name}: ${clients.message}`))
     this.#settle(call)
-    done({ status, decrees, clients })
+    done({ status, decrees, clients, samples })
     callEnded(call, { by: status.name })
   }
 

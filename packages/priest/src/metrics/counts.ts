@@ -1,3 +1,4 @@
+import type { DecreeOutcome } from '@paxon/law'
 import { type Ballot, sameBallot } from '@paxon/synod'
 import { type CitizenRequest, ERROR_CODES, type ErrorCode, isAccountLimit, type ParliamentError } from '@paxon/wire'
 
@@ -36,6 +37,10 @@ export class Counts {
   readonly syncs = new Durations(SYNC_BOUNDS_MS)
   readonly stalls = new Durations(STALL_BOUNDS_MS)
   presidentChanges = 0
+  /** The last decree that was carried out since the start, how many these were, and how many of them were writes. */
+  decree = 0
+  decrees = 0
+  writes = 0
   /** The last ballot in which somebody was heard to preside. */
   private ballot: Ballot | null = null
 
@@ -46,6 +51,14 @@ export class Counts {
   sentError(error: Pick<ParliamentError, 'code' | 'message'>): void {
     if (isAccountLimit(error)) this.limited += 1
     else this.refused[error.code] += 1
+  }
+
+  /** A decree counts once, also if the law is rebuilt. A write that is repeated has the number of its first decree. */
+  applied(number: number, outcome: DecreeOutcome): void {
+    if (number <= this.decree) return
+    this.decree = number
+    this.decrees += 1
+    if (outcome.kind === 'answered' && outcome.number === number) this.writes += 1
   }
 
   /** @param ballot in which somebody presides now. The first one after a start is no change */
@@ -62,6 +75,8 @@ export class Durations {
   /** The upper bounds rise, and the last one is infinite. Each time counts in one bucket only. */
   readonly buckets: readonly { readonly boundMs: number; count: number }[]
   sumMs = 0
+  /** Since its reader has last set it to 0. */
+  longestMs = 0
 
   constructor(boundsMs: readonly number[]) {
     this.buckets = [...boundsMs, Number.POSITIVE_INFINITY].map((boundMs) => ({ boundMs, count: 0 }))
@@ -69,6 +84,7 @@ export class Durations {
 
   add(ms: number): void {
     this.sumMs += ms
+    if (ms > this.longestMs) this.longestMs = ms
     for (const bucket of this.buckets) {
       if (ms > bucket.boundMs) continue
       bucket.count += 1

@@ -9,7 +9,9 @@ import {
   CLOSE,
   commonVersion,
   encodeClients,
+  encodeSamples,
   ParliamentError,
+  type PriestSamples,
   type PriestStatus,
   ROLL_VERSION,
 } from '@paxon/wire'
@@ -85,6 +87,7 @@ export interface DoorOptions {
   /** What this priest still does before there is a member; null if it belongs to no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'sentError'>
+  readonly samples: () => PriestSamples
   readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule' | 'entries'>
   readonly onForbidden: (refusal: Refusal) => void
   readonly onLoad: ClientsOptions['onLoad']
@@ -124,7 +127,7 @@ export class CitizensDoor implements Door {
   private unreadBytes = 0
   /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
   private status: PriestStatus | null = null
-  /** A list of thousands of clients takes some ms, so a turn makes only one. */
+  /** A list of thousands of clients takes some ms, so a turn makes only one. Lists of samples wait here too. */
   private readonly wantedLists: (readonly [CitizenConnection, StatusRequest])[] = []
 
   constructor(options: DoorOptions) {
@@ -314,7 +317,7 @@ export class CitizensDoor implements Door {
    * @returns whether all have left
    */
   flush(): boolean {
-    if (this.wantedLists.length > 0) this.tellClients()
+    if (this.wantedLists.length > 0) this.tellList()
     this.status = null
     const { answered } = this
     if (answered.length === 0) return true
@@ -401,7 +404,9 @@ export class CitizensDoor implements Door {
     counts.requested(asked.type)
     citizen.record.requested(asked, now, Boolean(member?.store))
     const { rights } = citizen
-    if (asked.type === 'status' && asked.clients) {
+    if (asked.type === 'status' && (asked.clients || asked.samples)) {
+      const refusal = rights && this.check(citizen, rights, asked, null)
+      if (refusal !== null) return citizen.reply(errorReply(asked.id, refusal))
       if (!this.hasRoomForList(rights)) return citizen.reply(errorReply(asked.id, tooManyWaiting(me)))
       this.wantedLists.push([citizen, asked])
       return this.options.onReply()
@@ -455,12 +460,14 @@ export class CitizensDoor implements Door {
     return own.length < TEAM_LISTS_MAX && wantedLists.length < CLIENT_LISTS_MAX - TEAM_LISTS_MAX
   }
 
-  private tellClients(): void {
-    const { me, status, onReply } = this.options
+  private tellList(): void {
+    const { me, status, samples, onReply } = this.options
     const [citizen, asked] = this.wantedLists.shift() ?? []
     if (this.wantedLists.length > 0) onReply()
     if (citizen === undefined || asked === undefined) return
     if (citizen.isCongested) return citizen.reply(errorReply(asked.id, repliesUnread(me)))
+    if (asked.samples)
+      return citizen.reply({ type: 'status', id: asked.id, status: status(), body: encodeSamples(samples()) })
     const { rights } = citizen
     const list = this.clients.list(asked.clients ?? {}, rights?.name)
     const entries = rights === null ? this.options.access.entries : undefined

@@ -67,8 +67,9 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
       return onlyShared('change the roll')
     case 'roll':
       return request.preside === undefined ? null : onlyShared('choose the president')
-    case 'session':
     case 'status':
+      return request.samples ? onlyShared('see the samples of the last hour') : null
+    case 'session':
     case 'more':
     case 'unwatch':
       return null

@@ -80,6 +80,7 @@ function openDoor(status?: () => PriestStatus, clock = new ManualClock(), buffer
       ({ core: { presidentName: BETA }, lastDecrees: { lines: [] }, requestTable, store: null }) as unknown as Served,
     openingText: () => null,
     counts: new Counts(),
+    samples: () => ({ life: '', now: 0, samples: [], views: [] }),
     access: new Access(null),
     onForbidden: () => {},
     onLoad: () => {},

@@ -1,6 +1,7 @@
 import { systemClock } from '@paxon/messenger'
 import { ballotText } from '@paxon/synod'
 import { Follower } from '../../live/follower.js'
+import { HourReading } from '../../live/hour-reading.js'
 import { type Basis, changeKey } from '../../live/keys.js'
 import {
   absenceOf,
@@ -24,7 +25,8 @@ import { Access } from './access.js'
 import { BusiestPanel, ClientsView } from './clients.js'
 import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
-import { showHappenings, showPlots } from './health.js'
+import { showHappenings, showStore } from './health.js'
+import { HourPanel } from './hour-panel.js'
 import { KeysView } from './keys-view.js'
 import { LocksView } from './locks-view.js'
 import { hrefOf, placeNow } from './place.js'
@@ -58,7 +60,7 @@ const FACTS_MS_MAX = 10_000
 const ELECTED_MS = 2_500
 const LISTS = { machines: 'Priests', clients: 'Clients', keys: 'Keys', locks: 'Locks' }
 /** The ids of the views, and their titles. The first one is shown unless the address names another. */
-const LEARNERS_VIEWS = { picture: 'Live', ...LISTS }
+const LEARNERS_VIEWS = { picture: 'Live', overview: 'Overview', ...LISTS }
 const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
@@ -83,6 +85,8 @@ class LivePage {
   private follower: Follower | null = null
   private writes: WritesPanel | null = null
   private busiest: BusiestPanel | null = null
+  private hour: HourReading | null = null
+  private readonly charts = new HourPanel()
   private isConsoleGone = false
   private shown: Scene | null = null
   private isDrawn = true
@@ -221,6 +225,7 @@ class LivePage {
       locks: new LocksView(follower, onChange),
     }
     this.busiest = new BusiestPanel(follower, onChange)
+    this.hour = new HourReading(follower, onChange)
     this.writes = new WritesPanel(follower, isDiscreet, onChange)
     this.showWriting(follower)
     this.showView()
@@ -269,8 +274,12 @@ class LivePage {
   private drawPanels(follower: Follower): void {
     const isAlone = this.view === 'overview'
     showPriests(follower, isAlone)
-    showPlots(follower)
-    showHappenings(follower, systemClock.now())
+    showStore(follower)
+    if (isAlone && this.hour !== null) {
+      void this.hour.refresh()
+      this.charts.draw(this.hour, follower)
+    }
+    showHappenings(follower.history.completedBy(this.hour?.happenings ?? []), systemClock.now())
     this.writes?.draw()
     if (isAlone) this.busiest?.draw()
     else this.drawPicture(follower)

@@ -35,7 +35,6 @@ export class WritesPanel {
       const to = Math.max(0, ...told.map(({ applied }) => applied))
       return readWrites(follower.citizen, { from: Number.isFinite(from) ? from : 1, to }, before)
     }, onChange)
-    if (isDiscreet) byId('happenings').before(byId('decrees'))
   }
 
   /** The priests with as much in their ledgers as this panel shows. */

@@ -1,0 +1,117 @@
+import { type Ballot, ballotText, compareBallots, parseBallot } from '@paxon/synod'
+import type { View } from '@paxon/wire'
+import { asSentence } from '../scene/explain.js'
+import type { Happening } from './history.js'
+import type { Life } from './hour.js'
+
+// Tells from the views of all priests who presided when, and who was absent.
+
+export interface Span {
+  readonly from: number
+  readonly to: number
+}
+
+export interface Marks {
+  /** When a new president was first heard. */
+  readonly elections: readonly { readonly at: number; readonly ballot: Ballot }[]
+  /** The times in which no priest heard a president. */
+  readonly vacancies: readonly Span[]
+  /** These three are by the name of the priest. */
+  readonly terms: ReadonlyMap<string, readonly Span[]>
+  readonly absences: ReadonlyMap<string, readonly Span[]>
+  /** The times of which it has samples. */
+  readonly sampled: ReadonlyMap<string, readonly Span[]>
+  /** The latest first. */
+  readonly happenings: readonly Happening[]
+}
+
+/** Priests miss each other for a moment whenever one of them starts. */
+const ABSENCE_MS_MIN = 1_000
+/** A new president takes a while to miss a frozen priest, which has not been back meanwhile. */
+const PRESENCE_MS_MIN = 3_000
+
+/** One view of a priest, for as long as it held and the priest ran. */
+interface Sight extends Span, Pick<View, 'absent'> {
+  readonly priest: string
+  readonly ballot: Ballot | null
+}
+
+/** @param shown the time that the marks are cut to */
+export function marksOf(lives: readonly Life[], shown: Span): Marks {
+  const sampled = new Map<string, Span[]>()
+  for (const { priest, samples } of lives) for (const sample of samples) extend(sampled, priest, sample)
+  const sights = bestSights(lives.flatMap(sightsOf), shown)
+  const [terms, missed, vacant] = [new Map<string, Span[]>(), new Map<string, Span[]>(), new Map<string, Span[]>()]
+  const elections: Marks['elections'][number][] = []
+  let highest: Ballot | null = null
+  for (const [index, sight] of sights.entries()) {
+    const { ballot, absent, priest, from } = sight
+    extend(ballot === null ? vacant : terms, ballot?.by.name ?? '', sight)
+    for (const name of absent) extend(missed, name, sight, PRESENCE_MS_MIN)
+    if (ballot === null || compareBallots(ballot, highest) <= 0) continue
+    // A priest that has just started hears an old president for the first time too.
+    const isNew = highest !== null || (index > 0 && ballot.by.name === priest)
+    if (isNew) elections.push({ at: from, ballot })
+    highest = ballot
+  }
+  const isLong = ({ from, to }: Span) => to - from >= ABSENCE_MS_MIN
+  const absences = new Map([...missed].map(([name, spans]) => [name, spans.filter(isLong)]))
+  const isSeen = (at: number) => sights.some(({ from, to }) => from < at && at < to)
+  const happening = (at: number, kind: Happening['kind'], subject: string, text: string): Happening[] => [
+    { at, kind, subject, text: asSentence(text), isInitial: false },
+  ]
+  const happenings = [
+    ...elections.flatMap(({ at, ballot }) =>
+      happening(at, 'election', 'president', `${ballot.by.name} presides in ballot ${ballotText(ballot)}.`),
+    ),
+    // Where no view borders on an absence, it is not known when that has begun or ended.
+    ...[...absences].flatMap(([name, spans]) =>
+      spans.flatMap(({ from, to }) => [
+        ...(isSeen(from - 0.5) ? happening(from, 'absence', `priest ${name}`, `${name} is absent.`) : []),
+        ...(isSeen(to + 0.5) ? happening(to, 'return', `priest ${name}`, `${name} is back.`) : []),
+      ]),
+    ),
+  ].sort((a, b) => b.at - a.at)
+  return { elections, vacancies: vacant.get('') ?? [], terms, absences, sampled, happenings }
+}
+
+/** Adds a span to those of a name, and joins it to the last one if they are at most `gapMs` apart. */
+function extend(all: Map<string, Span[]>, name: string, { from, to }: Span, gapMs = 0): void {
+  const spans = all.get(name) ?? []
+  const last = spans.at(-1)
+  if (last !== undefined && from - last.to <= gapMs) spans[spans.length - 1] = { from: last.from, to }
+  else spans.push({ from, to })
+  all.set(name, spans)
+}
+
+function sightsOf({ priest, samples, views }: Life): Sight[] {
+  const ran = new Map<string, Span[]>()
+  for (const sample of samples) extend(ran, priest, sample)
+  return views.flatMap(({ at, ballot, absent }, index) =>
+    (ran.get(priest) ?? []).flatMap((span) => {
+      const [from, to] = [Math.max(at, span.from), Math.min(views[index + 1]?.at ?? span.to, span.to)]
+      return from < to ? { from, to, priest, absent, ballot: ballot && parseBallot(ballot) } : []
+    }),
+  )
+}
+
+/**
+ * For each moment, the sight of the priest that knew best. One that is cut off misses all others, and only the
+ * president misses a follower that is frozen. So the highest ballot counts, then its president, and then whoever missed
+ * the fewest.
+ */
+function bestSights(sights: readonly Sight[], shown: Span): Sight[] {
+  const presides = ({ ballot, priest }: Sight) => Number(ballot?.by.name === priest)
+  const bestFirst = (a: Sight, b: Sight) =>
+    compareBallots(b.ballot, a.ballot) || presides(b) - presides(a) || a.absent.length - b.absent.length
+  const cut = (time: number) => Math.min(Math.max(time, shown.from), shown.to)
+  const times = [...new Set(sights.flatMap(({ from, to }) => [cut(from), cut(to)]))].sort((a, b) => a - b)
+  const waiting = sights.toSorted((a, b) => b.from - a.from)
+  let current: Sight[] = []
+  return times.slice(1).flatMap((to, index) => {
+    const from = times[index] ?? to
+    while ((waiting.at(-1)?.from ?? to) <= from) current.push(...waiting.splice(-1))
+    current = current.filter((sight) => sight.to > from).sort(bestFirst)
+    return current.slice(0, 1).map((best) => ({ ...best, from, to }))
+  })
+}

@@ -1,0 +1,227 @@
+import { SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
+import type { Follower } from '../../live/follower.js'
+import { type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
+import type { Marks, Span } from '../../live/hour-marks.js'
+import { type HourReading, whyUnasked } from '../../live/hour-reading.js'
+import type { LivePriest } from '../../live/live-scene.js'
+import { bytesText, clockText, countText } from '../../live/value-texts.js'
+import { asSentence } from '../../scene/explain.js'
+import { byId, html, patch, remark } from '../elements.js'
+import { drawLanes, drawLines, type Line, MARGINS, type Scale, spanOf } from './chart.js'
+
+const COLOURS = 9
+const SPANS = { '1 hour': SAMPLED_MS, '15 min': 900_000, '5 min': 300_000 }
+/** By how many steps a key moves the pointer. */
+const KEYS: Readonly<Record<string, number>> = {
+  ArrowLeft: -1,
+  ArrowRight: 1,
+  PageDown: -12,
+  PageUp: 12,
+  Home: -SAMPLED_MS,
+  End: SAMPLED_MS,
+}
+
+const RATE: Scale = { text: (value) => `${value > 0 && value < 0.1 ? '<0.1' : countText(value)}/s`, topMin: 4 }
+const TIME: Scale = { text: (ms) => (ms === 0 ? 'none' : `${countText(Math.max(ms, 0.1))} ms`), topMin: 10 }
+const BYTES: Scale = { text: bytesText, topMin: 64 * 1_024, isBinary: true }
+
+/** The parliament has one line in a chart of writes and keys. In the others each priest has its own. */
+const CHARTS = [
+  ['writes', 'Writes', RATE],
+  ['reads', 'Reads', RATE],
+  ['refusals', 'Refusals', RATE],
+  ['syncMs', 'Slowest sync', TIME],
+  ['rss', 'Memory of priests', BYTES],
+  ['usedBytes', 'Memory of keys', BYTES],
+] as const
+
+type Field = keyof PriestCurves | 'writes' | 'usedBytes'
+
+interface Shown {
+  readonly hour: Hour
+  readonly marks: Marks
+  /** By the names of the priests. */
+  readonly colours: ReadonlyMap<string, string>
+}
+
+/** The charts of the overview, and their values at the step that is pointed at, or else at the last one. */
+export class HourPanel {
+  private readonly span = html('select', { 'aria-label': 'Time shown' })
+  private readonly moment = html('p', { class: 'moment' })
+  private readonly notes = html('div', {})
+  private readonly pointer = html('div', { class: 'pointer', hidden: true })
+  /** For the keyboard and for screen readers it is a slider, whose text has the values of all charts. */
+  private readonly lanes = html('div', { role: 'slider', tabindex: 0, 'aria-label': 'Moment of the charts' })
+  private readonly figures = CHARTS.map(([field, title, scale]) => {
+    const [caption, place] = [html('figcaption', {}), html('div', { role: 'img' })]
+    return { field, title, scale, caption, place, element: html('figure', { 'data-name': field }, caption, place) }
+  })
+  private readonly charts = html('div', { class: 'charts' }, this.lanes, ...this.figures.map((one) => one.element))
+  private readonly body = html('div', { hidden: true }, this.moment, this.charts, legend())
+  private plots: { destroy(): void }[] = []
+  private shown: Shown | null = null
+  /** What the charts were drawn from. */
+  private drawn: readonly unknown[] = []
+  /** The end of the step that is pointed at. */
+  private pointedAt: number | null = null
+
+  constructor() {
+    const { span, charts, lanes } = this
+    span.append(...Object.entries(SPANS).map(([name, ms]) => html('option', { value: ms }, name)))
+    charts.append(this.pointer)
+    const head = html('div', { class: 'head' }, html('h2', {}, 'The last hour'), span)
+    byId('hour').replaceChildren(head, this.body, this.notes)
+    charts.onpointerdown = charts.onpointermove = ({ clientX }) => {
+      const { left, width } = charts.getBoundingClientRect()
+      const share = (clientX - left - MARGINS.left) / (width - MARGINS.left - MARGINS.right)
+      this.point(share < 0 ? null : Math.floor(share * (this.shown?.hour.times.length ?? 0)))
+    }
+    // A finger hides what it points at, so its values stay until something else is touched.
+    charts.onpointerleave = ({ pointerType }) => pointerType === 'touch' || this.point(null)
+    document.addEventListener('pointerdown', (event) => event.composedPath().includes(charts) || this.point(null))
+    lanes.onblur = () => charts.matches(':hover') || this.point(null)
+    lanes.onkeydown = (event) => {
+      const steps = KEYS[event.key]
+      if (steps === undefined) return
+      event.preventDefault()
+      this.point(this.step + steps)
+    }
+  }
+
+  draw({ told }: HourReading, { priests }: Follower): void {
+    const isEmpty = told === null || told.lives.length === 0
+    this.body.hidden = this.span.hidden = isEmpty
+    if (!isEmpty) this.redraw(told, priests)
+    const lacks = isEmpty || this.shown === null ? [] : lacksIn(this.shown, priests)
+    patch(this.notes, ...[...notesOn(priests, told), ...lacks].map((text) => remark(text)))
+  }
+
+  /** The page is drawn several times a second, and the charts only when their samples, width or theme have changed. */
+  private redraw(told: NonNullable<HourReading['told']>, priests: readonly LivePriest[]): void {
+    const { charts, span } = this
+    const drawn = [told, span.value, charts.clientWidth, getComputedStyle(charts).color]
+    if (drawn.every((part, at) => part === this.drawn[at])) return
+    this.drawn = drawn
+    const names = new Set([...priests.map(({ name }) => name), ...told.lives.map(({ priest }) => priest)])
+    const colours = new Map([...names].map((name, at) => [name, `colour-${at % COLOURS}`]))
+    this.shown = { hour: hourOf(told.lives, told.end, Number(span.value)), marks: told.marks, colours }
+    this.drawCharts(this.shown)
+    this.showValues(this.shown)
+  }
+
+  private drawCharts(shown: Shown): void {
+    const { hour, marks, colours } = shown
+    // A canvas knows no variables, and only a property that uses one has the colour of the present theme.
+    const paint = (colour: string) => {
+      this.pointer.style.color = `var(--${colour})`
+      return getComputedStyle(this.pointer).color
+    }
+    const frame = { width: this.charts.clientWidth, times: hour.times, marks, paint }
+    const old = this.plots
+    this.plots = [drawLanes(this.lanes, frame, colours)]
+    for (const { field, title, scale, place, element } of this.figures) {
+      const lines = linesOf(field, shown)
+      element.hidden = field === 'usedBytes' && hour.usedBytes.every((bytes) => bytes === null)
+      place.setAttribute('aria-label', `${title}: ${peakText(lines, hour, scale)}`)
+      this.plots.push(drawLines(place, frame, lines, scale))
+    }
+    // uPlot gives a chart its size in a microtask. Without the old ones until then, the page would shrink and scroll.
+    queueMicrotask(() => {
+      for (const plot of old) plot.destroy()
+    })
+  }
+
+  private get step(): number {
+    const times = this.shown?.hour.times ?? []
+    const step = times.indexOf(this.pointedAt ?? 0)
+    return step < 0 ? times.length - 1 : step
+  }
+
+  private point(step: number | null): void {
+    if (this.shown === null) return
+    const { times } = this.shown.hour
+    this.pointedAt = step === null ? null : (times[Math.min(Math.max(0, step), times.length - 1)] ?? null)
+    this.showValues(this.shown)
+  }
+
+  private showValues(shown: Shown): void {
+    const { hour, marks } = shown
+    const { step, pointer } = this
+    const to = hour.times[step] ?? 0
+    const [time, events] = [`${clockText(to)} UTC`, eventsIn(marks, { from: to - SAMPLE_MS, to })]
+    patch(this.moment, html('b', {}, time), ` ${events}`)
+    const said = this.figures.map(({ field, title, scale, caption, element }) => {
+      const values = linesOf(field, shown).map(({ name, colour, curve }) => {
+        const value = curve[step] ?? null
+        const text = html('b', {}, value === null ? 'no sample' : scale.text(value))
+        return name === null ? text : html('span', { class: `key ${colour}` }, `${name} `, text)
+      })
+      const cause = field === 'refusals' && hour.causes[step] ? [html('span', {}, `mostly ${hour.causes[step]}`)] : []
+      const text = [title, ...[...cause, ...values].map(({ textContent }) => textContent)].join(', ')
+      patch(caption, html('span', { class: 'title' }, title, ...cause), ...values)
+      return element.hidden ? '' : `${text}.`
+    })
+    const slider = { min: 0, max: hour.times.length - 1, now: step, text: [`${time}.`, events, ...said].join(' ') }
+    for (const [name, value] of Object.entries(slider)) this.lanes.setAttribute(`aria-value${name}`, `${value}`)
+    const span = spanOf(hour.times)
+    const share = (to - SAMPLE_MS / 2 - span.from) / (span.to - span.from)
+    pointer.hidden = this.pointedAt !== to
+    pointer.style.left = `calc(${MARGINS.left}px + ${share} * (100% - ${MARGINS.left + MARGINS.right}px))`
+  }
+}
+
+function linesOf(field: Field, { hour, colours }: Shown): (Line & { readonly name: string | null })[] {
+  if (field === 'writes' || field === 'usedBytes') return [{ name: null, colour: 'colour-7', curve: hour[field] }]
+  const none = hour.times.map(() => null)
+  return [...colours].map(([name, colour]) => ({ name, colour, curve: hour.priests.get(name)?.[field] ?? none }))
+}
+
+function peakText(lines: readonly Line[], { times }: Hour, { text }: Scale): string {
+  const peaks = times.map((_, step) => Math.max(-1, ...lines.map(({ curve }) => curve[step] ?? -1)))
+  const peak = Math.max(...peaks)
+  return peak < 0 ? 'no samples' : `the peak is ${text(peak)}, at ${clockText(times[peaks.indexOf(peak)] ?? 0)} UTC`
+}
+
+function eventsIn({ elections, vacancies, terms, absences }: Marks, step: Span): string {
+  const touches = (spans: readonly Span[]) => spans.some(({ from, to }) => from < step.to && to > step.from)
+  const namesIn = (spans: Marks['terms']) => [...spans].flatMap(([name, own]) => (touches(own) ? name : []))
+  const elected = elections.findLast(({ at }) => at >= step.from && at < step.to)?.ballot.by.name
+  const [president] = namesIn(terms)
+  const who = touches(vacancies) ? 'nobody presides' : president && `${president} presides`
+  const events = [elected ? `${elected} is elected` : who, ...namesIn(absences).map((name) => `${name} is absent`)]
+  return events.flatMap((event) => (event ? `${asSentence(event)}.` : [])).join(' ')
+}
+
+/** Says why there are no charts, or why they lack a priest. */
+function notesOn(priests: readonly LivePriest[], told: HourReading['told']): string[] {
+  const named = (why: ReturnType<typeof whyUnasked>) =>
+    priests.flatMap((priest) => (whyUnasked(priest) === why ? priest.name : [])).join(', ')
+  if (named('rights') !== '') return ['These charts count the work of all teams, so they need the main secret.']
+  if (told === null) return ['The priests are being asked…']
+  if (named('too old') !== '')
+    return [`Priests keep samples from release 0.9 on. These are older: ${named('too old')}.`]
+  return told.lives.length === 0 ? ['No priest has told its samples yet.'] : []
+}
+
+/** Clients prefer the president, so a flat line of reads may only mean that its samples were lost with it. */
+function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
+  const known = hour.writes.flatMap((writes, step) => (writes === null ? [] : step))
+  const lacking = priests.filter((priest) => {
+    const reads = hour.priests.get(priest.name)?.reads
+    // Priests that were started together differ by a step.
+    return whyUnasked(priest) !== 'too old' && known.filter((step) => (reads?.[step] ?? null) === null).length > 1
+  })
+  const names = lacking.map(({ name }) => name).join(', ')
+  const why = 'A priest loses its samples when it stops, and the reads and refusals of its clients with them.'
+  return names === '' ? [] : [`There are gaps in the samples of ${names}. ${why}`]
+}
+
+const legend = (): HTMLElement =>
+  html(
+    'ul',
+    { class: 'signs why', 'aria-label': 'Signs in the charts' },
+    html('li', { class: 'term' }, 'presides'),
+    html('li', { class: 'away' }, 'absent'),
+    html('li', { class: 'vote' }, 'election'),
+    html('li', { class: 'vacancy' }, 'no president'),
+  )

@@ -1,0 +1,111 @@
+import { type Ballot, ballotJson, sameBallot } from '@paxon/synod'
+import { type PriestSamples, SAMPLE_MS, SAMPLED_MS, type Sample, type View } from '@paxon/wire'
+import type { Counts } from './counts.js'
+
+const SAMPLES_MAX = SAMPLED_MS / SAMPLE_MS
+/** The most changes of the president and of the absent seats that are kept. */
+const VIEWS_MAX = 512
+/** How often the absent seats are looked up, ms. */
+const LOOK_MS = 250
+
+/** What is read of the priest beside its counts. */
+export interface SampledFacts {
+  readonly ballot: () => Ballot | null
+  readonly absent: () => readonly string[]
+  readonly storeRefusals: () => number
+  /** How long the sync under way has taken; null if there is none. */
+  readonly syncingMs: () => number | null
+  readonly memory: () => Pick<Sample, 'rss' | 'usedBytes'>
+}
+
+interface Totals extends Pick<Sample, 'decrees' | 'writes' | 'reads'> {
+  /** By their causes. */
+  readonly refusals: Readonly<Record<string, number>>
+}
+
+/**
+ * The last hour of a priest, for the console. It takes the differences of counters that exist anyway, at the ticks of
+ * the loop, so it needs no timer and costs a request nothing. It knows no time of day, which may jump.
+ */
+export class Samples {
+  private readonly life: string
+  private readonly counts: Counts
+  private readonly facts: SampledFacts
+  private readonly samples: Sample[] = []
+  private readonly views: View[] = []
+  /** The sample under way, which lasts until the last tick. Null before the first one. */
+  private open: { readonly from: number; to: number; readonly before: Totals } | null = null
+  private ballot: Ballot | null = null
+  private lookedAt = Number.NEGATIVE_INFINITY
+
+  constructor(life: string, counts: Counts, facts: SampledFacts) {
+    this.life = life
+    this.counts = counts
+    this.facts = facts
+  }
+
+  tick(exactNow: number): void {
+    const now = Math.floor(exactNow)
+    this.look(now)
+    const { open } = this
+    // A process that was frozen knows nothing of that time, so its sample ends before it and leaves a gap.
+    if (open !== null && now - open.to < SAMPLE_MS) {
+      open.to = now
+      if (now - open.from < SAMPLE_MS) return
+    }
+    this.samples.push(...this.underWay())
+    if (this.samples.length > SAMPLES_MAX) this.samples.shift()
+    this.counts.syncs.longestMs = 0
+    this.open = { from: now, to: now, before: this.totals() }
+  }
+
+  told(now: number): PriestSamples {
+    return { life: this.life, now: Math.floor(now), samples: [...this.samples, ...this.underWay()], views: this.views }
+  }
+
+  private look(now: number): void {
+    const ballot = this.facts.ballot()
+    const isSameBallot = sameBallot(ballot, this.ballot)
+    if (isSameBallot && now - this.lookedAt < LOOK_MS) return
+    this.lookedAt = now
+    this.ballot = ballot
+    const absent = this.facts.absent()
+    if (isSameBallot && absent.join() === this.views.at(-1)?.absent.join()) return
+    this.views.push({ at: now, ballot: ballot && ballotJson(ballot), absent })
+    if (this.views.length > VIEWS_MAX) this.views.shift()
+  }
+
+  private underWay(): Sample[] {
+    const { open, counts, facts } = this
+    if (open === null || open.to <= open.from) return []
+    const { from, to, before } = open
+    const now = this.totals()
+    let [refusals, most, cause] = [0, 0, '']
+    for (const [name, total] of Object.entries(now.refusals)) {
+      const count = total - (before.refusals[name] ?? 0)
+      refusals += count
+      if (count > most) [most, cause] = [count, name]
+    }
+    const { rss, usedBytes } = facts.memory()
+    const sample = {
+      from,
+      to,
+      decree: counts.decree,
+      decrees: now.decrees - before.decrees,
+      writes: now.writes - before.writes,
+      reads: now.reads - before.reads,
+      refusals,
+      cause,
+      syncUs: Math.ceil(1_000 * Math.max(counts.syncs.longestMs, facts.syncingMs() ?? 0)),
+      rss,
+      usedBytes,
+    }
+    return [sample]
+  }
+
+  private totals(): Totals {
+    const { decrees, writes, requests, refused, limited } = this.counts
+    const refusals = { ...refused, 'limit of an account': limited, 'by the store': this.facts.storeRefusals() }
+    return { decrees, writes, reads: requests.inquiry, refusals }
+  }
+}
