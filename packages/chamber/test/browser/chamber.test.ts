@@ -21,6 +21,11 @@ beforeAll(() => {
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
+test('the script has the licence of uPlot', () => {
+  const licence = readFileSync(join(ROOT, 'node_modules/uplot/LICENSE'), 'utf8')
+  expect(readFileSync(join(site, 'chamber.js'), 'utf8').includes(licence.trim())).toBe(true)
+})
+
 const isFile = ({ protocol }: URL): boolean => protocol === 'file:'
 
 inBrowser('the page', isFile, (newPage) => {

@@ -226,6 +226,40 @@ inBrowser(
       await Promise.all([registration.end(), citizen.delete('node')])
     })
 
+    test('opens on the trouble before it, with values for the keyboard, the mouse and a finger', async () => {
+      const killed = await cluster.president()
+      await cluster.stopPriest(killed, 'SIGKILL')
+      try {
+        const elected = await cluster.president(killed)
+        page = await newPage({ viewport: PHONE, hasTouch: true })
+        page.setDefaultTimeout(DEADLINE_MS)
+        await page.goto(link)
+        await shows('#hour .moment', new RegExp(`${elected} presides. ${killed} is absent`, 'i'))
+        await shows('#hour [data-name=rss]', `${killed} no sample`)
+        await shows('#hour', `gaps in the samples of ${killed}`)
+        await shows('#happenings .absence', new RegExp(`${killed} is absent.\\d+ s ago`, 'i'))
+        await shows('#happenings .election', new RegExp(`${elected} presides.* ago`, 'i'))
+        await expectUsable()
+        const slider = page.getByRole('slider')
+        const step = async () => Number(await slider.getAttribute('aria-valuenow'))
+        await slider.press('Home')
+        await slider.press('ArrowRight')
+        expect(await step()).toBe(1)
+        expect(await slider.getAttribute('aria-valuetext')).toMatch(/UTC.*Writes.*Reads.*Refusals.*sync.*Memory/)
+        const chart = page.locator('#hour [data-name=writes] [role=img]')
+        await chart.tap({ position: { x: 200, y: 30 } })
+        const tapped = await step()
+        expect([tapped > 1, await page.locator('.pointer').isVisible()]).toEqual([true, true])
+        await chart.hover({ position: { x: 100, y: 30 } })
+        expect(await step()).toBeLessThan(tapped)
+        await page.locator('#hour h2').hover()
+        expect(await page.locator('.pointer').isVisible()).toBe(false)
+      } finally {
+        cluster.startPriest(killed)
+      }
+      await isHealthy()
+    })
+
     test('works through a restart of each priest, and shows an absent one, a lost majority and a full store', async () => {
       await page.goto(link)
       for (const name of cluster.names) {
