@@ -140,7 +140,7 @@ test.each([
   [{ npm_command: 'install', npm_config_global: 'true' }, 1, /npm pack/],
   [{ npm_command: 'install', npm_config_location: 'global' }, 1, /npm pack/],
 ])('scripts/build-package.js without a compiler, run with %j, ends with exit code %d', (npm, status, advice) => {
-  for (const script of ['build-package.js', 'build-stamp.cjs'])
+  for (const script of ['build-package.js', 'build-licences.js', 'build-stamp.cjs'])
     cpSync(join('scripts', script), join(clone, 'scripts', script))
   write('package.json', '{ "type": "module" }')
   const options = { cwd: clone, env: { ...process.env, ...npm }, encoding: 'utf8' } as const
