@@ -90,6 +90,27 @@ services:
   # No priest depends on god: once founded, the parliament runs without it.
   god:
     <<: *process
+    # The priests log nothing more once they are up, since nobody writes. So a last record says what to try, as soon as
+    # `health` has seen a decree pass with all priests present. The tour, whose logs are not JSON, does without it.
+    entrypoint:
+      - sh
+      - -c
+      - |
+        greet() {
+          health=$$(parliament health --wait 5m --at ws://alpha:4701,ws://beta:4701,ws://gamma:4701,ws://delta:4701,ws://epsilon:4701 2>/dev/null) || return
+          president=$$(echo "$$health" | sed -n 's/^healthy: .* \([a-z0-9-]*\) presides.*/\1/p')
+          [ -n "$$president" ] || return
+          printf '{"level":30,"time":%s,"event":"works","president":"%s","msg":"%s %s %s %s"}\n' "$$(node -p 'Date.now()')" "$$president" \
+            "The parliament works, and $$president presides. In a second terminal," \
+            "write a key with 'docker compose run --rm parliament put colour blue'." \
+            "Kill the president with 'docker compose kill $$president', write again, and bring it back with 'docker compose start $$president'." \
+            "For a tour with readable logs, press Ctrl-C and run 'cp tour.env .env && docker compose up'." >&2
+        }
+        case "$$1 $$PARLIAMENT_LOG_FORMAT $$PARLIAMENT_LOG_LEVEL" in
+          "god json info" | "god json debug" | "god json trace") (greet &) ;;
+        esac
+        exec node /app/bin/paxon.js "$$@"
+      - parliament
     command: ["god"]
     volumes: ["secret:/secret:ro"]
     environment: {

@@ -38,6 +38,7 @@ export async function testStory() {
   await compose(...WITH_CITIZENS, 'up', '--wait')
   await eachLogs(CITIZENS, start, { event: 'written' })
   await oneLogs(CITIZENS, start, { event: 'lock taken' })
+  await oneLogs(['god'], start, { event: 'works' })
   const errors = (await linesOf([...PRIESTS, ...CITIZENS, 'god'], start)).filter(({ level }) => level >= 50)
   if (errors.length > 0) throw new Error(`The start logged an error: ${JSON.stringify(errors[0])}`)
 
@@ -118,7 +119,7 @@ async function oneLogs(names, span, fields) {
   })
   if (found.time > span.limit)
     throw new Error(`${what} only ${found.time - span.limit + TOLD_MS_MAX} ms after the kill.`)
-  console.log(`    ${found.priest ?? found.citizen} ${found.msg}`)
+  console.log(`    ${found.priest ?? found.citizen ?? 'god'} ${found.msg}`)
   return found
 }
 
