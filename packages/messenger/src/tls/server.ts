@@ -42,6 +42,7 @@ export function acceptTls(
   tlsServer.on('secureConnection', (secured) => {
     const arrival = arrivals.get(endsOf(secured))
     if (arrival === undefined) return void secured.destroy()
+    secured.allowHalfOpen = true
     onSecured(arrival.socket, secured)
     arrival.serve(secured)
   })
@@ -88,6 +89,8 @@ export function acceptTls(
       socket.unshift(first)
       if (first[0] !== HANDSHAKE) return arrival.serve(socket)
       isHandshaking = true
+      // An HTTP server keeps a socket open after its client's end, but a handshake cannot be completed then.
+      socket.allowHalfOpen = false
       // The wait for its turn is not the client's fault.
       clearTimeout(late)
       leaveQueue = handshakes.add(socket.remoteAddress ?? '', () => {

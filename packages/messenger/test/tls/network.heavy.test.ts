@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { ClientRequest } from 'node:http'
 import { createConnection, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
 import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
 import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
@@ -256,6 +257,19 @@ describe('a client that never finishes', () => {
     const ends = ['', HALF_HELLO, half].map((bytes) => new RawClient(number).send(bytes).untilEnd())
     await inTime('the end of a request over TLS', new Promise((resolve) => secured.on('close', resolve)))
     expect(await Promise.all(ends)).toHaveLength(3)
+  })
+
+  test.each(['with', 'after'])('is noticed at once if it leaves %s its hello', async (when) => {
+    const listener = new Side(good, systemClock, new WebSocketNetwork({ requestTimeoutMs: 3_600_000 }))
+    const { number } = await open(listener)
+    const hello = await new Promise<Buffer>((write) =>
+      connect({ socket: new Duplex({ read() {}, write }), host: '127.0.0.1', ca }),
+    )
+    const client = new RawClient(number).send(hello)
+    if (when === 'after') await inTime('the answer to the hello', once(client.socket, 'data'))
+    client.socket.end()
+    await client.untilEnd()
+    expect(await listener.firstLogged()).toMatchObject({ why: expect.stringContaining('broke off') })
   })
 
   test('does not delay closing', async () => {
