@@ -47,6 +47,16 @@ test('no flag of a line has the secret of a URL, and the lines that a library na
   runningCommand.reach = {}
 })
 
+test('the address of a god tells none of a priest, so the line asks for one instead of going to ./island', () => {
+  const lineFor = (flags: Record<string, string[]>, values: object) => {
+    runningCommand.reach = reachingFlags({ god: ['ws://a:1'], ...flags }, { values: { ...values }, origins: {} })
+    return forCommandLine('"parliament status"')
+  }
+  expect(lineFor({}, { charter: null, url: null })).toBe('"parliament status --at ADDRESS_OF_A_PRIEST"')
+  expect(lineFor({ charter: ['c'] }, { charter: 'c', url: null })).toBe('"parliament status --charter c"')
+  runningCommand.reach = {}
+})
+
 test('a long list of decrees goes into a file', () => {
   const own = new OwnWrites()
   own.decrees.push(9, 5, 7, 6)

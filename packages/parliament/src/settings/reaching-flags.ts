@@ -16,6 +16,9 @@ export function reachingFlags(flags: Sources['flags'], { values, origins }: Reso
   // As a flag, the folder would win over the addresses that were used.
   if (flags.dir === undefined && values.at != null) reaching.dir = null
   const url = values.url as ParliamentUrl | null | undefined
+  // The advised commands ask priests and have no --god. Without an address they would go to the folder's island.
+  if (flags.god !== undefined && values.charter == null && url == null)
+    return { ...reaching, at: 'ADDRESS_OF_A_PRIEST', dir: null }
   if (url == null || rankOf(origins.url) === RANK.CONFIG) return reaching
   // The user puts the URL back in. If it is left out, the line fails instead of going to another parliament.
   if (origins.url === '--url' && (url.secret ?? url.ca) !== undefined)
