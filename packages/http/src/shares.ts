@@ -120,5 +120,5 @@ export class Shares {
 const tooLate = () =>
   new ParliamentError(
     'OVERLOADED',
-    'Other large requests from this address and user agent have taken its time: send fewer at once.',
+    'This request has waited too long behind other large requests from the same address and user agent: send fewer at once.',
   )
