@@ -1,14 +1,13 @@
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
 import { httpToken } from '@paxon/messenger'
 import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
-import { clientFileOf } from '../../../../testing/processes/releases.js'
 import { outcomesOf, tried } from './limited-rights.js'
 import { RecordingProxy } from './recording-proxy.js'
+import { releasedService } from './released.js'
 import { Terminal } from './terminal.js'
 
 jest.setTimeout(TEST_MS)
@@ -40,19 +39,7 @@ async function urlFrom(...words: string[]): Promise<string> {
   return printed.stdout.trim()
 }
 
-/** A program with the released library. @returns makes a call there, and tells how it has ended */
-function service(options: object) {
-  const words = [join(__dirname, 'released-account.js'), pathToFileURL(clientFileOf(RELEASE)).href]
-  const program = cluster.launch([process.execPath, ...words, JSON.stringify({ deadlineMs: 20_000, ...options })])
-  let calls = 0
-  const call = async (...call: unknown[]) => {
-    const id = ++calls
-    program.child.stdin?.write(`${JSON.stringify([id, ...call])}\n`)
-    const { id: _, ...ended } = await program.says((line) => line.id === id)
-    return ended
-  }
-  return Object.assign(call, { program })
-}
+const service = (options: object) => releasedService(cluster, RELEASE, options)
 
 const filesIn = (folder: string) =>
   readdirSync(folder, { recursive: true, encoding: 'utf8' })

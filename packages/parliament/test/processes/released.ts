@@ -56,3 +56,17 @@ export class CitizenProcess {
     return Number(this.process.said.at(-1)?.text)
   }
 }
+
+/** A program with the library of a release. @returns makes a call there, and tells how it has ended */
+export function releasedService(cluster: Cluster, release: string, options: object) {
+  const words = [join(__dirname, 'released-account.js'), pathToFileURL(clientFileOf(release)).href]
+  const program = cluster.launch([process.execPath, ...words, JSON.stringify({ deadlineMs: 20_000, ...options })])
+  let calls = 0
+  const call = async (...call: unknown[]) => {
+    const id = ++calls
+    program.child.stdin?.write(`${JSON.stringify([id, ...call])}\n`)
+    const { id: _, ...ended } = await program.says((line) => line.id === id)
+    return ended
+  }
+  return Object.assign(call, { program })
+}

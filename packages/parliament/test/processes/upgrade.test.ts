@@ -4,4 +4,4 @@ import { testUpgrade } from './upgrading.js'
 /** The one live upgrade here that raises the feature level. Those from other releases are in ../upgrades. */
 
 describe(`${LAST_OF_LOWER_LEVEL.release}, with leases, locks and keys that expire,`, () =>
-  testUpgrade(LAST_OF_LOWER_LEVEL))
+  testUpgrade(LAST_OF_LOWER_LEVEL, 'serve', { byTheManual: true }))

@@ -1,4 +1,4 @@
-import { cpSync, renameSync } from 'node:fs'
+import { cpSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { LATEST_LEVEL } from '@paxon/law'
@@ -6,18 +6,32 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, type Release } from './released.js'
+import { CitizenProcess, type Release, releasedService } from './released.js'
 
 export const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
 export const ROUNDS = 8
 
-/** The tests of an island that a release has stored. It is upgraded one priest at a time, while citizens use it. */
-export function testUpgrade({ release, level }: Release, mode: Cluster['mode'] = 'serve'): void {
+/**
+ * The tests of an island that a release has stored. It is upgraded one priest at a time, while citizens use it.
+ * @param byTheManual also takes each step of UPGRADES: the level is held, all priests go back and forth, and a service
+ * moves from the rights file to an account
+ */
+export function testUpgrade(
+  { release, level }: Release,
+  mode: Cluster['mode'] = 'serve',
+  { byTheManual = false } = {},
+): void {
+  const hold = byTheManual ? ['--hold-level', `${level}`] : []
+  let billing: Service | undefined
   let island: Cluster
   let citizens: readonly CitizenProcess[] = []
   let hasConsumed: ReturnType<typeof consume>
-  const work = () => Promise.all(citizens.map((each) => each.more(ROUNDS / 2)))
+  const work = () => Promise.all([...citizens.map((each) => each.more(ROUNDS / 2)), billing?.count()])
+  const restartEach = async (priests: readonly string[], as: string, flags: readonly string[] = []) => {
+    for (const priest of priests) await restart(island, priest, as, flags)
+    await work()
+  }
   const expectAgreement = async () => {
     for (const each of citizens) each.order('hold')
     expect(await agree(island)).toEqual([level, level, level])
@@ -25,6 +39,7 @@ export function testUpgrade({ release, level }: Release, mode: Cluster['mode'] =
   }
   beforeAll(async () => {
     island = new Cluster({ mode, release })
+    if (byTheManual) billing = await Service.withEntry(island, release)
     await startStored(island, `level-${level}`, ...(mode === 'up' ? ['--no-restart'] : []))
     await island.all('have the stored ledgers, which are cut', ({ keptFrom = 1 }) => keptFrom > 1)
   })
@@ -34,11 +49,8 @@ export function testUpgrade({ release, level }: Release, mode: Cluster['mode'] =
   test('has priests of both releases under load, which have the same digests', async () => {
     citizens = [release, THIS_BUILD].map((each, at) => new CitizenProcess(island, each, `of ${at}`))
     hasConsumed = consume(island)
-    for (const priest of ['beta', 'gamma']) {
-      await work()
-      await restart(island, priest, THIS_BUILD)
-    }
     await work()
+    for (const priest of ['beta', 'gamma']) await restartEach([priest], THIS_BUILD, hold)
     await expectAgreement()
   })
 
@@ -63,21 +75,92 @@ export function testUpgrade({ release, level }: Release, mode: Cluster['mode'] =
       await expect(first(island.citizen('alpha'))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
     })
 
-  test('takes a priest back to that release, which has the same digests too', async () => {
-    await restart(island, 'beta', release)
-    await work()
+  if (byTheManual)
+    test('keeps its level with --hold-level when all are upgraded', async () => {
+      await restartEach(['alpha'], THIS_BUILD, hold)
+      // Without the flag, the level would rise within these rounds.
+      await Promise.all(citizens.map((each) => each.more(2 * ROUNDS)))
+      await expectAgreement()
+    })
+
+  test('takes priests back to that release, which has the same digests too', async () => {
+    await restartEach(byTheManual ? NAMES : ['beta'], release, hold)
     await expectAgreement()
   })
 
-  test('has the latest level and every acknowledged write once all are upgraded', async () => {
-    for (const priest of ['alpha', 'beta']) await restart(island, priest, THIS_BUILD)
+  test('has the latest level once all are upgraded, and none holds it', async () => {
+    // One priest with the flag holds the level, so the others need only one restart.
+    if (byTheManual) await restartEach(['alpha'], THIS_BUILD, hold)
+    await restartEach(byTheManual ? ['beta', 'gamma', 'alpha'] : ['alpha', 'beta'], THIS_BUILD)
     await untilRaised(island)
     await work()
+  })
+
+  if (byTheManual)
+    test('moves a service from the rights file to an account, with its keys', async () => {
+      await billing?.moveToAccount()
+      await work()
+    })
+
+  test('has every acknowledged write', async () => {
     const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
     await agree(island)
     expect((await run('inquire', 'counter', ...island.target)).said[0]?.value).toBe(`${counted}`)
     await hasConsumed(counted)
   })
+}
+
+/** A service with the library of a release, which counts in a key of its own. */
+class Service {
+  private static readonly SECRET = 'the secret of the entry billing'
+  private readonly island: Cluster
+  private readonly release: string
+  private call: ReturnType<typeof releasedService>
+  private counted = 0
+
+  private constructor(island: Cluster, release: string) {
+    this.island = island
+    this.release = release
+    this.call = this.start({ ...island.access, at: this.urls, secret: Service.SECRET })
+  }
+
+  /** Writes the charter, with an entry in its rights file. */
+  static async withEntry(island: Cluster, release: string): Promise<Service> {
+    await island.init()
+    writeFileSync(join(island.charter, 'billing.secret'), Service.SECRET)
+    const billing = { secretFiles: ['billing.secret'], write: ['billing/'] }
+    writeFileSync(join(island.charter, 'rights.json'), JSON.stringify({ billing }))
+    return new Service(island, release)
+  }
+
+  async count(): Promise<void> {
+    this.counted += 1
+    expect(await this.call('increment', 'billing/count')).toEqual({ value: this.counted })
+  }
+
+  async moveToAccount(): Promise<void> {
+    const { island } = this
+    island.release = THIS_BUILD
+    const { url, entryAt } = await island.json('account', 'add', 'billing', '--write', 'billing/')
+    expect(entryAt).toEqual(NAMES)
+    await this.count()
+    await this.call.program.stop()
+    this.call = this.start({ url })
+    await this.count()
+    writeFileSync(join(island.charter, 'rights.json'), '{}')
+    for (const name of NAMES) await island.processOf(name).line('"event":"files changed"')
+    await this.count()
+    const old = island.citizen(undefined, { secret: Service.SECRET })
+    await expect(old.get('billing/count')).rejects.toMatchObject({ code: 'WRONG_SECRET' })
+  }
+
+  private get urls(): string[] {
+    return NAMES.map((name) => this.island.urlOf(name))
+  }
+
+  private start(options: object) {
+    return releasedService(this.island, this.release, { deadlineMs: 60_000, ...options })
+  }
 }
 
 /** Starts one of the islands that the release of this cluster has stored. The others are in its folder `stored`. */
@@ -93,9 +176,9 @@ export async function startStored(island: Cluster, stored: string, ...flags: str
  * Ends a priest and waits until it is back.
  * @param release its release from now on; without one, god starts it with its own
  */
-export async function restart(island: Cluster, name: string, release?: string): Promise<void> {
+export async function restart(island: Cluster, name: string, release?: string, more: readonly string[] = []) {
   await island.stopPriest(name)
-  const flags = island.mode === 'up' ? ['--god', island.ready.god] : []
+  const flags = [...(island.mode === 'up' ? ['--god', island.ready.god] : []), ...more]
   if (release !== undefined) island.startPriest(name, { release, flags })
   await island.becomes(name, 'is back', ({ president, lag }) => president !== null && lag === 0)
 }
