@@ -44,6 +44,7 @@ try {
   if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
   if (level >= 6) Object.assign(expected, await storeChangedLaw())
   if (level >= 7) Object.assign(expected, await storeMigratedLaw())
+  if (level >= 9) Object.assign(expected, await storeAccounts())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
   pack(packages, `${release}-packages.tar.gz`)
   if (level >= 8) pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
@@ -69,6 +70,7 @@ function copyPrograms() {
 /** Starts an island, which is founded if it is new, and ends it after `use`. */
 async function withIsland(island, options, use) {
   const words = ['god', '--listen', `127.0.0.1:${port}`, '--found', NAMES.join(), '--json']
+  if (options.secret !== undefined) words.push('--secret-file', join(data, `${island}.secret`))
   const program = join(clone, 'packages/parliament/bin/parliament.js')
   const god = spawn(process.execPath, [program, ...words], { stdio: ['ignore', 'pipe', 'ignore'] })
   const priests = NAMES.map((name, index) => {
@@ -148,6 +150,41 @@ function storeKeys() {
     await untilRecorded(island, state.keys)
     return { [island]: { ...state, dates: datesSince(from) }, [`${island}.backup`]: inBackup }
   })
+}
+
+/** An island with the main secret in `accounts.secret`, and a backup of it. */
+function storeAccounts() {
+  const secret = 'the main secret of the stored accounts'
+  writeFileSync(join(data, 'accounts.secret'), secret)
+  return withIsland('accounts', { secret }, async (citizen, untilCut) => {
+    const state = { keys: {}, tokens: {}, accounts: [], removed: [] }
+    await writeAccounts(secret, 'in-snapshot', state)
+    await untilCut(() => citizen.put('churn', ''))
+    await writeFile(join(data, 'accounts.backup'), citizen.backup())
+    const inBackup = structuredClone(state)
+    await writeAccounts(secret, 'in-ledger', state)
+    await untilRecorded('accounts', state.keys)
+    const pages = join(data, 'accounts/alpha/ledger')
+    const isChained = (page) => page.isFile() && readFileSync(join(pages, page.name)).includes('transact3')
+    assert(readdirSync(pages, { withFileTypes: true }).some(isChained), 'no update was chained')
+    return { accounts: state, 'accounts.backup': inBackup }
+  })
+}
+
+/** Removes one account, and leaves another with limits and two secrets. Its client makes a chain of updates. */
+async function writeAccounts(mainSecret, name, { keys, accounts, removed }) {
+  const connect = (secret) => new Citizen({ at: `ws://127.0.0.1:${port + 1}`, secret, deadlineMs: 120_000 })
+  const admin = connect(mainSecret)
+  removed.push((await admin.accounts.add(`removed-${name}`, { read: [''] })).secret)
+  await admin.accounts.remove(`removed-${name}`)
+  const settings = { read: ['cfg/'], write: [`${name}/`], rate: 1_000, bandwidth: 1_048_576 }
+  const secrets = [(await admin.accounts.add(name, settings)).secret, (await admin.accounts.rotate(name)).secret]
+  accounts.push({ name, ...settings, secrets })
+  const [service, key] = [connect(secrets[0]), `${name}/chained`]
+  await service.put(key, '')
+  const updates = await Promise.all([...'abcdefgh'].map((letter) => service.update(key, (old) => old + letter)))
+  keys[key] = { value: 'abcdefgh', version: updates.at(-1).version }
+  for (const each of [admin, service]) each.close()
 }
 
 async function storeDefinedLaw() {

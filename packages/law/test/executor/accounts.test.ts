@@ -120,6 +120,26 @@ test('the bytes of a stamp and of a change are fixed, and their text has no salt
   expect(decreeText(change, KeyValueLaw.NAME)).toBe(`account billing {${rights},"salts":1}`)
 })
 
+test('the snapshot and the digests of a state with accounts are fixed, since priests compare them', () => {
+  const { executor, pass, change } = parliament()
+  change({}, { name: 'gone' })
+  change({ salts: [SPRING, AUTUMN], rate: 100, bandwidth: 2_048 })
+  change(null, { name: 'gone' })
+  for (const stamp of [2, 1]) pass({ kind: 'session', time: 7, uniqueId: 0, owner: 'billing', stamp })
+  const rights = '"read":["cfg/"],"write":["billing/"],"rate":100,"bandwidth":2048'
+  const accounts = `[[["billing",2,[2,3],{${rights},"salts":["${SPRING}","${AUTUMN}"]}]],3,3]`
+  const snapshot = Buffer.from(executor.snapshot())
+  const textAt = snapshot.indexOf('[[[')
+  expect([executor.decreesDigest, executor.digest]).toEqual(['ee259e8d482743a6', '5db1dfd60eed3d7c'])
+  expect(snapshot.subarray(0, textAt).toString('hex')).toBe(
+    '020000000000000900000000000005000000000000070000005db1dfd60000000eed3d7c000000ee259e8d000000482743a6' +
+      '00000000000001000000000000000000000000000762696c6c696e6700000000000004000000000000000000000000000000000000000111',
+  )
+  expect(snapshot.subarray(textAt).toString()).toBe(
+    `[[[1,[]]],[],null,null,false,null,${accounts}]["key-value",1,9,134217728]\n`,
+  )
+})
+
 test.each<object>([
   { salts: [] },
   { salts: [SPRING, SPRING] },

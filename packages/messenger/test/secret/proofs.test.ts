@@ -25,6 +25,12 @@ test('a proof is valid for its secret and its facts', async () => {
   )
 })
 
+test('the secret of an account never changes, since services keep its URL', async () => {
+  const proofs = new SecretProofs('the main secret of a test', nodeMac)
+  const derived = await new Promise((resolve) => proofs.secretOfAccount('billing', 'a'.repeat(64), resolve))
+  expect(derived).toBe('b54754200832d9d7d936f25cea1ea70316e344a69ae57969fa433bbe1cf16596')
+})
+
 test('a proof is not valid for any other secret, door, side or nonce, so it cannot be used for another connection or sent back', async () => {
   const pair = fc.tuple(secret, facts)
   await fc.assert(

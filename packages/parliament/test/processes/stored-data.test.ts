@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { LATEST_LEVEL } from '@paxon/law'
+import { ACCOUNTS_LEVEL, LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
@@ -21,8 +21,11 @@ const STORED = resolve(__dirname, '../../../../chaos/released')
 
 let island: Cluster
 let folder: string
+/** A test whose island has a secret puts it here. */
+let access: { secret?: string }
 beforeEach(() => {
-  island = new Cluster({ mode: 'up' })
+  access = {}
+  island = new Cluster({ mode: 'up', access })
   folder = island.folder
 })
 afterEach(() => island.remove())
@@ -30,9 +33,9 @@ afterEach(() => island.remove())
 const expected = (name: string) => JSON.parse(readFileSync(join(folder, 'expected.json'), 'utf8'))[name]
 
 /** Starts the island. Each priest must have all that was stored, and versions must go on rising. */
-async function expectWhole(name: string): Promise<void> {
+async function expectWhole(name: string, ...flags: string[]): Promise<void> {
   const { keys, tokens, prefixes = [] }: Stored = expected(name)
-  const { priests } = await island.start()
+  const { priests } = await island.start(...flags)
   for (const { name: priest } of priests) {
     await island.becomes(priest, 'has the latest level', ({ level }) => level === LATEST_LEVEL)
     const citizen = island.citizen(priest)
@@ -80,6 +83,38 @@ test.each(SINCE_BACKUPS)('a backup of $release is restored', async ({ release, l
   })
   await expectWhole(file)
 })
+
+interface StoredAccounts {
+  readonly accounts: readonly { readonly name: string; readonly secrets: readonly string[] }[]
+  /** The secrets of accounts that were removed. */
+  readonly removed: readonly string[]
+}
+
+// `test.each` refuses an empty list.
+for (const { release } of RELEASES.filter(({ level }) => level >= ACCOUNTS_LEVEL))
+  test.each(['accounts', 'accounts.backup'])(`%s of ${release} has its limits, secrets and updates`, async (stored) => {
+    unpack(`${release}-data.tar.gz`, folder)
+    const secretFile = join(folder, 'accounts.secret')
+    access.secret = readFileSync(secretFile, 'utf8')
+    if (stored === 'accounts') renameSync(join(folder, stored), island.dir)
+    else
+      expect(await run('restore', join(folder, stored), '--dir', island.dir, '--priests', 'alpha')).toMatchObject({
+        code: 0,
+      })
+    await expectWhole(stored, '--secret-file', secretFile)
+    const { accounts, removed }: StoredAccounts = expected(stored)
+    const listed = (await island.citizen().accounts.list()).accounts
+    expect(listed).toHaveLength(accounts.length)
+    for (const { secrets, ...account } of accounts) {
+      expect(listed).toContainEqual(expect.objectContaining({ ...account, isRotating: true }))
+      for (const service of secrets.map((secret) => island.citizen(undefined, { secret }))) {
+        await service.put(`${account.name}/written`, '1')
+        await expect(service.put('cfg/a', '1')).rejects.toMatchObject({ code: 'FORBIDDEN' })
+      }
+    }
+    for (const secret of removed)
+      await expect(island.citizen(undefined, { secret }).get('a')).rejects.toMatchObject({ code: 'WRONG_SECRET' })
+  })
 
 const SINCE_LEVEL_5 = RELEASES.map(({ release }) => release)
 const lawIn = (file: string) => ['--law', join(STORED, file)]
