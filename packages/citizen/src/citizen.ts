@@ -4,7 +4,7 @@ import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
 import { accountsOf } from './accounts/account-calls.js'
 import type { Accounts } from './accounts/accounts.js'
-import { Caller } from './calls/caller.js'
+import type { Caller } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
 import { closedError } from './errors.js'
 import type { StandardSchema } from './json/json-codec.js'
@@ -84,7 +84,7 @@ import {
   optionsFrom,
   type UrlOptions,
 } from './options.js'
-import { handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
+import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
 import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
@@ -265,7 +265,7 @@ export class Citizen {
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
-    return get(this.#calls, key, options)
+    return this.#parts.plainReads.note(key, get(this.#calls, key, options))
   }
 
   /**
@@ -779,22 +779,17 @@ export class Citizen {
   }
 
   /**
-   * Ends the citizen in order, at the end of a block with `await using`. The signals of locks and leases abort first,
-   * and new calls then reject with `CLOSED`. Calls that have begun are finished, before it gives all locks back, ends
-   * all leases, and closes. It does not wait for iterations, such as a backup, or for the work under a lock. It never
-   * rejects, and takes at most 10 s, or the citizen's `deadlineMs` if that is shorter.
+   * Ends the citizen in order, at the end of a block with `await using`. A batch of `consume` gets a quarter of the
+   * time to commit. Then the signals of locks and leases abort, and new calls reject with `CLOSED`. Calls that have
+   * begun are finished, before it gives all locks back, ends all leases, and closes. It does not wait for iterations,
+   * or for the work under a lock. It never rejects, and takes at most 10 s, or `deadlineMs` if that is shorter.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const { calls, leases, watches, search, end } = this.#parts
-    const deadlineMs = Math.min(calls.deadlineMs(), calls.times().deadlineMs)
-    leases.abortAll(closedError('none'))
-    if (this.#disposed !== null) return this.#disposed
-    watches.close()
-    this.#calls = new Caller(search, deadlineMs)
-    this.#calls.close()
-    this.#disposed = end.run(calls.pending, leases, deadlineMs).then(() => this.close())
+    this.#disposed ??= endInOrder(this.#parts, (closed) => {
+      this.#calls = closed
+    }).then(() => this.close())
     return this.#disposed
   }
 }

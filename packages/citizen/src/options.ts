@@ -252,6 +252,8 @@ export function checkSignal(signal: AbortSignal | undefined): void {
 
 export function checkFunction(name: string, given: unknown): void {
   if (typeof given !== 'function') throw badRequest(`${name} is ${nameValue(given)}: it must be a function.`)
+  if (/GeneratorFunction$/.test(Object(given)[Symbol.toStringTag]))
+    throw badRequest(`${name} is a generator, of which a call runs nothing: leave out the * after "function".`)
 }
 
 /** Checks a deadline. @throws ParliamentError BAD_REQUEST */

@@ -2,13 +2,24 @@ import type { Clock } from '@paxon/messenger'
 import type { PendingCalls } from './calls/sending-and-retries.js'
 import { closedError } from './errors.js'
 import type { LeaseRenewer } from './locks/lease-renewer.js'
+import { atMost } from './signals.js'
 import { yielding } from './yielding.js'
 
 /** Calls that have begun get this part of the time. The rest is kept for ending the leases. */
 const FOR_CALLS = 3 / 4
+/** Batches of consumers get this part before that. Their functions may still make calls meanwhile. */
+const FOR_BATCHES = 1 / 4
+
+/** A call of `consume`. */
+export interface Consumption {
+  readonly isWorking: boolean
+  /** Stops it once its batch has ended, and calls back then. */
+  finish(done: () => void): void
+}
 
 /** The end of a citizen by `await using`. It knows the calls of several steps, between which nothing may be pending. */
 export class OrderlyEnd {
+  readonly consumers = new Set<Consumption>()
   readonly #begun = new Set<Promise<unknown>>()
   readonly #clock: Clock
   readonly #ending = new AbortController()
@@ -29,6 +40,16 @@ export class OrderlyEnd {
       this.#begun.delete(result)
       return this.#clock.eventLoop?.pause()
     })
+  }
+
+  /** Lets the batches of consumers commit, so that a deploy repeats nothing. Without one, `next` begins at once. */
+  async afterBatches(deadlineMs: number, next: (leftMs: number) => Promise<void>): Promise<void> {
+    const [clock, consumers] = [this.#clock, [...this.consumers]]
+    if (!consumers.some(({ isWorking }) => isWorking)) return await next(deadlineMs)
+    const deadlineAt = clock.now() + deadlineMs
+    const ends = consumers.map((consumer) => new Promise<void>((resolve) => consumer.finish(resolve)))
+    await atMost(clock, FOR_BATCHES * deadlineMs, Promise.all(ends))
+    return await next(Math.max(1, deadlineAt - clock.now()))
   }
 
   /** Finishes the calls while the leases are still renewed, and then ends those. It never rejects. */

@@ -18,6 +18,8 @@ import { AddressBook, addressesFrom } from './connection/addresses.js'
 import { LastSeen } from './connection/last-seen.js'
 import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
+import { closedError } from './errors.js'
+import { PlainReads } from './keys/plain-reads.js'
 import { Turns } from './keys/turns.js'
 import { HandedLeases } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
@@ -42,6 +44,7 @@ export interface Parts {
   readonly locks: LockTaker
   readonly named: NamedCalls
   readonly turns: Turns
+  readonly plainReads: PlainReads
   readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
@@ -80,8 +83,8 @@ export function partsFor(given: CitizenOptions): Parts {
   const locks = new LockTaker(calls, clock, leases, watches)
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const [turns, onceQueues] = [new Turns(), new OnceQueues(clock)]
-  return { calls, end, named, search, clock, tls, leases, locks, turns, onceQueues, chance, watches, randomHex, secret }
+  const ofKeys = { turns: new Turns(), plainReads: new PlainReads(), onceQueues: new OnceQueues(clock) }
+  return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 
 /** A run in virtual time must be the same on each machine, so a citizen with its own clock says only a given name. */
@@ -89,6 +92,19 @@ function wordsFor({ name, clock }: CitizenOptions): ClientWords | undefined {
   if (name === false || (clock !== undefined && !name)) return undefined
   const program = clock === undefined ? thisProgram() : {}
   return { ...program, name: clientWord(name || program.name) ?? undefined, release: RELEASE }
+}
+
+/** @param refuseWith gets a caller that is closed, for the calls that the program makes from then on */
+export function endInOrder(parts: Parts, refuseWith: (closed: Caller) => void): Promise<void> {
+  const { calls, leases, watches, search, end } = parts
+  return end.afterBatches(Math.min(calls.deadlineMs(), calls.times().deadlineMs), (leftMs) => {
+    leases.abortAll(closedError('none'))
+    watches.close()
+    const closed = new Caller(search, calls.deadlineMs())
+    refuseWith(closed)
+    closed.close()
+    return end.run(calls.pending, leases, leftMs)
+  })
 }
 
 export const webLocksOf = (

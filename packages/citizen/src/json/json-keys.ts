@@ -2,7 +2,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
 import type { Caller } from '../calls/caller.js'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
-import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
+import { type AtomicallyOptions, type AtomicParts, atomically } from '../keys/atomically.js'
 import { Attempt, type Tx } from '../keys/attempt.js'
 import type { WriteOptions } from '../keys/fence.js'
 import { deleteKey, get } from '../keys/get-and-delete.js'
@@ -28,11 +28,11 @@ import {
 import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.js'
 import type { Deleted, Got, Put } from '../keys/results.js'
 import { TimeBudget } from '../keys/time-budget.js'
-import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
+import { checkChange, type Updated, type UpdateOptions, update } from '../keys/updates.js'
 import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
-import { type CallOptions, checkSignal, type InquiryOptions } from '../options.js'
+import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.js'
 import type { Mirror, MirrorOptions } from '../watches/mirror.js'
 import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
@@ -58,7 +58,7 @@ export interface JsonOptions {
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
 
-type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
+type JsonParts = AtomicParts & RegisterParts & { readonly calls: Caller }
 
 /**
  * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
@@ -94,7 +94,8 @@ export class JsonKeys<Input, Output = Input> {
   async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
     const whole = this.#whole(key)
     const budget = new TimeBudget(this.#parts, { deadlineMs: options?.deadlineMs, signal: options?.signal })
-    return await this.#typed(whole, await this.#parts.end.admit(() => get(this.#parts.calls, whole, options)), budget)
+    const { end, calls, plainReads } = this.#parts
+    return await this.#typed(whole, await end.admit(() => plainReads.note(whole, get(calls, whole, options))), budget)
   }
 
   /**
@@ -210,9 +211,10 @@ export class JsonKeys<Input, Output = Input> {
 
   /** {@link Citizen.atomically} with these keys alone. */
   atomically<T>(work: (tx: Tx<Input, Output>) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
-    return this.#parts.end.admit(() =>
-      atomically(this.#parts, typeof work === 'function' ? (tx) => work(this.in(tx)) : work, options),
-    )
+    return this.#parts.end.admit(() => {
+      checkFunction('The work of atomically', work)
+      return atomically(this.#parts, (tx) => work(this.in(tx)), options)
+    })
   }
 
   /** These keys within a transaction of {@link Citizen.atomically}, which may have others too. */

@@ -1,8 +1,10 @@
 import { warn } from '@paxon/messenger'
-import { badRequest, type ErrorCode, nameValue, ParliamentError, quoted } from '@paxon/wire'
+import { type ErrorCode, ParliamentError, quoted } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
+import { checkFunction } from '../options.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
+import type { PlainReads } from './plain-reads.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
@@ -31,16 +33,17 @@ const ATOMICALLY: TxCall = {
   },
 }
 
+export type AtomicParts = UpdateParts & { readonly plainReads: PlainReads }
+
 type States = ReadonlyMap<string, KeyState>
 
 /** Runs a function until all that it has read is still true when its writes pass. */
 export async function atomically<T>(
-  parts: UpdateParts,
+  parts: AtomicParts,
   work: (tx: Attempt) => T | Promise<T>,
   options?: AtomicallyOptions,
 ): Promise<T> {
-  if (typeof work !== 'function')
-    throw badRequest(`The work of atomically is ${nameValue(work)}: it must be a function that gets the transaction.`)
+  checkFunction('The work of atomically', work)
   const ending = await new AtomicCall(parts, options).run(work)
   if ('error' in ending) throw ending.error
   return ending.result
@@ -48,14 +51,14 @@ export async function atomically<T>(
 
 /** One call of `atomically`. Its keys are only known once its function has run, so it takes its turn after that. */
 class AtomicCall {
-  readonly #parts: UpdateParts
+  readonly #parts: AtomicParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
   #turn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
-  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
+  constructor(parts: AtomicParts, options: AtomicallyOptions | undefined) {
     this.#fence = termsOf('atomically', options).fence
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
@@ -64,8 +67,12 @@ class AtomicCall {
   async run<T>(work: (tx: Attempt) => T | Promise<T>): Promise<Ending<T>> {
     try {
       for (;;) {
-        const { attempt, ending } = await this.#attempt(work)
+        const { attempt, ending, plain } = await this.#attempt(work)
         const { reads, writes } = attempt
+        if ('result' in ending && plain.size > 0 && !(await this.#adopt(attempt, plain))) {
+          await this.#prepareRetry(reads)
+          continue
+        }
         if ('result' in ending && this.#turn === undefined) {
           // Calls that only read the same key do not collide, so they do not wait for each other.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
@@ -81,7 +88,7 @@ class AtomicCall {
     }
   }
 
-  async #attempt<T>(work: (tx: Attempt) => T | Promise<T>): Promise<{ attempt: Attempt; ending: Ending<T> }> {
+  async #attempt<T>(work: (tx: Attempt) => T | Promise<T>) {
     const underWay = new Set<Promise<unknown>>()
     const readKey = async (key: string) => {
       const known = this.#known.get(key)
@@ -91,15 +98,24 @@ class AtomicCall {
       return await read
     }
     const attempt = new Attempt(readKey, this.#fence.conditions.length, ATOMICALLY)
+    const endReads = this.#parts.plainReads.begin()
     try {
       const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
-      return { attempt, ending }
+      return { attempt, ending, plain: endReads([...attempt.writes.keys()].filter((key) => !attempt.reads.has(key))) }
     } catch (error) {
+      endReads([])
       attempt.end(error)
       // A read has the same deadline. If the function waits for one, its error tells the cause.
       await Promise.all(underWay)
       throw error
     }
+  }
+
+  /** Lets keys that were read past the transaction count as its reads. @returns whether they are unchanged */
+  async #adopt(attempt: Attempt, versions: ReadonlyMap<string, number | null>): Promise<boolean> {
+    const states = await this.#read(versions.keys())
+    for (const [key, state] of states) attempt.alsoRead(key, state)
+    return [...states].every(([key, { version }]) => version === versions.get(key))
   }
 
   /** Writes what the function wants. @returns how the call ends; null if a condition does not hold */
@@ -174,11 +190,15 @@ class AtomicCall {
     this.#known = new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
   }
 
-  /** The reads travel together, so they are mostly answered as of one decree. */
   async #readAnew(reads: States): Promise<void> {
-    const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
-    this.#known = new Map(await Promise.all([...reads.keys()].map(read)))
+    this.#known = await this.#read(reads.keys())
     for (const [key, state] of this.#known) this.#turn?.saw(key, state)
+  }
+
+  /** The reads travel together, so they are mostly answered as of one decree. */
+  async #read(keys: Iterable<string>): Promise<States> {
+    const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
+    return new Map(await Promise.all([...keys].map(read)))
   }
 }
 

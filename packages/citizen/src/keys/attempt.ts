@@ -1,6 +1,7 @@
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { badRequest, isThenable, ParliamentError, quoted, withTrouble } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
+import { allOf } from '../signals.js'
 import type { TransactStep } from './transactions.js'
 import type { KeyState } from './turns.js'
 import { checkWriteOptions, optionsMeant } from './write-options.js'
@@ -83,6 +84,7 @@ export class Attempt implements Tx {
   async run<T>(work: (tx: this) => T | Promise<T>): Promise<Ending<T>> {
     try {
       const result = await work(this)
+      if (Array.isArray(result)) await allOf(result)
       this.#hasReturned = !this.#isOver
       this.end()
       if (this.#failure !== null) return this.#failure
@@ -124,6 +126,13 @@ export class Attempt implements Tx {
   delete(key: string): void {
     this.#admit(key, this.writes)
     this.writes.set(key, null)
+  }
+
+  /** Adds a key to the reads after the function has ended, if there is room. */
+  alsoRead(key: string, state: KeyState): void {
+    if (this.#size === TRANSACTION_SIZE_MAX) return
+    this.#size += 1
+    this.reads.set(key, state)
   }
 
   /** `get` for typed values. */

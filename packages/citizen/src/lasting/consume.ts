@@ -8,7 +8,7 @@ import type { OwnLock } from '../locks/held-lock.js'
 import { wishFrom } from '../locks/lock-option-checks.js'
 import { checkFunction } from '../options.js'
 import type { Parts } from '../parts.js'
-import { anyOf, atMost, settleable } from '../signals.js'
+import { anyOf, atMost, settleable, whenAborted } from '../signals.js'
 import { topicFrom, type Watched } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import { Consumer, progressOf } from './consumer.js'
@@ -84,10 +84,8 @@ export function consume(
 async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<void>, deadlineMs: number) {
   let isCommitted = null as boolean | null
   let failure = null as { readonly error: unknown } | null
-  job.isEnding = true
-  job.afterWork((hasPassed) => {
+  job.finish((hasPassed) => {
     isCommitted = hasPassed
-    job.stop()
   })
   // A release that gets no answer in this time goes on in the background.
   await atMost(
@@ -129,6 +127,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   const lasting = { onError: order.listener, signal, ttlMs, deadlineMs }
   const checked = settleable()
   let [forget, claim] = [() => {}, Promise.resolve()]
+  parts.end.consumers.add(job)
+  whenAborted(signal, () => parts.end.consumers.delete(job))
   try {
     forget = claimInCitizen(parts, order, signal)
     // The loop of retries begins a moment later, which would be after the program's next write.

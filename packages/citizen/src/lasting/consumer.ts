@@ -139,7 +139,14 @@ export class Consumer {
       const begunAt = clock.now()
       job.workBegins()
       try {
-        await allOf(await order.handle([...changes], tx, lock))
+        // It may alter its changes, and then get them again.
+        await allOf(
+          await order.handle(
+            changes.map((change) => ({ ...change })),
+            tx,
+            lock,
+          ),
+        )
       } finally {
         load = loadOf(tx, (clock.now() - begunAt) / order.batchMs)
       }
@@ -286,7 +293,7 @@ const nameOf = ({ decree }: Change, { changes }: Batch): string =>
 function repeatError(why: Verdict['why'], first: Change, batch: Batch, cause: ParliamentError): ParliamentError {
   const { length } = batch.changes
   if (length === 1 || (why !== 'late' && why !== 'too large')) {
-    const message = `It has failed at ${nameOf(first, batch)}: ${showInvisible(cause.message)}`
+    const message = `It has failed at ${nameOf(first, batch)}, so its function runs again: ${showInvisible(cause.message)}`
     return new ParliamentError(cause.code, message, cause.outcome, { cause })
   }
   const message = `A batch of ${length} changes was too ${why === 'late' ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that, unless one change alone is the cause.`

@@ -44,7 +44,7 @@ export class Job {
   runs = 0
   /** The last run whose commit is under way, or may have passed. */
   committed: Run | null = null
-  /** The program has called `end`. */
+  /** The program has called `end`, or ends its citizen in order. */
   isEnding = false
   /** How often the one change after this cursor has taken too long. */
   late: { readonly cursor: string | null; readonly attempts: number } | null = null
@@ -85,10 +85,19 @@ export class Job {
     for (const callback of waiting) callback(isCommitted)
   }
 
-  /** Calls back before any further work begins. */
-  afterWork(callback: (isCommitted: boolean) => void): void {
-    if (this.#waiting === null) callback(true)
-    else this.#waiting.push(callback)
+  get isWorking(): boolean {
+    return this.#waiting !== null
+  }
+
+  /** Ends the call before any further work begins, and calls back then. */
+  finish(done: (isCommitted: boolean) => void): void {
+    this.isEnding = true
+    const stop = (isCommitted: boolean) => {
+      done(isCommitted)
+      this.stop()
+    }
+    if (this.#waiting === null) stop(true)
+    else this.#waiting.push(stop)
   }
 
   /**

@@ -1,13 +1,13 @@
 import { exactJson, KEY_BYTES_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import { badRequest, nameValue, type OptionNames, ParliamentError, quoted, repeatsRelease, utf8 } from '@paxon/wire'
+import { badRequest, type OptionNames, ParliamentError, quoted, repeatsRelease, utf8 } from '@paxon/wire'
 import { keyTtlFrom, type LawCalls } from '../calls/law-calls.js'
 import { vital } from '../deadline.js'
 import { LockTakenError, lockedError, lockLostError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
 import type { BudgetParts } from '../keys/time-budget.js'
 import { type TransactStep, transact } from '../keys/transactions.js'
-import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
+import { type CallOptions, checkCall, checkFunction, OF_EVERY_CALL } from '../options.js'
 import { repeating } from '../repeating.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import { allOf, whenAborted } from '../signals.js'
@@ -209,7 +209,7 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
   try {
     if (utf8(PREFIX + name).length > KEY_BYTES_MAX)
       throw new ParliamentError('TOO_LARGE', `The name may have ${KEY_BYTES_MAX - PREFIX.length} bytes at most.`)
-    if (typeof work !== 'function') throw badRequest(`work is ${nameValue(work)}: it must be a function.`)
+    checkFunction('work', work)
     checkCall('runOnce', options, OF_RUN_ONCE)
     const { rememberMs, ttlMs, waitMs, value, signal, deadlineMs, failFast } = options
     return {

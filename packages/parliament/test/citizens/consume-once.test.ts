@@ -78,6 +78,27 @@ describe('the handler runs again, and onError hears why,', () => {
     expect(errors).toMatchObject([{ code: 'OVERLOADED', message: expect.stringContaining('"count"') }])
   })
 
+  test('with the changes as they were, whatever it has made of them', async () => {
+    const { bob, consume, onError, comesTo } = await withMailer(1)
+    const handle: Handle = async ([change], tx) => {
+      if ((await tx.get('settings')).value === null) await bob.put('settings', '')
+      tx.put('sent', Object.assign(change ?? {}, { key: `${change?.key.slice(2)}` }).key)
+    }
+    void consume(handle, { onError })
+    await comesTo('sent', '0')
+  })
+
+  test('after another call within it has failed', async () => {
+    const { bob, soon, consume, errors, onError, comesTo } = await withMailer(1)
+    await soon(bob.limitPrefix('sent/', 65_536))
+    void consume(
+      jest.fn(count).mockImplementationOnce(() => bob.put('sent/1', 'x'.repeat(70_000))),
+      { onError },
+    )
+    await comesTo('count', '1')
+    expect(errors).toMatchObject([{ code: 'REFUSED_BY_LAW', message: expect.stringContaining('runs again') }])
+  })
+
   test('until it gets its turn among the updates of its own citizen', async () => {
     const { ada, soon, consume, pause, onError, comesTo } = await withMailer(1)
     let isDone = false
@@ -218,6 +239,26 @@ describe('end', () => {
     }
     expect([mails, errors]).toEqual([orders(mails.length).map(([key]) => key), []])
     expect(mails.length).toBeGreaterThan(10)
+  })
+
+  test('need not be called before `await using` ends the citizen', async () => {
+    const { island, ada, soon, consume, send, mails, errors, onError, holders, read } = await withMailer(60)
+    const consuming = consume((changes, tx) => send(15)(changes, tx).then(() => ada.put('last', '')), { onError })
+    await island.pass(100)
+    await soon(Promise.all([ada[Symbol.asyncDispose](), ada[Symbol.asyncDispose](), consuming]))
+    expect([await read('count'), await holders('c'), errors]).toEqual([`${mails.length}`, [], []])
+    expect(mails.length).toBeLessThan(60)
+  })
+
+  test('by `await using` aborts a batch that takes over a quarter of its time', async () => {
+    const { island, ada, soon, consume, send, errors, onError, read } = await withMailer(1)
+    const consuming = consume(send(4_000), { onError })
+    await island.pass(100)
+    const begunAt = island.clock.now()
+    await soon(ada[Symbol.asyncDispose]())
+    expect(Math.round((island.clock.now() - begunAt) / 500)).toBe(5)
+    await soon(consuming)
+    expect([await read('count'), errors]).toMatchObject([null, [{ code: 'CLOSED' }]])
   })
 
   test('aborts the batch at its deadline, and says so', async () => {
