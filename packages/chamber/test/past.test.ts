@@ -1,7 +1,14 @@
 import type { Citizen } from '@paxon/citizen'
 import { TestParliament } from '@paxon/simulator'
 import fc from 'fast-check'
-import { burstAround, readDeleted, readFolderPast, readKeyPast, valueBefore } from '../src/live/key-history.js'
+import {
+  burstAround,
+  byFolders,
+  readDeleted,
+  readFolderPast,
+  readKeyPast,
+  valueBefore,
+} from '../src/live/key-history.js'
 import { excerptOf, lineDifference } from '../src/live/line-difference.js'
 import { readWrites, writeText } from '../src/live/recent-writes.js'
 
@@ -70,6 +77,43 @@ test('a key that was written again is not deleted', async () => {
   expect((await readDeleted(citizen, 'f/', signal)).changes).toMatchObject([{ key: 'f/b' }])
   const past = await readKeyPast(citizen, 'f/b', signal)
   expect([valueBefore(past, 0), valueBefore(past, 1)]).toEqual(['old', null])
+})
+
+test("a team's latest writes are those of all its prefixes", async () => {
+  await citizen.transact({ then: ['t/a', 't/b', 'u/a', 'other'].map((put) => ({ put, value: '' })) })
+  await citizen.put('u/b', '')
+  await citizen.put('t/c', '')
+  const { writes } = await readWrites(citizen, { from: 1, to: (await citizen.put('other', '')).decree }, null, [
+    't/',
+    'u/',
+  ])
+  expect(writes.map(writeText)).toEqual(['put t/a and 2 more', 'put u/b', 'put t/c'])
+})
+
+test('a deleted folder is one row, also if it took several decrees with others between them', () => {
+  const rows: [decree: number, second: number, operation: string, key: string][] = [
+    [9, 30, 'delete', 'tmp/x'],
+    [8, 30, 'deletePrefix', 'tmp/b/2'],
+    [8, 30, 'deletePrefix', 'tmp/b/1'],
+    [7, 30, 'ttl', 'tmp/brief'],
+    [6, 29, 'deletePrefix', 'tmp/a/1'],
+    [5, 10, 'deletePrefix', 'tmp/earlier'],
+    [4, 10, 'deletePrefix', 'top/other'],
+    [3, 10, 'deletePrefix', 'flat-2'],
+    [3, 10, 'deletePrefix', 'flat-1'],
+  ]
+  const changes = rows.map(([decree, second, operation, key]) => {
+    return { decree, time: new Date(1_000 * second).toISOString(), who: null, operation, key, value: null }
+  })
+  const { changes: deletions } = byFolders({ changes, reach: { from: 1, to: 9, since: null }, isCut: false })
+  expect(deletions.map(({ folder, keys }) => `${folder} ${keys.map(({ decree }) => decree)}`)).toEqual([
+    'tmp/ 9',
+    'tmp/ 8,8,6',
+    'tmp/ 7',
+    'tmp/ 5',
+    'top/ 4',
+    ' 3,3',
+  ])
 })
 
 test('the history of a folder has a line for each decree, and no values', async () => {

@@ -2,7 +2,7 @@
 import type { DefinedLaw, KeyChange } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
-import { accountsOf } from './accounts/account-calls.js'
+import { accountLimitsOf, accountsOf } from './accounts/account-calls.js'
 import type { Accounts } from './accounts/accounts.js'
 import type { Caller } from './calls/caller.js'
 import type { LawClient } from './calls/law-client.js'
@@ -214,10 +214,7 @@ export class Citizen {
     return this.#parts.end.admit(() => putAll(this.#parts.calls, entries, options))
   }
 
-  /**
-   * `putAll` for the keys that do not exist, for `import --if-absent`.
-   * @internal
-   */
+  /** @internal `putAll` for the keys that do not exist, for `import --if-absent`. */
   static putAbsent(citizen: Citizen, entries: ReadonlyMap<string, string>, options?: PutAllOptions) {
     return citizen.#parts.end.admit(() => writeAll(citizen.#parts.calls, entries, unchanged(null, false), options))
   }
@@ -589,10 +586,7 @@ export class Citizen {
     return this.#parts.watches.watchLock(name, options)
   }
 
-  /**
-   * Leases and locks for the callers of the door for HTTP.
-   * @internal
-   */
+  /** @internal Leases and locks for the callers of the door for HTTP. */
   static handed(citizen: Citizen): HandedLeases {
     return handedLeasesOf(citizen.#parts)
   }
@@ -720,6 +714,11 @@ export class Citizen {
   /** Gives services access. @example await citizen.accounts.add('billing', { write: ['billing/'], rate: 100 }) */
   get accounts(): Accounts {
     return accountsOf(this.#parts)
+  }
+
+  /** @internal For the console. */
+  static accountLimits(citizen: Citizen) {
+    return accountLimitsOf(citizen.#parts)
   }
 
   /**

@@ -71,10 +71,30 @@ const BYTES_OF_REQUEST = 1_024
 export const loadOf = ({ reads, writes, connects, writtenBytes, sentBytes }: ClientCounts): number =>
   reads + writes + connects + (writtenBytes + sentBytes) / BYTES_OF_REQUEST
 
+/** The part of that which its writes cause. */
+export const writeLoadOf = ({ writes, writtenBytes }: ClientCounts): number => writes + writtenBytes / BYTES_OF_REQUEST
+
 type Counted = Pick<ClientRow, 'recent' | 'total'>
 
 export const busiestFirst = (a: Counted, b: Counted): number =>
   loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
+
+/** Up to these loads a command or a console explains no trouble. A loop of `parliament put` soon has more. */
+const QUIET_LOAD_MAX = 2_000
+const QUIET_WRITES_MAX = 20
+
+/**
+ * Whether a list for people may leave this client out: a console, a command that has ended, or a connection that ended
+ * before it said its name. Any client can choose such a name, so one that is busy or holds a lock is never left out.
+ * @param counts those by which the list is ordered
+ */
+export function isBystander(client: ClientRow, counts: 'recent' | 'total' = 'recent'): boolean {
+  const { name, connections, lockCount, total, [counts]: done } = client
+  const isConsole = name === 'parliament console' || name === 'parliament chamber'
+  const isCommand = name === null ? total.reads + total.writes === 0 : name.startsWith('parliament ')
+  const isQuiet = loadOf(done) <= QUIET_LOAD_MAX && writeLoadOf(done) <= QUIET_WRITES_MAX
+  return (isConsole || (isCommand && connections === 0)) && isQuiet && lockCount === 0
+}
 
 /** @param sign -1 gives the difference */
 export const sumOfCounts = (a: ClientCounts, b: ClientCounts, sign: 1 | -1 = 1): ClientCounts => ({

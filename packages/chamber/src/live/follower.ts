@@ -4,6 +4,7 @@ import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, 
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
 import { areAllAsked, isDown, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'
+import { readsAll, type Team, teamOf } from './team.js'
 import { oneLine } from './value-texts.js'
 
 /** How often each priest is asked for its status, and how long it may take to answer. */
@@ -30,8 +31,7 @@ const LINES_MAX = 8
 /** A value may have a mebibyte. So much of a decree's text is kept. */
 const LETTERS_MAX = 160
 
-const LIMITED =
-  'The rights of this secret do not allow it to read all decrees. Under Keys, type a prefix that it may read.'
+const LIMITED = 'The rights of a team do not reach all decrees. The tab Keys shows what it may read.'
 
 export interface Passed {
   readonly number: number
@@ -105,6 +105,16 @@ export class Follower {
     return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
   }
 
+  /** Null with the main secret, and until a priest has answered. */
+  get team(): Team | null {
+    return teamOf(this.priests)
+  }
+
+  /** Whether the priests ask for one, as far as they have told. Those before 0.8 may not tell. */
+  get hasSecret(): boolean {
+    return this.priests.some(({ status }) => status?.entry !== undefined || status?.onOtherSecrets !== undefined)
+  }
+
   /** Where the page reaches a priest, or tries to. */
   urlOf(name: string): string | undefined {
     return this.options.priests.find((priest) => priest.name === name)?.url
@@ -171,7 +181,8 @@ export class Follower {
     const deadlineMs = before === null && silence === null ? FIRST_ANSWER_MS : ANSWER_MS
     try {
       const { status, decrees } = await Citizen.glance(citizen, { deadlineMs })
-      if (decrees === undefined && !this.isWatching) void this.watch()
+      if (status.rights !== undefined && !readsAll(status.rights)) this.unread = LIMITED
+      else if (decrees === undefined && !this.isWatching) void this.watch()
       const lines = decrees?.map(lineOf) ?? this.ledgerTo(status.passed, ledger)
       this.known.set(name, { name, status, silence: null, ledger: lines })
     } catch (error) {

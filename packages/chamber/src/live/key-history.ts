@@ -1,5 +1,6 @@
 import {
   type Citizen,
+  commonPrefix,
   type Got,
   type HistoryChange,
   type HistoryReach,
@@ -93,6 +94,38 @@ export async function readDeleted(citizen: Citizen, prefix: string, signal: Abor
   }
   return { ...kept.result, reach: await history.reach() }
 }
+
+/** The latest deletion of some keys, which stands for all of them. */
+export interface Deletion extends HistoryChange {
+  /** The latest first. There are several only where a folder was deleted. */
+  readonly keys: readonly HistoryChange[]
+  /** They all begin with this. */
+  readonly folder: string
+}
+
+/** A large folder is deleted in many decrees, and the history does not name it. So it is guessed from the keys. */
+export function byFolders(past: Past): Past<Deletion> {
+  type Growing = HistoryChange & { keys: HistoryChange[]; folder: string }
+  const deletions: Growing[] = []
+  let open: Growing | undefined
+  for (const change of past.changes) {
+    const later = open?.keys.at(-1)
+    if (open !== undefined && later !== undefined && change.operation === later.operation) {
+      const folder = folderOf(commonPrefix([open.folder, change.key]))
+      if (change.decree === later.decree || (folder !== '' && isInOneBurst(change, later))) {
+        open.keys.push(change)
+        open.folder = folder
+        continue
+      }
+    }
+    const deletion = { ...change, keys: [change], folder: folderOf(change.key) }
+    deletions.push(deletion)
+    if (change.operation === 'deletePrefix') open = deletion
+  }
+  return { ...past, changes: deletions }
+}
+
+const folderOf = (key: string): string => key.slice(0, Math.max(key.lastIndexOf('/'), key.lastIndexOf(':')) + 1)
 
 /** What the change at this place has replaced: null if the key did not exist, and undefined if that is out of reach. */
 export function valueBefore({ changes, earliest }: KeyPast, place: number): string | null | undefined {

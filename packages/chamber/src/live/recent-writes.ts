@@ -21,11 +21,15 @@ export interface RecentWrites {
   readonly to: number
 }
 
-/** Reads the end of the history, which has the decrees `from` to at least `to`. */
+/**
+ * Reads the end of the history, which has the decrees `from` to at least `to`.
+ * @param prefixes of which none begins with another
+ */
 export async function readWrites(
   citizen: Citizen,
   { from, to }: { readonly from: number; readonly to: number },
   before: RecentWrites | null,
+  prefixes: readonly string[] = [''],
 ): Promise<RecentWrites> {
   const floor = Math.max(from - 1, before?.to ?? 0)
   let writes: Write[] = []
@@ -33,15 +37,26 @@ export async function readWrites(
   for (const window of WINDOWS) {
     const after = Math.max(floor, to - window)
     if (after >= last || writes.length >= WRITES_MAX) break
-    writes = [...(await writesIn(citizen, after, last)), ...writes]
+    const found = await Promise.all(prefixes.map((prefix) => writesIn(citizen, prefix, after, last)))
+    writes = [...merged(found.flat()), ...writes]
     last = after
   }
   return { writes: [...(before?.writes ?? []), ...writes].slice(-WRITES_MAX), to: Math.max(to, floor) }
 }
 
-async function writesIn(citizen: Citizen, after: number, to: number): Promise<Write[]> {
+/** A transaction may have written under several prefixes. */
+function merged(writes: readonly Write[]): Write[] {
+  const byDecree = new Map<number, Write>()
+  for (const write of writes.toSorted((a, b) => a.decree - b.decree)) {
+    const first = byDecree.get(write.decree)
+    byDecree.set(write.decree, first === undefined ? write : { ...first, more: first.more + 1 + write.more })
+  }
+  return [...byDecree.values()]
+}
+
+async function writesIn(citizen: Citizen, prefix: string, after: number, to: number): Promise<Write[]> {
   const writes: Write[] = []
-  for await (const { decree, time, who, key, value, operation } of citizen.history({ prefix: '' }, { after })) {
+  for await (const { decree, time, who, key, value, operation } of citizen.history({ prefix }, { after })) {
     if (decree > to) break
     if (HOUSEKEEPING.includes(operation)) continue
     const last = writes.at(-1)

@@ -1,6 +1,7 @@
 import { readFileSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClientList } from '@paxon/wire'
 import type { Page } from 'playwright-core'
 import { DEADLINE_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
@@ -112,7 +113,7 @@ inBrowser(
       await citizen.put(HOSTILE, 'brief', { ttlMs: 600_000 })
       await citizen.delete(HOSTILE)
       await press('Deleted keys')
-      await press('Bring back…')
+      await press('Put back…')
       await shows('dialog', 'permanent')
       await expectUsable()
       await press('Put back')
@@ -166,12 +167,15 @@ inBrowser(
       await shows('#busiest tbody tr:first-child', HOSTILE)
       await show('All clients')
       await shows(
-        '#clients tbody tr:first-child',
-        new RegExp(`pid ${process.pid} on .*blobs/.*127\\.0\\.0\\.1:\\d+main secret`),
+        '#clients .clients tbody tr:first-child',
+        new RegExp(`pid ${process.pid} on .*127\\.0\\.0\\.1:\\d+.*main secret.*blobs/`),
       )
+      await press(`Slow… ${HOSTILE}`)
+      await shows('dialog', 'has the main secret')
+      await press('Close')
       flooder.close()
       await page.getByLabel('Order').selectOption('written')
-      await shows('#clients tbody tr:first-child', /filler\.js.*2 MiBin at least/)
+      await shows('#clients .clients tbody tr:first-child', /filler\.js.*2 MiBin at least/)
       await expectUsable()
       await show('nightly')
       await shows('#locks ul', `holder.js (pid ${process.pid} on `)
@@ -183,7 +187,7 @@ inBrowser(
       await page.setViewportSize(PHONE)
       await expectUsable()
       await page.locator('#locks ol a').press('Enter')
-      await shows('#clients tbody tr:only-child', 'no name')
+      await shows('#clients .clients tbody tr:only-child', 'no name')
       await expectUsable()
 
       await show('Keys')
@@ -197,6 +201,87 @@ inBrowser(
       await shows('.sizes h2', 'blobs/ has about 2 MiB in 3 keys')
       await filler.deletePrefix('blobs/')
       await Promise.all([waiter, holder].map((citizen) => citizen[Symbol.asyncDispose]()))
+    })
+
+    test("slows a flooder's account with one confirmation, lifts that, and reports no limit that it has not set", async () => {
+      const { accounts } = client()
+      const limits = async () => (await accounts.list()).accounts.map(({ rate, bandwidth }) => [rate, bandwidth])
+      const { secret } = await accounts.add('billing', { write: ['billing/'], read: [HOSTILE] })
+      const flooder = cluster.citizen(undefined, { secret, name: 'flood.js', deadlineMs: DEADLINE_MS })
+      const flood = async () => {
+        while (await flooder.put('billing/a', 'v'.repeat(20_000)).catch(() => null)) await sleep(20)
+      }
+      void flood()
+      await page.goto(link)
+      await press('Slow… flood.js')
+      await page.getByLabel('Writes a second').fill('0')
+      await press('Set the limits')
+      await shows('dialog [role=alert]', 'Nothing was changed')
+      await page.getByLabel('Writes a second').fill('7')
+      await page.getByLabel('KiB a second').fill('40')
+      await accounts.set('billing', { rate: 5_000 })
+      await press('Set the limits')
+      await shows('dialog [role=alert]', 'meanwhile')
+      expect(await limits()).toEqual([[5_000, null]])
+      await page.setViewportSize(PHONE)
+      await expectUsable()
+      await press('Cancel')
+
+      await press('Slow… flood.js')
+      await page.getByLabel('KiB a second').fill('40')
+      const rate = Number(await page.getByLabel('Writes a second').inputValue())
+      await press('Set the limits')
+      await shows('.accounts [data-name=billing]', `${rate} writes and 40 KiB a second`)
+      expect(await limits()).toEqual([[rate, 40 * 1_024]])
+      await shows('.accounts [data-head="refused/s"] .bad', /\d/)
+      await shows('#clients .clients tbody tr:only-child', 'flood.js')
+      // Secrets and salts are the only long runs of such digits, but for the id of the parliament.
+      expect((await page.content()).replace(cluster.ready.parliament, '')).not.toMatch(/[0-9a-f]{32}/)
+      await expectUsable()
+      await press('Lift… billing')
+      await press('Lift the limits')
+      await shows('.accounts [data-name=billing]', 'no limit')
+      expect(await limits()).toEqual([[null, null]])
+      flooder.close()
+      await show('All accounts and clients')
+      await shows('[data-name=bystanders]', 'consoles')
+      expect(await page.locator('#clients .clients tbody th', { hasText: 'parliament found' }).count()).toBe(0)
+      await page.locator('[data-name=bystanders] button').press('Enter')
+      await shows('#clients .clients tbody th', 'parliament found')
+    })
+
+    test("opens no tab on an error with a team's URL, and is refused nothing", async () => {
+      const admin = client()
+      const { url } = await admin.accounts.add('shop', { write: ['teams/shop/'], read: ['cfg/', 'cfg/db/'], rate: 50 })
+      await admin.putAll(['teams/shop/plan', 'teams/other/plan'].map((key) => [key, 'gold'] as const))
+      const own = cluster.spawn('console', '--url', url)
+      const main = link
+      link = String((await own.says(() => true)).console)
+      try {
+        await page.goto(link)
+        const opens = async (tab: string, selector: string, text: string | RegExp) => {
+          await show(tab)
+          await shows(selector, text)
+          expect(await page.locator('main .bad').filter({ visible: true }).allTextContents()).toEqual([])
+        }
+        await opens('Overview', '#decrees li', /^put teams\/shop\/plan\d/)
+        await opens('Priests', '#machines', 'alpha')
+        await opens('Clients', '.accounts tbody', /^shop.*teams\/shop\/.*cfg\/.*50 writes a second$/)
+        await opens('Locks', '#locks tbody', /^cfg\/readteams\/shop\/read and write$/)
+        await opens('teams/shop/', '#locks', 'Nobody holds a lock')
+        await opens('Paxos at work', '#caption', 'presides')
+        await opens('Keys', '#keys tbody', /^cfg\/readteams\/shop\/read and write$/)
+        expect(await page.getByRole('button', { name: 'Deleted keys' }).isDisabled()).toBe(true)
+        await expectUsable()
+        await opens('teams/shop/', '#keys tbody', 'gold')
+        const { clients } = (await cluster.json('clients')) as unknown as ClientList
+        const refusals = clients.filter(({ entry }) => entry === 'shop').map(({ total }) => total.refusals)
+        expect(new Set(refusals)).toEqual(new Set([0]))
+      } finally {
+        await page.close()
+        link = main
+        await own.stop('SIGINT')
+      }
     })
 
     test('keeps the lease of a registered key, and warns before it takes that away', async () => {
@@ -299,6 +384,8 @@ inBrowser(
       await shows('.sizes', /about .* in 20,000 keys.*all others19,988/)
       await citizen.deletePrefix('many/')
       await press('Deleted keys')
+      await shows('.past li:only-child', '20,000 keys in many/')
+      await page.locator('.past .folder').press('Enter')
       await shows('.past', 'of 20,000')
       expect(await page.locator('*').count()).toBeLessThan(1_500)
     })
@@ -326,7 +413,7 @@ inBrowser(
       await shows('#verdict.healthy', String(parliament).slice(0, 8))
       await client().delete('ancient')
       await press('Deleted keys')
-      await press('Bring back…')
+      await press('Put back…')
       await shows('dialog ins', 'old')
     })
 
@@ -380,6 +467,29 @@ inBrowser(
       expect([(await citizen.get('old/db')).value, (await citizen.get('old/new')).value]).toEqual([
         before[0]?.[1],
         null,
+      ])
+    })
+
+    test('undoes the deletion of a folder from its one row, and no write between its decrees', async () => {
+      const citizen = client()
+      await citizen.putAll(['gone/a/1', 'gone/a/2', 'gone/b/1'].map((key) => [key, 'old'] as const))
+      await Promise.all([
+        citizen.deletePrefix('gone/a/'),
+        citizen.put('gone/new', 'kept'),
+        citizen.deletePrefix('gone/b/'),
+      ])
+      await page.goto(`${link}&view=keys&prefix=gone/`)
+      await press('Deleted keys')
+      await shows('.past li:only-child', '3 keys in gone/')
+      await press('Undo…')
+      await shows('.past', 'changes 3 keys')
+      await press('Undo')
+      await shows('.past', 'no deleted keys')
+      expect((await citizen.page({ prefix: 'gone/' })).entries.map(({ value }) => value)).toEqual([
+        'old',
+        'old',
+        'old',
+        'kept',
       ])
     })
 

@@ -91,7 +91,7 @@ inBrowser('the live page', isHere, (newPage) => {
         island.priests.map(async ({ name }) => {
           const status = await island.status(name)
           const state = `${status?.state}${status?.president === name ? ', presides' : ''}`
-          const expected = status && [state, status.president ?? '–', `${status.passed}`, `${status.lag}`]
+          const expected = status && [state, `${status.passed}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
       )
@@ -419,9 +419,10 @@ inBrowser('the live page', isHere, (newPage) => {
         0,
       ])
       await show('Clients')
+      await page.getByRole('button', { name: 'Show consoles' }).click()
       await page.locator('#clients', { hasText: 'entry billing' }).waitFor()
       await show('Locks')
-      await page.locator('#locks .bad', { hasText: 'billing' }).waitFor()
+      await page.locator('#locks .folder', { hasText: 'billing/' }).waitFor()
       await limited
         .citizen(undefined, { secret: shared, name: 'payroll.js' })
         .acquire('billing/run', { ttlMs: 600_000 })
@@ -429,8 +430,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#locks .keeper', { hasText: 'not known' }).waitFor()
       expect(await row('billing/run').textContent()).not.toMatch(/payroll|pid/)
       await show('Keys')
-      await page.locator('#keys .bad', { hasText: 'billing' }).waitFor()
-      await page.locator('#keys input').fill('billing/')
+      await page.locator('#keys .folder', { hasText: 'billing/' }).click()
       await row('billing/plan', 'gold').waitFor()
       await press('New key…')
       await page.getByRole('dialog').getByLabel('Key').fill('payroll')

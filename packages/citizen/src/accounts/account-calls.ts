@@ -10,7 +10,7 @@ import {
   SALT_BYTES,
   type Account as Stored,
 } from '@paxon/law'
-import { platformMac, SecretProofs } from '@paxon/messenger'
+import { platformMac, type Secret, SecretProofs } from '@paxon/messenger'
 import {
   badRequest,
   type ClientsQuestion,
@@ -37,7 +37,10 @@ const CLIENTS_SHOWN_MAX = 5
 export function accountsOf(parts: Parts): Accounts {
   const run = async <T>(method: string, options: CallOptions | undefined, work: (call: AccountCall) => Promise<T>) => {
     checkCall(`accounts.${method}`, options, method === 'finishRotation' ? OF_FINISH : OF_EVERY_CALL)
-    return await parts.end.admit(() => work(new AccountCall(parts, options)))
+    return await parts.end.admit(() => {
+      mainSecretOf(parts)
+      return work(new AccountCall(parts, options))
+    })
   }
   return {
     add: (name, settings, options) => run('add', options, (call) => call.add(checked(name), given(settings))),
@@ -51,6 +54,25 @@ export function accountsOf(parts: Parts): Accounts {
   }
 }
 
+type Limits = Pick<Account, 'rate' | 'bandwidth'>
+
+/** What the console's page needs. It has no secret, since its server proves that, and it asks the priests itself. */
+export const accountLimitsOf = (parts: Parts) => ({
+  read: (): Promise<Account[]> => parts.end.admit(() => new AccountCall(parts, undefined).all()),
+  /** @throws ParliamentError BAD_REQUEST if the limits are not those of `shown` any more */
+  replace: (shown: Account, limits: Limits): Promise<{ readonly decree: number }> =>
+    parts.end.admit(() => new AccountCall(parts, undefined).replaceLimits(shown, limits)),
+})
+
+function mainSecretOf(parts: Parts): Secret {
+  if (parts.secret === null)
+    throw new ParliamentError(
+      'USAGE',
+      "Accounts need the parliament's main secret, since their secrets are derived from it. Give it with the addresses of the priests, since a priest in the same program checks no secret. If they have none, start them with one.",
+    )
+  return parts.secret
+}
+
 /** The accounts, as the president has told them. */
 interface Read {
   readonly decree: number
@@ -61,21 +83,14 @@ interface Read {
 class AccountCall {
   readonly #parts: Parts
   readonly #options: CallOptions | undefined
-  readonly #main: SecretProofs
   readonly #deadlineMs: number
   #deadlineAt: number
   /** The addresses of the present priests by their names, as of the last answer. */
   #priests: ReadonlyMap<string, string> = new Map()
 
   constructor(parts: Parts, options: CallOptions | undefined) {
-    if (parts.secret === null)
-      throw new ParliamentError(
-        'USAGE',
-        "Accounts need the parliament's main secret, since their secrets are derived from it. Give it with the addresses of the priests, since a priest in the same program checks no secret. If they have none, start them with one.",
-      )
     this.#parts = parts
     this.#options = options
-    this.#main = new SecretProofs(parts.secret, platformMac)
     this.#deadlineMs = parts.calls.deadlineMs(options?.deadlineMs)
     this.#deadlineAt = parts.search.clock.now() + this.#deadlineMs
     parts.calls.checkTouch(options)
@@ -147,6 +162,21 @@ class AccountCall {
     return { decree, accounts, unanswered: asked.unanswered }
   }
 
+  async all() {
+    const { table } = await this.#read()
+    return table.all.map((account) => shown(account.name, termsOf(account)))
+  }
+
+  async replaceLimits(seen: Account, { rate, bandwidth }: Limits) {
+    const { decree } = await this.#change(seen.name, (table) => {
+      const terms = termsIn(table, seen.name)
+      if (terms.rate !== seen.rate || terms.bandwidth !== seen.bandwidth)
+        throw badRequest(`Nothing was changed: somebody has given ${seen.name} other limits meanwhile.`)
+      return valid({ ...terms, rate, bandwidth })
+    })
+    return { decree }
+  }
+
   async access(name: string) {
     return await this.#access(name, termsIn((await this.#read()).table, name))
   }
@@ -201,7 +231,8 @@ class AccountCall {
   }
 
   async #access(name: string, { salts }: AccountTerms) {
-    const secret = await new Promise<string>((done) => this.#main.secretOfAccount(name, salts.at(-1) ?? '', done))
+    const main = new SecretProofs(mainSecretOf(this.#parts), platformMac)
+    const secret = await new Promise<string>((done) => main.secretOfAccount(name, salts.at(-1) ?? '', done))
     const at = [...new Set([...this.#priests].sort().map(([, url]) => url))]
     // While the priests move to TLS, only some advertise it. A URL has it for all or for none.
     const secure = at.filter((url) => url.startsWith('wss:'))

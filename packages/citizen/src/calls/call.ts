@@ -75,6 +75,7 @@ export type Operation =
   | {
       readonly kind: 'status'
       readonly decrees?: true
+      readonly rights?: true
       readonly clients?: ClientsQuestion
       readonly samples?: true
       /** The priest gets a moment to apply this decree. */
@@ -300,8 +301,8 @@ export class Call {
       case 'roll':
         return { ...operation.request, id, left }
       case 'status': {
-        const { decrees, clients, samples } = operation
-        return { type: 'status', id, ...definedOf({ decrees, clients, samples }) }
+        const { decrees, rights, clients, samples } = operation
+        return { type: 'status', id, ...definedOf({ decrees, rights, clients, samples }) }
       }
     }
   }

@@ -127,7 +127,8 @@ export class Caller implements LawCalls {
 
   glance(options: CallOptions, more?: ClientsQuestion | 'samples'): Promise<Glance> {
     const yes = true as const
-    const wanted = more === undefined ? { decrees: yes } : more === 'samples' ? { samples: yes } : { clients: more }
+    const wanted =
+      more === undefined ? { decrees: yes, rights: yes } : more === 'samples' ? { samples: yes } : { clients: more }
     return newCall(this.clock, (done, fail) =>
       this.pending.add({ kind: 'status', ...wanted, done }, this.#limits(options), fail),
     )

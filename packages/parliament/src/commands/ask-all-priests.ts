@@ -1,8 +1,7 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
-import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions, thisProgram } from '@paxon/messenger'
-import { type ClientWords, ParliamentError, type ParliamentUrl, type PriestStatus, RELEASE } from '@paxon/wire'
+import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
+import { type ClientWords, ParliamentError, type ParliamentUrl, type PriestStatus } from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
-import { runningCommand } from '../running-command.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 import { secretFrom } from '../settings/shared-flags.js'
@@ -156,8 +155,7 @@ export function accessWith(
 ): Access & { readonly network: TlsNetwork; readonly secret?: string; readonly client: ClientWords } {
   const environment = godEnvironment()
   const network = new TlsNetwork(environment.network, tls, { clock: systemClock, warn: warningsOnStderr.warn })
-  const client = { ...thisProgram(), name: runningCommand.name, release: RELEASE }
-  return { ...environment, network, client, ...secretFrom(secretFile, url) }
+  return { ...environment, network, ...secretFrom(secretFile, url) }
 }
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */

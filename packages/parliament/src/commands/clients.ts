@@ -1,5 +1,5 @@
 import { withoutControls } from '@paxon/law'
-import { type ClientList, clientLabel, type ListedClient, ParliamentError, sizeText } from '@paxon/wire'
+import { type ClientList, clientLabel, isBystander, type ListedClient, ParliamentError, sizeText } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
@@ -22,7 +22,9 @@ const settings = {
       defaultText: 'load',
     },
   ),
-  all: flag(`show all clients, and not only the first ${SHOWN_MAX}; --json always does`),
+  all: flag(
+    `show more than the first ${SHOWN_MAX}, and also consoles and ended commands that did little; --json always does`,
+  ),
 } satisfies Settings
 
 export const clients = command({
@@ -67,7 +69,7 @@ const HEADS = ['reads', 'writes', 'refused', 'written', 'received']
  * @param counts those by which the list is ordered
  */
 function tableOf({ clients, recentMs, leftOut }: ClientList, counts: 'recent' | 'total', showsAll: boolean): string[] {
-  const shown = showsAll ? clients : clients.slice(0, SHOWN_MAX)
+  const shown = showsAll ? clients : clients.filter((client) => !isBystander(client, counts)).slice(0, SHOWN_MAX)
   const rows = shown.map(({ [counts]: { reads, writes, refusals, writtenBytes, sentBytes } }) => [
     ...[reads, writes, refusals].map(String),
     ...[writtenBytes, sentBytes].map(sizeText),
@@ -79,7 +81,7 @@ function tableOf({ clients, recentMs, leftOut }: ClientList, counts: 'recent' | 
   return [
     line(HEADS, counts === 'total' ? 'since each has come' : `in the last ${Math.ceil(recentMs / 1_000)} s at most`),
     ...shown.flatMap((client, at) => [line(rows[at] ?? [], clientLabel(client)), line([], `  ${detailsOf(client)}`)]),
-    ...(more > 0 ? [`${more} more are shown with --all`] : []),
+    ...(more > 0 ? [`${more} more ${more === 1 ? 'is' : 'are'} shown with --all`] : []),
     ...(leftOut > 0 ? [`at least ${leftOut} more, which are less busy, did not fit into the answers`] : []),
   ]
 }

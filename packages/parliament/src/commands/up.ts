@@ -9,6 +9,7 @@ import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { programPath } from '../programs.js'
 import { readSecrets } from '../reloading/secrets.js'
+import { runningCommand } from '../running-command.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
@@ -148,7 +149,7 @@ async function pauseLaw(
   log: Logger,
 ): Promise<void> {
   const at = island.record.priests.flatMap(({ url }) => url ?? [])
-  const citizen = new Citizen({ ...options, at, learn: false, deadlineMs: PAUSE_MS })
+  const citizen = new Citizen({ ...options, at, name: runningCommand.name, learn: false, deadlineMs: PAUSE_MS })
   const timer = setTimeout(() => citizen.close(), SNAPSHOT_MS)
   try {
     await Citizen.pauseLawBriefly(citizen, { signal: killed })
@@ -180,7 +181,8 @@ async function answered(
   ended: Promise<null>,
   log: Logger,
 ): Promise<true | null> {
-  const citizen = new Citizen({ ...options, at: island.record.priests.flatMap(({ url }) => url ?? []), learn: false })
+  const at = island.record.priests.flatMap(({ url }) => url ?? [])
+  const citizen = new Citizen({ ...options, at, name: runningCommand.name, learn: false })
   const inquiry = async (): Promise<true> => {
     for (let tries = 1; ; tries++) {
       try {

@@ -1,7 +1,8 @@
 import { hasGod, nodeRandomHex, readIsland } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
-import { systemClock, WebSocketNetwork } from '@paxon/messenger'
-import { cleanText, commandLine, ParliamentError } from '@paxon/wire'
+import { systemClock, thisProgram, WebSocketNetwork } from '@paxon/messenger'
+import { cleanText, commandLine, ParliamentError, RELEASE } from '@paxon/wire'
+import { runningCommand } from '../running-command.js'
 import { charter } from './charter.js'
 import { islandDir } from './priests.js'
 import { list, type Resolved, type Settings, value } from './settings.js'
@@ -17,6 +18,7 @@ export const godEnvironment = () => ({
   clock: systemClock,
   chance: Math.random,
   randomHex: nodeRandomHex,
+  client: { ...thisProgram(), name: runningCommand.name, release: RELEASE },
 })
 
 /** The flags of every command that god carries out. */

@@ -5,7 +5,9 @@ import { type ClientList, RELEASE } from '@paxon/wire'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { clientPrograms } from './client-programs.js'
+import { Terminal } from './terminal.js'
 
+const terminal = Terminal.forEachTest()
 const cluster = new Cluster({ count: 2 })
 const { programOf, start } = clientPrograms(cluster)
 
@@ -13,6 +15,15 @@ beforeAll(() => cluster.start())
 afterAll(() => cluster.remove())
 
 const listed = async () => (await cluster.json('clients')) as unknown as ClientList
+
+test("each of Paxon's own clients has a name, and the table has ended commands only with --all", async () => {
+  await cluster.json('put', 'colour', 'green')
+  const names = (await listed()).clients.map(({ name }) => name)
+  expect(names).toEqual(expect.arrayContaining(['parliament found', 'parliament put']))
+  const table = async (...flags: string[]) => (await terminal.run(['clients', ...cluster.target, ...flags])).stdout
+  expect(await table()).not.toMatch(/parliament put|has left/)
+  expect(await table('--all')).toContain('parliament put')
+})
 
 test('a program says its package and script, never its arguments, and nothing if it is told so', async () => {
   const script = join(cluster.folder, 'worker.js')

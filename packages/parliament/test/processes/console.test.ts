@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { get, type OutgoingHttpHeaders } from 'node:http'
@@ -8,7 +9,7 @@ import { CITIZEN_VERSIONS, decodeReplies, encodeRequests, SUBPROTOCOL } from '@p
 import WebSocket from 'ws'
 import { TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { PROGRAM, run } from '../../../../testing/processes/command-server.js'
 
 jest.setTimeout(TEST_MS)
 
@@ -85,6 +86,19 @@ test('it relays with the rights of its URL, tells no secret, and ends at Ctrl-C'
   await send({ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament: null, seen: 0 })
   expect(await send({ type: 'status', id: 1 })).toMatchObject([{ status: { entry: 'billing' } }])
   expect(await running.stop('SIGINT')).toBe(0)
+})
+
+test("the manual's line for a pod ends the console when its input ends", async () => {
+  const page = readFileSync(join(__dirname, '../../../../docs/operations/CHAMBER.md'), 'utf8')
+  const [, line = ''] = /^kubectl exec -i \S+ -- sh -c '(.*)'$/m.exec(page) ?? []
+  const script = line.replace(/^parliament console --listen \S+/, '"$@"')
+  const shell = spawn('sh', ['-c', script, 'sh', process.execPath, PROGRAM, 'console', ...cluster.target])
+  const closed = once(shell, 'close')
+  const [printed] = await once(shell.stdout, 'data')
+  shell.stdin.end()
+  expect(`${printed}`).toContain('#token=')
+  // The console has the shell's output too, which closes only when both have ended.
+  expect(await closed).toEqual([0, null])
 })
 
 test('it does not start with a wrong secret, a priest that it cannot verify, or a port that it cannot have', async () => {

@@ -14,10 +14,17 @@ export function openDialog(title: string, ...children: readonly Child[]): HTMLDi
   return dialog
 }
 
+/** The user must hear of a failure even after closing its dialog. */
+export function reopen(dialog: HTMLDialogElement): void {
+  if (dialog.open) return
+  document.body.append(dialog)
+  dialog.showModal()
+}
+
 export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /**
- * Asks before something is done that cannot be undone. The focus is on the button that does nothing.
+ * Asks before something is done that may do harm. The focus is on the button that does nothing.
  * @param act resolves with why it has had no effect, or with null
  */
 export function askFirst(
@@ -28,7 +35,7 @@ export function askFirst(
   ...details: readonly Child[]
 ): void {
   const answer = html('p', { role: 'alert', class: 'bad' })
-  const yes = button(label, () => void run(), { class: 'danger' })
+  const yes = button(label, () => void run(), { class: 'danger main' })
   const no = button('Cancel', () => dialog.close(), { autofocus: true })
   const dialog = openDialog(
     title,
@@ -41,6 +48,7 @@ export function askFirst(
     yes.disabled = true
     const failure = await act().catch(textOf)
     if (failure === null) return dialog.close()
+    reopen(dialog)
     answer.textContent = oneLine(failure)
     yes.disabled = false
     no.focus()

@@ -56,11 +56,12 @@ export class KeysView extends ListView<KeyPage, string> {
         location.assign(hrefOf({ view: 'keys', prefix: this.prefix.replace(/(?<![^/])[^/]*\/?$/, '') })),
       ),
       button('Sizes', () => void this.sizes.measure(this.follower.citizen, this.level), {
+        class: 'reads',
         title: 'Read all keys of this folder, to see which take the most memory',
       }),
-      button('Folder history', () => showFolderPast(this.follower.citizen, this.prefix)),
-      button('Deleted keys', () => showDeleted(this.follower.citizen, this.prefix)),
-      button('New key…', () => createKey(this.follower.citizen, this.prefix), { class: 'main' }),
+      button('Folder history', () => showFolderPast(this.follower.citizen, this.prefix), { class: 'reads' }),
+      button('Deleted keys', () => showDeleted(this.follower.citizen, this.prefix), { class: 'reads' }),
+      button('New key…', () => createKey(this.follower.citizen, this.prefix)),
     ]
   }
 

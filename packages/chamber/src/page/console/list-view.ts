@@ -2,8 +2,10 @@ import { systemClock } from '@paxon/messenger'
 import type { Follower } from '../../live/follower.js'
 import { hasOwnLaw, pauseOf } from '../../live/live-scene.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
-import { button, byId, type Child, html, patch, remark } from '../elements.js'
-import { notePlace, type Place } from './place.js'
+import { topFolders } from '../../live/team.js'
+import { oneLine } from '../../live/value-texts.js'
+import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
+import { link, notePlace, type Place } from './place.js'
 
 /** After a failure a list is read again so often. */
 const RETRY_MS = 2_000
@@ -22,6 +24,7 @@ export abstract class ListView<T, P> {
   /** The field cannot hold every prefix, since it drops line ends. */
   prefix = ''
   protected readonly follower: Follower
+  private readonly id: string
   private readonly input: HTMLInputElement
   /** Where the page that is shown begins, and before it those of the earlier pages. It is empty for the first one. */
   private starts: readonly P[] = []
@@ -31,6 +34,7 @@ export abstract class ListView<T, P> {
   private readonly onChange: () => void
 
   constructor(id: string, follower: Follower, onChange: () => void) {
+    this.id = id
     this.follower = follower
     this.onChange = onChange
     this.input = html('input', { type: 'search', placeholder: 'all', spellcheck: 'false', autocomplete: 'off' })
@@ -52,6 +56,7 @@ export abstract class ListView<T, P> {
   protected abstract contents(answer: T): Child[]
   protected abstract nextOf(answer: T): P | null
 
+  /** Those of the class `reads` need the right to read the whole prefix. */
   protected tools(): Child[] {
     return []
   }
@@ -71,6 +76,9 @@ export abstract class ListView<T, P> {
     this.bar.hidden = isOwn
     if (isOwn) return patch(this.list, remark('This parliament has a law of its own, with neither keys nor locks.'))
     if (follower.priests.every(({ status }) => status === null)) return
+    const folders = topFolders(follower.team, this.prefix)
+    for (const tool of this.bar.querySelectorAll('button.reads')) tool.toggleAttribute('disabled', folders !== null)
+    if (folders !== null) return this.showFolders(folders)
     const applied = follower.priests.map(({ status }) => status?.applied)
     const retry = failure === null ? '' : Math.floor(systemClock.now() / RETRY_MS)
     void reading.refresh(`${applied} ${pauseOf(follower.priests)} ${retry}`)
@@ -79,11 +87,12 @@ export abstract class ListView<T, P> {
     if (answer === null && failure === null) return
     const next = answer === null ? null : this.nextOf(answer)
     const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
-    const advice = isForbidden ? '. Type a prefix that the rights of this secret allow.' : ''
+    // Priests up to 0.8 do not tell a team its prefixes.
+    if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
     const stale = answer === null ? '' : ' This list may be out of date.'
     patch(
       this.list,
-      html('p', { class: 'bad', 'data-name': 'failure' }, failure ? `Not read: ${failure}${advice}${stale}` : ''),
+      html('p', { class: 'bad', 'data-name': 'failure' }, failure ? `Not read: ${failure}${stale}` : ''),
       ...(answer === null ? [] : this.contents(answer)),
       ...pageTurns(starts.length, next !== null, turn),
     )
@@ -92,6 +101,25 @@ export abstract class ListView<T, P> {
   protected narrowTo(prefix: string): void {
     this.prefix = prefix
     this.turnTo([])
+  }
+
+  private showFolders(folders: readonly string[]): void {
+    const { team } = this.follower
+    const rows = (folders.length > 0 ? folders : (topFolders(team, '') ?? [])).map((prefix) => ({
+      id: prefix,
+      cells: [
+        link({ view: this.id, prefix }, oneLine(prefix), 'link folder'),
+        team?.rights?.write.some((written) => prefix.startsWith(written)) ? 'read and write' : 'read',
+      ],
+    }))
+    const said =
+      rows.length === 0
+        ? 'Your team may read nothing.'
+        : folders.length === 0
+          ? 'Your team may read nothing with this prefix, but only these folders.'
+          : 'These are the folders of your team.'
+    this.list.setAttribute('aria-busy', 'false')
+    patch(this.list, ...(rows.length === 0 ? [] : [table(['folder', 'your team may'], rows)]), remark(said))
   }
 
   private turnTo(starts: readonly P[]): void {

@@ -1,6 +1,8 @@
 import type { Citizen, Got, HistoryChange, Watched } from '@paxon/citizen'
 import {
   burstAround,
+  byFolders,
+  type Deletion,
   type Past,
   readDeleted,
   readFolderPast,
@@ -66,46 +68,68 @@ export function showFolderPast(citizen: Citizen, prefix: string): void {
 }
 
 export function showDeleted(citizen: Citizen, prefix: string): void {
-  const title = prefix === '' ? 'Deleted keys' : `Deleted keys in ${prefix}`
   openPast(
-    title,
+    prefix === '' ? 'Deleted keys' : `Deleted keys in ${prefix}`,
     'deleted keys',
-    (signal) => readDeleted(citizen, prefix, signal),
-    (change, place, deleted, { reload, attempt }) => {
-      const { key } = change
-      const bringBack = async (signal: AbortSignal) => {
-        const past = await readKeyPast(citizen, key, signal)
-        const value = valueBefore(past, 0)
-        if (past.now.value !== null || past.changes[0]?.value != null) return `${key} has been written again meanwhile.`
-        if (typeof value !== 'string') return `${key} was deleted in decree ${change.decree}. ${OUT_OF_REACH}`
-        askPutBack(citizen, key, past.now, value, reload)
-        return ''
-      }
-      const name = button(oneLine(key), () => showKeyPast(citizen, key), { class: 'link' })
-      return [
-        html(
-          'div',
-          { class: 'head' },
-          name,
-          html(
-            'span',
-            {},
-            button('Bring back…', () => attempt(bringBack)),
-            ' ',
-            undoButton(citizen, { prefix }, deleted, place, reload),
-          ),
-        ),
-        causeOf(change),
-      ]
-    },
+    async (signal) => byFolders(await readDeleted(citizen, prefix, signal)),
+    (deletion, place, deleted, dialog) =>
+      deletion.keys.length === 1
+        ? deletedKey(citizen, prefix, deletion, place, deleted, dialog)
+        : deletedFolder(citizen, prefix, deletion, dialog),
   )
+}
+
+function deletedKey(
+  citizen: Citizen,
+  prefix: string,
+  change: HistoryChange,
+  place: number,
+  deleted: Past,
+  { reload, attempt }: PastDialog,
+): Child[] {
+  const { key } = change
+  const putBack = async (signal: AbortSignal) => {
+    const past = await readKeyPast(citizen, key, signal)
+    const value = valueBefore(past, 0)
+    if (past.now.value !== null || past.changes[0]?.value != null) return `${key} has been written again meanwhile.`
+    if (typeof value !== 'string') return `${key} was deleted in decree ${change.decree}. ${OUT_OF_REACH}`
+    askPutBack(citizen, key, past.now, value, reload)
+    return ''
+  }
+  const name = button(oneLine(key), () => showKeyPast(citizen, key), { class: 'link' })
+  const actions = [
+    button('Put back…', () => attempt(putBack)),
+    ' ',
+    undoButton(citizen, { prefix }, deleted, place, reload),
+  ]
+  return [html('div', { class: 'head' }, name, html('span', {}, ...actions)), causeOf(change)]
+}
+
+/** @param within the prefix of the list, beyond which a team may have no right */
+function deletedFolder(citizen: Citizen, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
+  const prefix = deletion.folder.length > within.length ? deletion.folder : within
+  const decrees = [...new Set(deletion.keys.map(({ decree }) => decree))].reverse()
+  const title = `${countText(deletion.keys.length)} keys${prefix && ` in ${prefix}`}`
+  const showKeys = () => {
+    const read = async (signal: AbortSignal) => {
+      const past = await readDeleted(citizen, prefix, signal)
+      return { ...past, changes: past.changes.filter(({ decree }) => decrees.includes(decree)) }
+    }
+    const title = `Keys that were deleted together${prefix && ` in ${prefix}`}`
+    const keys = openPast(title, 'deleted keys', read, (...item) => deletedKey(citizen, prefix, ...item))
+    keys.addEventListener('close', () => reload())
+  }
+  const burst = { from: decrees[0] ?? 0, to: deletion.decree }
+  const undo = () => showUndo(citizen, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
+  const name = button(oneLine(title), showKeys, { class: 'link folder' })
+  return [html('div', { class: 'head' }, name, button('Undo…', undo)), causeOf(deletion)]
 }
 
 function undoButton(citizen: Citizen, what: Watched, past: Past, place: number, onWritten: PastDialog['reload']) {
   const [latest = 0, decree = 0] = [past.changes[0]?.decree, past.changes[place]?.decree]
   const open = () => {
     const burst = what.key === undefined ? burstAround(past, place) : { from: decree, to: decree }
-    showUndo(citizen, { what, decree, latest, burst, onWritten })
+    showUndo(citizen, { what, decrees: [decree], latest, burst, onWritten })
   }
   return button('Undo…', open, { title: `all that decree ${decree} has changed here` })
 }

@@ -5,6 +5,8 @@ export interface Place {
   readonly view: string
   /** What the view's list is narrowed to. */
   readonly prefix?: string | undefined
+  /** The account or entry that the tab of clients is narrowed to. */
+  readonly team?: string | undefined
   /** The key that is open. */
   readonly key?: string | undefined
   /** The key whose history is open. */
@@ -15,10 +17,10 @@ export const addressFields = (): URLSearchParams => new URLSearchParams(location
 
 export function placeNow(): Place {
   const fields = addressFields()
-  const [view = '', prefix, key, history] = ['view', 'prefix', 'key', 'history'].map(
+  const [view = '', prefix, team, key, history] = ['view', 'prefix', 'team', 'key', 'history'].map(
     (at) => fields.get(at) || undefined,
   )
-  return { view, prefix, key, history }
+  return { view, prefix, team, key, history }
 }
 
 /** It never has a token or a secret, so a copied link gives away only the name of a key. */

@@ -18,7 +18,6 @@ export function showPriests(follower: Follower, isWide: boolean): void {
       name,
       ...(isWide ? [follower.urlOf(name) ?? '–', places.find((row) => row.name === name)?.place ?? ''] : []),
       stateOf(priest),
-      said?.president ?? '–',
       status === null ? '–' : html('span', { title: `decree ${status.passed}` }, shortNumber(status.passed)),
       `${said?.lag ?? '–'}`,
     ]
@@ -30,7 +29,7 @@ export function showPriests(follower: Follower, isWide: boolean): void {
       ? remark(`${name}.${status.incarnation} is ${name} with a new ledger, as after a lost disk.`)
       : [],
   )
-  const heads = ['priest', ...(isWide ? ['address', 'roll'] : []), 'state', 'president', 'passed', 'lag']
+  const heads = ['priest', ...(isWide ? ['address', 'roll'] : []), 'state', 'passed', 'lag']
   patch(
     byId('priests'),
     html('h2', {}, 'Priests'),

@@ -12,26 +12,27 @@ import {
 } from '@paxon/citizen'
 import { countText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, remark } from '../elements.js'
-import { textOf } from './dialog.js'
+import { reopen, textOf } from './dialog.js'
 import { difference } from './difference.js'
 import { PagedDialog } from './paged-dialog.js'
 
 export interface UndoWish {
   readonly what: Watched
-  /** The span begins as this one decree. */
-  readonly decree: number
+  /** These are undone, and none between them, until the user chooses another span. The oldest comes first. */
+  readonly decrees: readonly number[]
   /** The last decree that has changed these keys. */
   readonly latest: number
-  /** The decrees that may belong to one action with that one. */
+  /** The decrees that may belong to one action with those. */
   readonly burst: Span
   /** Something may have been written. @param news says so if all is done */
   readonly onWritten: (news: string) => void
 }
 
 /** Shows the plan that undoes a span of decrees, and writes that very plan when the user confirms it. */
-export function showUndo(citizen: Citizen, { what, decree, latest, burst, onWritten }: UndoWish): void {
-  const field = () => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value: decree })
-  const [from, to] = [field(), field()]
+export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
+  const [oldest = 0, newest = 0] = [given[0], given.at(-1)]
+  const field = (value: number) => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value })
+  const [from, to] = [field(oldest), field(newest)]
   const widen = (label: string, first: number | null, last: number) => {
     const act = () => {
       from.value = `${first ?? from.value}`
@@ -51,10 +52,10 @@ export function showUndo(citizen: Citizen, { what, decree, latest, burst, onWrit
     { class: 'span', 'aria-label': 'Decrees' },
     html('label', {}, 'From decree', from),
     html('label', {}, 'To decree', to),
-    latest > decree ? widen('Up to the latest', null, latest) : '',
+    latest > newest ? widen('Up to the latest', null, latest) : '',
     hint,
   )
-  const confirm = button('Undo', () => void write(), { class: 'danger' })
+  const confirm = button('Undo', () => void write(), { class: 'danger main' })
   const dialog = new PagedDialog({
     title: `Undo changes of ${(what.key ?? what.prefix) || 'all keys'}`,
     label: 'plan',
@@ -77,7 +78,9 @@ export function showUndo(citizen: Citizen, { what, decree, latest, burst, onWrit
     void dialog.attempt(async (signal) => {
       if (!(from.validity.valid && to.validity.valid && decrees.from <= decrees.to))
         return 'Give the first and the last decree that are to be undone.'
-      const made = await planUndo(citizen, what, decrees, { signal }).catch((error) => {
+      const isGiven = decrees.from === oldest && decrees.to === newest
+      const spans = isGiven ? given.map((decree) => ({ from: decree, to: decree })) : decrees
+      const made = await planUndo(citizen, what, spans, { signal }).catch((error) => {
         throw trouble === '' ? error : new Error(`${textOf(error)} ${trouble}`)
       })
       signal.throwIfAborted()
@@ -103,11 +106,7 @@ export function showUndo(citizen: Citizen, { what, decree, latest, burst, onWrit
     )
     span.disabled = false
     if (trouble === null) return dialog.element.close()
-    // The user must hear of it even after closing the dialog.
-    if (!dialog.element.open) {
-      document.body.append(dialog.element)
-      dialog.element.showModal()
-    }
+    reopen(dialog.element)
     plan(trouble)
   }
 }

@@ -34,5 +34,8 @@ export function showBanner(
   patch(byId('problems'), ...items)
 }
 
-const sectionOf = (runbook: string): HTMLElement =>
-  html('small', { title: runbook }, `Runbook: ${asSentence(runbook.split('#')[1]?.replaceAll('-', ' ') ?? '')}`)
+/** The manual is not served with the page, so this names the file. */
+function sectionOf(runbook: string): HTMLElement {
+  const [file, section = ''] = runbook.split('#')
+  return html('small', {}, `See “${asSentence(section.replaceAll('-', ' '))}” in ${file}.`)
+}

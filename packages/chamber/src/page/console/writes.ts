@@ -3,6 +3,7 @@ import type { Follower } from '../../live/follower.js'
 import { hasOwnLaw, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { type RecentWrites, readWrites, writeText } from '../../live/recent-writes.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
+import { topFolders } from '../../live/team.js'
 import { authorText, dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { button, byId, type Child, html, patch, remark } from '../elements.js'
@@ -13,6 +14,8 @@ const DECREES_SHOWN = 40
 const LINES_SHOWN = 8
 /** The history is read at most so often. */
 const READ_MS = 1_000
+/** Each prefix of a team costs a reading of its own, so the writes of only so many are shown. */
+const PREFIXES_MAX = 8
 /** How a priest tells of a decree that is too long for it to keep. */
 const LARGE = /^a decree of \d+ bytes$/
 
@@ -33,7 +36,8 @@ export class WritesPanel {
       const told = follower.priests.flatMap(({ status, silence }) => (silence === null && status) || [])
       const from = Math.min(...told.map(({ historyFrom }) => historyFrom ?? Number.POSITIVE_INFINITY))
       const to = Math.max(0, ...told.map(({ applied }) => applied))
-      return readWrites(follower.citizen, { from: Number.isFinite(from) ? from : 1, to }, before)
+      const prefixes = this.prefixes.slice(0, PREFIXES_MAX)
+      return readWrites(follower.citizen, { from: Number.isFinite(from) ? from : 1, to }, before, prefixes)
     }, onChange)
   }
 
@@ -45,6 +49,10 @@ export class WritesPanel {
       const lines = held.map((write) => ({ number: write.decree, decree: oneLine(writeText(write)) }))
       return { ...priest, ledger: lines.map((line) => ({ ...line, ballot: null, hasPassed: true })) }
     })
+  }
+
+  private get prefixes(): readonly string[] {
+    return topFolders(this.follower.team, '') ?? ['']
   }
 
   private get writes(): RecentWrites['writes'] {
@@ -89,7 +97,11 @@ export class WritesPanel {
     if (isForbidden && unread !== null) return unread
     if (pauseOf(priests) === 'no majority') return 'The history cannot be read without a majority.'
     if (failure !== null) return `Not read: ${failure}`
-    return answer?.writes.length === 0 ? 'Nobody has written a key lately.' : ''
+    const { prefixes } = this
+    const some = prefixes.length > PREFIXES_MAX ? `the first ${PREFIXES_MAX} of ` : ''
+    const where = prefixes.includes('') ? '' : ` in ${some}your team's folders`
+    if (answer?.writes.length === 0) return `Nobody has written a key${where} lately.`
+    return where && `These are the writes${where}.`
   }
 
   private decreeList(): Child[] {

@@ -1,0 +1,105 @@
+import { type Account, Citizen } from '@paxon/citizen'
+import type { ListedClient } from '@paxon/wire'
+import { type Circumstances, type Limits, proposedLimits, whyNoLimit } from '../../live/account-use.js'
+import type { Follower } from '../../live/follower.js'
+import { pauseOf } from '../../live/live-scene.js'
+import { bytesText, countOf, oneLine } from '../../live/value-texts.js'
+import { button, html, remark } from '../elements.js'
+import { askFirst, openDialog, textOf } from './dialog.js'
+import { hrefOf } from './place.js'
+
+// The dialogs that give an account limits and lift them. Each then leads to the account, as the president tells it.
+
+export function limitsText({ rate, bandwidth }: Limits): string {
+  const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
+  return limits.length === 0 ? 'no limit' : `${limits.join(' and ')} a second`
+}
+
+const presentText = (limits: Limits): string =>
+  `It ${limits.rate === null && limits.bandwidth === null ? 'has' : 'is limited to'} ${limitsText(limits)} now`
+
+export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circumstances => ({
+  isTeam: team !== null,
+  hasSecret,
+  hasMajority: pauseOf(priests) !== 'no majority',
+  level: Math.max(1, ...priests.map(({ status }) => status?.level ?? 1)),
+})
+
+export function askToSlowClient(follower: Follower, client: ListedClient): void {
+  const why = whyNoLimit(client, circumstancesOf(follower))
+  if (why === null && client.entry !== null) void askToSlow(follower, client.entry)
+  else tell(`No limit can slow ${client.name ?? 'this client'}`, why ?? '')
+}
+
+export async function askToSlow(follower: Follower, name: string): Promise<void> {
+  const title = `Slow the writes of the account ${name}?`
+  const { dialog, said } = tell(title, 'The account is being read…')
+  try {
+    const [accounts, list] = await Promise.all([
+      Citizen.accountLimits(follower.citizen).read(),
+      follower.askClients({ only: 'accounts' }),
+    ])
+    const account = accounts.find((one) => one.name === name)
+    if (account === undefined) throw new Error('it has been removed.')
+    if (!dialog.open) return
+    dialog.close()
+    askForLimits(follower, title, account, proposedLimits(account, list))
+  } catch (error) {
+    Object.assign(said, { className: 'bad', textContent: oneLine(`The account was not read: ${textOf(error)}`) })
+  }
+}
+
+function askForLimits(follower: Follower, title: string, account: Account, proposed: Limits): void {
+  const field = (value: number | null, min: number, step: number | 'any') =>
+    html('input', { type: 'number', value, min, max: 1e9, step, placeholder: 'no limit' })
+  const [rate, kib] = [
+    field(proposed.rate, 1, 1),
+    field(proposed.bandwidth && proposed.bandwidth / 1_024, 2 ** -10, 'any'),
+  ]
+  const set = async () => {
+    // A field with text that is no number seems empty, and must not pass for "no limit".
+    if (!rate.validity.valid) return 'Nothing was changed: the writes must be a whole number from 1 to a billion.'
+    if (!kib.validity.valid) return 'Nothing was changed: the KiB must be a number from 0.001 to a billion.'
+    if (rate.value === '' && kib.value === '') return 'Nothing was changed: give at least one limit.'
+    return await replaceLimits(follower, account, {
+      rate: rate.value === '' ? null : rate.valueAsNumber,
+      bandwidth: kib.value === '' ? null : Math.round(1_024 * kib.valueAsNumber),
+    })
+  }
+  askFirst(
+    title,
+    `${presentText(account)}. All its clients share the limits. Their writes beyond these wait, and fail at their deadline. Reads, and renewals of leases and locks, are not slowed.`,
+    'Set the limits',
+    set,
+    html(
+      'div',
+      { class: 'limits' },
+      html('label', {}, 'Writes a second', rate),
+      html('label', {}, 'KiB a second', kib),
+    ),
+    remark('The proposal is about a tenth of what it has written lately, and never above its present limits.'),
+  )
+}
+
+export function askToLift(follower: Follower, account: Account): void {
+  const why = `${presentText(account)}. Its clients will write as fast as they can.`
+  askFirst(`Lift the limits of the account ${account.name}?`, why, 'Lift the limits', () =>
+    replaceLimits(follower, account, { rate: null, bandwidth: null }),
+  )
+}
+
+async function replaceLimits(follower: Follower, account: Account, limits: Limits): Promise<null> {
+  await Citizen.accountLimits(follower.citizen).replace(account, limits)
+  const before = location.hash
+  location.assign(hrefOf({ view: 'clients', team: account.name }))
+  // The tab reads the accounts at once whenever it is opened.
+  if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'))
+  return null
+}
+
+function tell(title: string, text: string) {
+  const said = html('p', { role: 'status' }, text)
+  const close = button('Close', () => dialog.close())
+  const dialog = openDialog(title, said, html('p', { class: 'buttons' }, close))
+  return { dialog, said }
+}
