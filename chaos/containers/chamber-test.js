@@ -30,7 +30,7 @@ export async function testChamber(secret) {
     const page = await open(`${PAGE}/#token=${token}`)
     await page.getByRole('button', { name: 'Make it absent' }).click()
     await reader.locator('#priests [data-name=beta]', { hasText: 'absent' }).waitFor()
-    await page.locator('#caption', { hasText: 'beta is not there' }).waitFor()
+    await page.locator('#caption', { hasText: 'beta is absent' }).waitFor()
     await page.locator('[data-priest=beta]').click()
     await page.getByRole('button', { name: 'Bring it back' }).click()
     await reader.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()

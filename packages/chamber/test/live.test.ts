@@ -180,7 +180,7 @@ describe('the history', () => {
     history.add(1_300, around({ ...priest('beta', ALL, 'silent'), askedAt: 250 }))
     expect(history.happenings.map(({ text }) => text).reverse()).toEqual([
       'Beta presides in ballot 3:beta.',
-      'Beta is not there: no answer.',
+      'Beta is absent: no answer.',
       'Gamma presides in ballot 4:gamma.',
     ])
   })
@@ -227,19 +227,19 @@ describe('the whole parliament', () => {
 
   test('tells a priest that the others hear from one that they miss, and from one that nobody can judge', () => {
     const others = [unreached('beta'), unreached('gamma')]
-    expect(absences(priest('alpha', hearing('alpha', 'beta')), ...others)).toEqual([null, 'out of sight', 'away'])
+    expect(absences(priest('alpha', hearing('alpha', 'beta')), ...others)).toEqual([null, 'out of sight', 'absent'])
     expect(absences(priest('alpha', ALL, 'silent'), ...others)).toEqual(Array(3).fill('no answer'))
   })
 
   test('believes the president and god more than a follower', () => {
     const [follower, president] = [priest('alpha', ALL), priest('beta', hearing('alpha', 'beta'))]
-    expect(absences(follower, president, unreached('gamma'))).toEqual([null, null, 'away'])
+    expect(absences(follower, president, unreached('gamma'))).toEqual([null, null, 'absent'])
     expect(absences(follower, killed('beta'), priest('gamma', ALL))).toEqual([null, 'killed', null])
   })
 
   test('has a seat whose address is unknown, as after a restore', () => {
     const two = hearing('alpha', 'beta')
-    expect(absences(priest('alpha', two), priest('beta', two))).toEqual([null, null, 'away'])
+    expect(absences(priest('alpha', two), priest('beta', two))).toEqual([null, null, 'absent'])
   })
 
   test('sits in the order of the Greek alphabet', () => {

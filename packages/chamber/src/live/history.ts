@@ -36,7 +36,7 @@ export class PageHistory {
     for (const priest of priests) {
       const absence = isOutOfSight(priest) ? null : absenceOf(priest)
       const back = `${priest.name} is back.`
-      const text = absence === null ? back : `${priest.name} is ${absence === 'away' ? '' : 'not there: '}${absence}.`
+      const text = absence === null ? back : `${priest.name} is absent${absence === 'absent' ? '' : `: ${absence}`}.`
       // The page misses a priest only at the deadline of its question. By then the others may have elected a successor.
       const kind = absence === null ? 'return' : 'absence'
       this.note(`priest ${priest.name}`, { at: priest.askedAt ?? at, kind, text }, back)

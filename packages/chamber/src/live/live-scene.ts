@@ -114,7 +114,7 @@ export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['paus
 /** Null for a priest that is there, or has not been asked yet. */
 export function absenceOf({ status, silence, trouble, hearsay }: LivePriest): Absence | null {
   if (silence === null) return status?.present === false ? 'cut off' : null
-  if (hearsay !== undefined) return hearsay.isHeard ? 'out of sight' : 'away'
+  if (hearsay !== undefined) return hearsay.isHeard ? 'out of sight' : 'absent'
   return trouble ?? (silence.includes(`(${CLOSE.ABSENT}`) ? 'cut off' : 'no answer')
 }
 

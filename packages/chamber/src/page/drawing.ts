@@ -68,7 +68,7 @@ const LEAVING_MS = 700
 const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
   killed: 'M-13 -13L13 13M13 -13L-13 13',
   ended: 'M-13 -13L13 13M13 -13L-13 13',
-  away: 'M-13 0H13',
+  absent: 'M-13 0H13',
   frozen: 'M0 -18V18M-16 -9L16 9M16 -9L-16 9M-5 -16L0 -11L5 -16M-5 16L0 11L5 16',
   'no answer': 'M-8 -8a8 8 0 1 1 12 7q-4 2 -4 7M0 14v1',
 }

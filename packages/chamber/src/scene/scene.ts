@@ -12,9 +12,9 @@ export interface Line {
 
 /**
  * Why a living priest does not answer the page. One that has `ended` was not killed from the page. The other priests
- * miss one that is `away`, and hear one that is only `out of sight`. With `no answer`, nobody can tell which it is.
+ * miss one that is `absent`, and hear one that is only `out of sight`. With `no answer`, nobody can tell which it is.
  */
-export type Absence = 'cut off' | 'killed' | 'frozen' | 'ended' | 'away' | 'out of sight' | 'no answer'
+export type Absence = 'cut off' | 'killed' | 'frozen' | 'ended' | 'absent' | 'out of sight' | 'no answer'
 
 export interface PriestInScene {
   readonly name: string

@@ -281,7 +281,7 @@ inBrowser('the live page', isHere, (newPage) => {
     await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
     await choose('beta', what)
     await page.locator('#priests [data-name=beta]', { hasText: state }).waitFor()
-    await page.locator('#caption', { hasText: 'beta is not there' }).waitFor()
+    await page.locator('#caption', { hasText: 'beta is absent' }).waitFor()
     await page.locator(`[data-absence="${state}"] [data-priest=beta]`).waitFor()
     await page.locator('#happenings .absence', { hasText: state }).first().waitFor()
     expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)

@@ -7,13 +7,14 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 /** Takes the manual's pictures of the console, from parliaments with a few made-up services. Build first. */
 
 const DOCS = fileURLToPath(new URL('../../../../docs/operations', import.meta.url))
-/** Long enough to fill most of the curves. */
-const WATCHED_MS = 45_000
+/** The time of each phase: calm, a flood, and after the kill. */
+const PHASE_MS = 15_000
 const SERVICES = [
   ['shop/orders.js', 'web-1', 700, "put('orders/' + (1000 + count), 'paid')"],
   ['search/indexer.js', 'jobs-2', 100, "page({ prefix: 'orders/' })"],
   ['billing/worker.js', 'jobs-1', 1_900, "put('invoices/' + (70 + count), 'sent')"],
 ]
+const FLOOD = ['export/run.js', 'jobs-2', 8, "put('exports/' + count, 'x'.repeat(900))"]
 
 const browser = await launchBrowser()
 try {
@@ -22,7 +23,18 @@ try {
     const deploy = cluster.citizen(undefined, { name: false })
     for (const port of [5432, 5342]) await deploy.put('cfg/db', JSON.stringify({ host: 'db-1', port }))
     await deploy[Symbol.asyncDispose]()
-    await watchElection(cluster, page, link)
+    await sleep(2 * PHASE_MS)
+    await startService(cluster, ...FLOOD)
+    await sleep(PHASE_MS)
+    const president = await cluster.president()
+    await cluster.stopPriest(president, 'SIGKILL')
+    await cluster.president(president)
+    await sleep(PHASE_MS)
+    await page.setViewportSize({ width: 1_280, height: 1_100 })
+    await page.goto(link)
+    await page.locator('.charts canvas').first().waitFor()
+    await page.locator('#busiest tbody tr').first().waitFor()
+    await page.locator('#decrees li').first().waitFor()
     await page.screenshot({ path: join(DOCS, 'console.png') })
     await page.evaluate("location.hash = 'view=keys&history=cfg/db'")
     await page.locator('.past ins').first().waitFor()
@@ -40,7 +52,7 @@ async function withParliament(options, take) {
   const cluster = new Cluster(options)
   try {
     await cluster.start()
-    for (const service of SERVICES) startService(cluster, ...service)
+    for (const service of SERVICES) await startService(cluster, ...service)
     const page = await browser.newPage({ viewport: { width: 1_280, height: 860 }, colorScheme: 'light' })
     await take(cluster, page)
     await page.close()
@@ -49,12 +61,18 @@ async function withParliament(options, take) {
   }
 }
 
-/** Each has a process of its own, which names a made-up host. */
-function startService(cluster, name, host, pauseMs, call) {
+/** Each has a process of its own, which names a made-up host, and an account if there is a main secret. */
+async function startService(cluster, name, host, pauseMs, call) {
+  const access = { ...cluster.access }
+  if (access.secret !== undefined) {
+    const admin = cluster.citizen(undefined, { name: 'parliament account' })
+    access.secret = (await admin.accounts.add(name.split('/')[0], { write: [''] })).secret
+    admin.close()
+  }
   const program = `
     require('node:os').hostname = () => '${host}'
     import('paxon/client').then(async ({ Citizen }) => {
-      const citizen = new Citizen(${JSON.stringify({ at: cluster.urls, ...cluster.access, name })})
+      const citizen = new Citizen(${JSON.stringify({ at: cluster.urls, ...access, name })})
       for (let count = 0; ; count++) {
         await citizen.${call}
         await new Promise((resolve) => setTimeout(resolve, ${pauseMs}))
@@ -65,13 +83,11 @@ function startService(cluster, name, host, pauseMs, call) {
 
 async function watchElection(cluster, page, link) {
   await page.goto(link)
-  await sleep(WATCHED_MS)
+  await sleep(PHASE_MS)
   const president = await cluster.president()
-  if (cluster.mode === 'up') {
-    await page.locator(`[data-priest=${president}]`).click()
-    await page.getByRole('button', { name: 'Kill its process' }).click()
-    await page.evaluate('document.activeElement.blur()')
-  } else await cluster.stopPriest(president, 'SIGKILL')
+  await page.locator(`[data-priest=${president}]`).click()
+  await page.getByRole('button', { name: 'Kill its process' }).click()
+  await page.evaluate('document.activeElement.blur()')
   await cluster.president(president)
-  await sleep(WATCHED_MS / 5)
+  await sleep(PHASE_MS / 2)
 }

@@ -111,7 +111,8 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     throw badRequest(`law is ${nameValue(given.law)}: give an instance of the law that the old parliament kept.`)
   const options = { ...nodeIslandWriter(), network: new WebSocketNetwork(), clock: systemClock, ...definedOf(given) }
   const { disk } = options
-  const access = { ...options, network: trusting(options.network, given.tls, options.clock) }
+  const network = trusting(options.network, given.tls, options.clock)
+  const access = { ...options, network, client: { name: 'parliament refound' } }
   const remains = folders.flatMap((folder) => remainsIn(disk, resolve(folder)))
   const { founding } = oneParliament(remains)
   const law = lawOf(founding, given.law)

@@ -355,12 +355,12 @@ function captionOf(priests: readonly LivePriest[]): string {
     return 'This browser reaches no priest, so it cannot tell whether they run.'
   const president = presidentOf(priests)
   const seated = seatedOf(priests)
-  const away = priests.filter((one) => seated.includes(one) && absenceOf(one) !== null && !isOutOfSight(one))
+  const absent = priests.filter((one) => seated.includes(one) && absenceOf(one) !== null && !isOutOfSight(one))
   const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'Nobody presides.'
   const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
-  if (away.length === 0) return asSentence(who)
-  const names = away.map(({ name }) => name).join(', ')
-  return `${asSentence(who)} ${asSentence(names)} ${away.length === 1 ? 'is' : 'are'} not there.`
+  if (absent.length === 0) return asSentence(who)
+  const names = absent.map(({ name }) => name).join(', ')
+  return `${asSentence(who)} ${asSentence(names)} ${absent.length === 1 ? 'is' : 'are'} absent.`
 }
 
 async function whenSeen(): Promise<void> {

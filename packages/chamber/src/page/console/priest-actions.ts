@@ -46,7 +46,7 @@ export function about(name: string, priest: LivePriest | undefined): string {
   const absence = priest ? absenceOf(priest) : null
   if (absence === 'no answer') return `${name} does not answer. ${silence}`
   if (absence === 'out of sight') return `This browser cannot reach ${name}, but other priests can. ${silence}`
-  if (absence === 'away') return `${name} does not answer, and the other priests miss it too. ${silence}`
+  if (absence === 'absent') return `${name} does not answer, and the other priests miss it too. ${silence}`
   if (absence !== null) return `${name} neither votes nor answers: ${absence}.`
   return !priest || status === null
     ? name
