@@ -145,8 +145,9 @@ class AccountCall {
 
   async remove(name: string) {
     const { decree, before } = await this.#change(name, (table) => {
-      termsIn(table, name)
-      return null
+      // Who removes an account twice must not be led to remove another one with a similar name.
+      if (table.named(name) !== undefined) return null
+      throw badRequest(`There is no account ${name}, so none was removed: "parliament account list" shows them all.`)
     })
     return await this.#changed(decree, name, termsIn(before, name))
   }

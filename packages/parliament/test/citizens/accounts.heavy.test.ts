@@ -178,7 +178,8 @@ describe('changes', () => {
       [accounts.add('shop', { write: Array(20).fill('a'.repeat(1_000)) }), /16384 bytes/],
       [accounts.set('billing', { rate: 0 }), /rate/],
       [accounts.set('billing', {}), /Nothing would change/],
-      [accounts.remove('Billing'), /did you mean billing/],
+      [accounts.set('Billing', { rate: 1 }), /did you mean billing/],
+      [accounts.remove('billing2'), /^There is no account billing2(?!.*billing)/],
       [accounts.finishRotation('billing'), /only one secret/],
     ]
     await done(Promise.allSettled(refusals.map(([call]) => call)))
