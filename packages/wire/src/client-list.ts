@@ -165,7 +165,10 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
 }
 
 /** One line, such as `billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)`. */
-export function clientLabel(client: (ClientIdentity & Pick<ClientRow, 'isAccount'>) | null): string {
+export function clientLabel(
+  client: (ClientIdentity & Pick<ClientRow, 'isAccount'>) | null,
+  ended = 'has left',
+): string {
   if (client === null) return 'not known'
   const { via, name, host, pid, address, entry, connections } = client
   const where = [pid === null ? '' : `pid ${pid}`, host === null ? '' : `on ${host}`].join(' ').trim()
@@ -174,9 +177,15 @@ export function clientLabel(client: (ClientIdentity & Pick<ClientRow, 'isAccount
     address,
     entry === null ? '' : `${client.isAccount ? 'account' : 'entry'} ${entry}`,
   ]
-  const told = [...parts, connections === 0 ? 'has left' : ''].filter((part) => part !== '')
+  const told = [...parts, connections === 0 ? ended : ''].filter((part) => part !== '')
   return withoutControls(`${name ?? 'no name'} (${told.join(', ')})`)
 }
+
+/**
+ * The label of a lock's holder or waiter. Priests name the connection that last used its lease, so after a move to
+ * another connection a living program shows as the ended one until it renews.
+ */
+export const keeperLabel = (client: ClientIdentity): string => clientLabel(client, 'has left or reconnected')
 
 interface Place {
   readonly lease: number

@@ -1,6 +1,6 @@
 import type { ListedLock, LockWaiter } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { type ClientIdentity, clientLabel, LEASES_NAMED_MAX, ParliamentError } from '@paxon/wire'
+import { type ClientIdentity, keeperLabel, LEASES_NAMED_MAX, ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { EXIT, print, printLines, shown } from '../output/print-and-exit-codes.js'
@@ -53,7 +53,7 @@ function linesOf({ name, holders, waiting }: ListedLock): string[] {
   const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
   // Scripts read the columns by their place, also from the end. So the program gets no column of its own.
   const by = ({ client }: LockWaiter & { readonly client?: ClientIdentity | null }) =>
-    client === undefined ? '' : ` by ${client === null ? 'a program that is not known' : clientLabel(client)}`
+    client === undefined ? '' : ` by ${client === null ? 'a program that is not known' : keeperLabel(client)}`
   return [
     ...holders.map((holder) => {
       const { mode, token, lease, heldMs, value: who } = holder

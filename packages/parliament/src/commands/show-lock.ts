@@ -1,6 +1,6 @@
 import type { Citizen, LockHolder, LockStatus, LockWaiter } from '@paxon/citizen'
 import { WAITING_SHOWN_MAX } from '@paxon/law'
-import { type ClientIdentity, clientLabel, ParliamentError } from '@paxon/wire'
+import { type ClientIdentity, keeperLabel, ParliamentError } from '@paxon/wire'
 import type { Call } from '../define-command.js'
 import { EXIT, print, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, type citizenSettings } from '../settings/priests.js'
@@ -56,5 +56,5 @@ function textOf(name: string, { holders, waiting, waiters, waitingCount, moreMay
 function whoIs({ value, client }: Named<{ readonly value: string }>): string {
   if (client === undefined) return shown(value) || 'somebody'
   if (client === null) return `${shown(value) || 'somebody'} (its program is not known)`
-  return value === '' ? clientLabel(client) : `${shown(value)}, which is ${clientLabel(client)},`
+  return value === '' ? keeperLabel(client) : `${shown(value)}, which is ${keeperLabel(client)},`
 }

@@ -1,7 +1,15 @@
 import { attachedPut, getQuestion, leaseBody, listQuestion, putBody, renewQuestion, transactBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { nameOf } from '@paxon/synod'
-import { type ClientWords, clientListOf, decodeClients, encodeClients, utf8, withClients } from '@paxon/wire'
+import {
+  type ClientWords,
+  clientListOf,
+  decodeClients,
+  encodeClients,
+  keeperLabel,
+  utf8,
+  withClients,
+} from '@paxon/wire'
 import type { ClientRecord } from '../../src/requests/client-record.js'
 import { Clients, KNOWN_LEASES_MAX, LEFT_CLIENTS_MAX } from '../../src/requests/clients.js'
 
@@ -120,6 +128,19 @@ test('a lease belongs to who was last seen with it, but never to another entry o
   // The law has not come to 101 yet, and 8 has ended.
   read(connect({ name: 'second' }, 'billing'), renewQuestion([7, 8, 101]))
   expect([7, 8, 101].map(keeperOf)).toEqual([['second'], [], ['second']])
+})
+
+test('a holder that has reconnected and not renewed yet is not said to have left', () => {
+  const { clients, connect, alive } = setUp()
+  const labels = () => clients.list({ leases: [7] }).clients.map(keeperLabel)
+  alive.set(7, null)
+  const before = connect({ name: 'worker', pid: 1 })
+  before.keeps(7)
+  before.leave()
+  const after = connect({ name: 'worker', pid: 1 })
+  expect(labels()).toEqual(['worker (pid 1, 10.0.0.7:40000, has left or reconnected)'])
+  after.keeps(7)
+  expect(labels()).toEqual(['worker (pid 1, 10.0.0.7:40001)'])
 })
 
 test('leases that a client has made up take bounded memory', () => {

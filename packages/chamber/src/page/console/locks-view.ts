@@ -1,6 +1,6 @@
 import type { ListedLock, LockHolder } from '@paxon/citizen'
 import { systemClock } from '@paxon/messenger'
-import { type ClientIdentity, type ClientList, clientLabel, leasesOf, withClients } from '@paxon/wire'
+import { type ClientIdentity, type ClientList, clientLabel, keeperLabel, leasesOf, withClients } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { ROWS } from '../../live/keys.js'
 import { pauseOf } from '../../live/live-scene.js'
@@ -73,7 +73,11 @@ export class LocksView extends ListView<LockPage, number> {
         html(
           'p',
           { class: 'keeper' },
-          client ? clientLink(client) : asked.includes(lease) ? `client ${clientLabel(null)}` : '…',
+          client
+            ? clientLink(client, keeperLabel(client))
+            : asked.includes(lease)
+              ? `client ${clientLabel(null)}`
+              : '…',
         ),
       ]
     }
@@ -94,7 +98,7 @@ export class LocksView extends ListView<LockPage, number> {
     const who =
       client === null
         ? value || `Lease ${lease}`
-        : `${value && `${value}, that is `}${clientLabel(client)}${value && ','}`
+        : `${value && `${value}, that is `}${keeperLabel(client)}${value && ','}`
     const why = `${who} holds ${name} with token ${token}. If it still runs, it gets no time to stop, and may go on working while the next one has the lock.`
     askFirst('Free this lock?', why, 'Free', async () => {
       const { freed } = await this.follower.citizen.freeLock(name, { token, lease })
