@@ -56,6 +56,20 @@ test('each write counts once, also if the president that took it is killed and c
   ])
 })
 
+test('what the first priest of a rolling restart catches up on is no burst of writes', async () => {
+  const { president, follower } = island
+  follower.kill()
+  const citizen = island.as('shared', president)
+  await settled(island, Promise.all(Array.from({ length: 300 }, (_, at) => citizen.put(`k${at}`, 'v'))))
+  for (const host of new Set([follower, ...island.names.map((name) => island.host(name))])) {
+    host.kill()
+    void host.start({ secret: SECRET })
+    await island.pass(2 * SAMPLE_MS)
+  }
+  await settled(island, citizen.put('k', 'v'))
+  expect(total((await lastHour()).writes)).toBe(1)
+})
+
 test('a frozen priest has a gap and is marked absent, and a sync shows while it hangs', async () => {
   const { president, follower } = island
   await island.pass(2 * SAMPLE_MS)

@@ -76,9 +76,11 @@ describe('the marks', () => {
     expect([...absences]).toEqual([['alpha', [{ from: 10_000, to: END }]]])
   })
 
-  test('have no election and no absence where the only witness has started', () => {
-    const { happenings } = marks(life('beta', whole, view(0, null, 'alpha', 'gamma'), view(300, [4, 'alpha'])))
-    expect(happenings).toEqual([])
+  test('have no election, absence or vacancy where the only witness has started', () => {
+    const { happenings, vacancies } = marks(
+      life('beta', whole, view(0, null, 'alpha', 'gamma'), view(300, [4, 'alpha'])),
+    )
+    expect([happenings, vacancies]).toEqual([[], []])
   })
 
   test('do not call a frozen priest back because a new president has not missed it yet', () => {

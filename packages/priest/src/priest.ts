@@ -174,6 +174,7 @@ export class Priest {
     this.samples = new Samples(this.life, this.counts, {
       ballot: () => this.member?.core.presidingBallot ?? null,
       absent: () => this.member?.attendance.rollCall.absent.map(({ name }) => name) ?? [],
+      isCatchingUp: () => this.member?.isCatchingUp !== false,
       storeRefusals: () => this.door.clients.storeRefusals,
       syncingMs: () => this.health().syncingMs,
       memory: () => ({ rss: environment.residentBytes(), usedBytes: this.member?.memoryCheck.usedBytes ?? null }),

@@ -72,7 +72,11 @@ export function marksOf(lives: readonly Life[], shown: Span): Marks {
       ]),
     ),
   ].sort((a, b) => b.at - a.at)
-  return { elections, vacancies: vacant.get('') ?? [], terms, absences, sampled, happenings }
+  // A priest that has just started takes a moment to hear the president.
+  const vacancies = (vacant.get('') ?? []).filter(
+    (span) => isSeen(span.from - 0.5) || span.to - span.from > PRESENCE_MS_MIN,
+  )
+  return { elections, vacancies, terms, absences, sampled, happenings }
 }
 
 /** Adds a span to those of a name, and joins it to the last one if they are at most `gapMs` apart. */

@@ -12,6 +12,7 @@ const LOOK_MS = 250
 export interface SampledFacts {
   readonly ballot: () => Ballot | null
   readonly absent: () => readonly string[]
+  readonly isCatchingUp: () => boolean
   readonly storeRefusals: () => number
   /** How long the sync under way has taken; null if there is none. */
   readonly syncingMs: () => number | null
@@ -34,7 +35,8 @@ export class Samples {
   private readonly samples: Sample[] = []
   private readonly views: View[] = []
   /** The sample under way, which lasts until the last tick. Null before the first one. */
-  private open: { readonly from: number; to: number; readonly before: Totals } | null = null
+  private open: { readonly from: number; to: number; before: Totals } | null = null
+  private hasCaughtUp = false
   private ballot: Ballot | null = null
   private lookedAt = Number.NEGATIVE_INFINITY
 
@@ -48,6 +50,12 @@ export class Samples {
     const now = Math.floor(exactNow)
     this.look(now)
     const { open } = this
+    if (!this.hasCaughtUp) {
+      // What it has missed before its start would look like a burst of writes once the other priests have restarted.
+      const { decrees, writes } = this.counts
+      if (open !== null) open.before = { ...open.before, decrees, writes }
+      this.hasCaughtUp = this.ballot !== null && !this.facts.isCatchingUp()
+    }
     // A process that was frozen knows nothing of that time, so its sample ends before it and leaves a gap.
     if (open !== null && now - open.to < SAMPLE_MS) {
       open.to = now
@@ -105,7 +113,7 @@ export class Samples {
 
   private totals(): Totals {
     const { decrees, writes, requests, refused, limited } = this.counts
-    const refusals = { ...refused, 'limit of an account': limited, 'by the store': this.facts.storeRefusals() }
+    const refusals = { ...refused, 'by account limits': limited, 'by the store': this.facts.storeRefusals() }
     return { decrees, writes, reads: requests.inquiry, refusals }
   }
 }

@@ -15,6 +15,7 @@ function afterHours(): Samples {
   const samples = new Samples('life', counts, {
     ballot: () => parseBallot([now, 'alpha']),
     absent: () => NAMES.map((name) => name),
+    isCatchingUp: () => false,
     storeRefusals: () => 0,
     syncingMs: () => null,
     memory: () => ({ rss: LARGE, usedBytes: LARGE }),
