@@ -83,6 +83,11 @@ describe('the marks', () => {
     expect([happenings, vacancies]).toEqual([[], []])
   })
 
+  test('do not begin an absence at the moment in which a priest that starts has missed the others', () => {
+    const views = [view(0, null, 'alpha'), view(300, [4, 'alpha']), view(2_000, [4, 'alpha'], 'gamma', 'alpha')]
+    expect(marks(life('beta', whole, ...views)).absences.get('alpha')).toEqual([{ from: 2_000, to: END }])
+  })
+
   test('do not call a frozen priest back because a new president has not missed it yet', () => {
     const views = [view(0, [4, 'alpha']), view(5_000, [4, 'alpha'], 'gamma'), view(20_000, [5, 'beta'])]
     const { happenings } = marks(life('beta', whole, ...views, view(21_200, [5, 'beta'], 'gamma')))

@@ -47,7 +47,7 @@ export function marksOf(lives: readonly Life[], shown: Span): Marks {
   for (const [index, sight] of sights.entries()) {
     const { ballot, absent, priest, from } = sight
     extend(ballot === null ? vacant : terms, ballot?.by.name ?? '', sight)
-    for (const name of absent) extend(missed, name, sight, PRESENCE_MS_MIN)
+    for (const name of absent) extend(missed, name, sight)
     if (ballot === null || compareBallots(ballot, highest) <= 0) continue
     // A priest that has just started hears an old president for the first time too.
     const isNew = highest !== null || (index > 0 && ballot.by.name === priest)
@@ -55,7 +55,9 @@ export function marksOf(lives: readonly Life[], shown: Span): Marks {
     highest = ballot
   }
   const isLong = ({ from, to }: Span) => to - from >= ABSENCE_MS_MIN
-  const absences = new Map([...missed].map(([name, spans]) => [name, spans.filter(isLong)]))
+  const absences = new Map<string, Span[]>()
+  for (const [name, spans] of missed)
+    for (const span of spans.filter(isLong)) extend(absences, name, span, PRESENCE_MS_MIN)
   const isSeen = (at: number) => sights.some(({ from, to }) => from < at && at < to)
   const happening = (at: number, kind: Happening['kind'], subject: string, text: string): Happening[] => [
     { at, kind, subject, text: asSentence(text), isInitial: false },

@@ -327,9 +327,12 @@ inBrowser(
         await expectUsable()
         const slider = page.getByRole('slider')
         const step = async () => Number(await slider.getAttribute('aria-valuenow'))
-        await slider.press('Home')
-        await slider.press('ArrowRight')
-        expect(await step()).toBe(1)
+        // The axis may move on between two keys, so this compares times and not steps.
+        const back = async () => {
+          await slider.press('ArrowLeft')
+          return Date.parse(`2000-01-01T${(await slider.getAttribute('aria-valuetext'))?.slice(0, 8)}Z`)
+        }
+        expect(((await back()) - (await back()) + 86_400_000) % 86_400_000).toBe(5_000)
         expect(await slider.getAttribute('aria-valuetext')).toMatch(/UTC.*Writes.*Reads.*Refusals.*sync.*Memory/)
         const chart = page.locator('#hour [data-name=writes] [role=img]')
         await chart.tap({ position: { x: 200, y: 30 } })

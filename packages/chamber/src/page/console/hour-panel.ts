@@ -212,7 +212,7 @@ function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
     return whyUnasked(priest) !== 'too old' && known.filter((step) => (reads?.[step] ?? null) === null).length > 1
   })
   const names = lacking.map(({ name }) => name).join(', ')
-  const why = 'A priest loses its samples when it stops, and the reads and refusals of its clients with them.'
+  const why = 'A priest that stops loses them, also the reads and refusals of its clients.'
   return names === '' ? [] : [`There are gaps in the samples of ${names}. ${why}`]
 }
 
