@@ -13,6 +13,7 @@ import { topicFrom, type Watched } from '../watches/watch.js'
 import { yielding } from '../yielding.js'
 import { Consumer, progressOf } from './consumer.js'
 import { claimInCitizen, claimInParliament } from './consumer-name.js'
+import { untilNoGap } from './gap.js'
 import { type Handle, isWithin, Job, type OnGap, type Order } from './job.js'
 import { type LeadOptions, lead } from './lead.js'
 import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-loop.js'
@@ -36,8 +37,8 @@ export interface ConsumeOptions extends LeadOptions {
 export interface Consuming extends Promise<void> {
   /**
    * Resolves once the cursor is stored, also in an instance that waits for the lock. Every write that begins afterwards
-   * is handled by some instance. It rejects if the call ends first, which you may ignore. Like `end` it is always
-   * there, and is optional only so that a subclass can return a plain promise.
+   * is handled by some instance, so without `onGap` it does not resolve at a gap. It rejects if the call ends first,
+   * which you may ignore. Like `end` it is always there, and is optional only so that a subclass can leave it out.
    */
   readonly ready?: Promise<void>
   /**
@@ -135,15 +136,20 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
     const reads = [get(parts.calls, name, { signal, deadlineMs, failFast: false })]
     reads[0]?.catch(() => {})
     claim = claimInParliament(parts, order, lasting, checked.resolve).catch((error) => job.giveUp(error))
-    await retrying(parts, lasting, async (limits) => {
-      await storeStart(parts, name, await (reads.pop() ?? get(parts.calls, name, limits)), limits)
+    const stored = await retrying(parts, lasting, async (limits) => {
+      const read = await (reads.pop() ?? get(parts.calls, name, limits))
+      await storeStart(parts, name, read, limits)
+      return read.value
     })
     await Promise.race([checked.promise, claim])
     const term = (lock: OwnLock) =>
       retrying(parts, { ...lasting, signal: lock.signal }, (limits) =>
         new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
       )
-    if (!signal.aborted) onReady()
+    const tell = () => signal.aborted || onReady()
+    // An error leaves it open whether there is a gap, and the consumer reports its own.
+    if (stored && order.onGap === undefined) void untilNoGap(parts, order, stored, signal).then(tell, tell)
+    else tell()
     if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')
   } catch (error) {
     job.giveUp(error)

@@ -21,6 +21,7 @@ import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from '
 import type { Load } from './batch-size.js'
 import { CursorTransaction, type Term } from './cursor-transaction.js'
 import { type Verdict, verdictOn } from './failed-batch.js'
+import { gapError } from './gap.js'
 import type { Job, Run } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
@@ -299,9 +300,3 @@ function repeatError(why: Verdict['why'], first: Change, batch: Batch, cause: Pa
   const message = `A batch of ${length} changes was too ${why === 'late' ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that, unless one change alone is the cause.`
   return new ParliamentError('TOO_LARGE', message, 'none', { cause })
 }
-
-const gapError = (name: string): ParliamentError =>
-  new ParliamentError(
-    'STATE_GONE',
-    `The history no longer has the changes after the cursor ${quoted(name)}. Give onGap to rebuild your results from the state, or delete that key to skip them.`,
-  )

@@ -1,7 +1,11 @@
 import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { asErrno, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { readBackupName } from '../output/backup-folder.js'
+import { checkBackupFile } from '../output/backup-target.js'
+import { printNote } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom } from '../reloading/certificates.js'
 import { type citizenSettings, priestAddresses } from '../settings/priests.js'
 import type { Values } from '../settings/settings.js'
@@ -11,20 +15,34 @@ import { accessWith, askStatus, isOver, surveyPriests } from './ask-all-priests.
 const ASK_AGAIN_MS = 500
 
 /**
- * Why `backup --if-older` has nothing to do; null if a backup is due. Only files of the parliament that runs now count,
- * so one is due after a restore. Those from the future do not count, nor do those in subfolders.
+ * Why `backup --if-older` has nothing to do; null if a backup is due. Only whole files of the parliament that runs now
+ * count, so one is due after a restore. Those from the future or in subfolders do not count.
  * @throws ParliamentError NO_PRESIDENT if that cannot be told
  */
 export async function whyNotDue(folder: string, ageMs: number, values: Values<typeof citizenSettings>) {
   const { parliament, store, ownLaw } = await workingPriest(values)
-  const dates = (await readdir(folder)).flatMap((name) => {
+  const files = (await readdir(folder)).sort().flatMap((name) => {
     const named = readBackupName(name)
-    return named !== null && parliament?.startsWith(named.parliament) ? named.date : []
+    return named !== null && parliament?.startsWith(named.parliament) ? { name, date: named.date } : []
   })
-  if (dates.length === 0 && (store ?? ownLaw?.memory)?.usedBytes === 0) return 'the parliament has no data yet'
+  if (files.length === 0 && (store ?? ownLaw?.memory)?.usedBytes === 0) return 'the parliament has no data yet'
   const now = Date.now()
-  const recent = dates.sort().findLast((date) => Date.parse(date) <= now && Date.parse(date) > now - ageMs)
-  return recent === undefined ? null : `the last one is from ${recent}`
+  const recent = files.findLast(({ date }) => Date.parse(date) <= now && Date.parse(date) > now - ageMs)
+  if (recent === undefined || (await isDamaged(join(folder, recent.name)))) return null
+  return `the last one is from ${recent.date}`
+}
+
+/** A file that this command may not read, or that a newer release has written, is taken on trust. */
+async function isDamaged(file: string): Promise<boolean> {
+  try {
+    await checkBackupFile(file, file.endsWith('.gz'))
+    return false
+  } catch (error) {
+    const { code, message } = asErrno(error)
+    if (error instanceof NewerBackupError || code === 'EACCES') return false
+    printNote(`a backup is due, since ${file} ${error instanceof RangeError ? message : `cannot be read (${message})`}`)
+    return true
+  }
 }
 
 /** A priest without a president may have missed a restore. Asking for statuses costs no decree and no snapshot. */

@@ -23,10 +23,7 @@ export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8A
     } finally {
       await handle.close()
     }
-    const check = new BackupCheck()
-    const written = createReadStream(unfinished)
-    for await (const piece of isZipped ? pipeline(written, createGunzip(), ignore) : written) check.add(piece)
-    check.finish()
+    await checkBackupFile(unfinished, isZipped)
     await rename(unfinished, path)
   } catch (error) {
     await rm(unfinished, { force: true }).catch(ignore)
@@ -90,4 +87,11 @@ function notWritten(file: string, error: unknown): ParliamentError {
     `the backup cannot be written to ${file} (${error instanceof RangeError ? 'it is read back with other bytes' : message}), and that file was not changed: ${isFull ? 'make room there' : 'write it to another disk'}`,
     'none',
   )
+}
+
+/** @throws RangeError unless it is a whole backup; the errors of the file system and of zlib */
+export async function checkBackupFile(file: string, isZipped: boolean): Promise<void> {
+  const [check, written] = [new BackupCheck(), createReadStream(file)]
+  for await (const piece of isZipped ? pipeline(written, createGunzip(), ignore) : written) check.add(piece)
+  check.finish()
 }

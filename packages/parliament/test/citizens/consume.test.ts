@@ -97,6 +97,23 @@ test('a name within the prefix, or of a key with other data, is refused', async 
   await expect(soon(consume(count))).rejects.toMatchObject({ code: 'BAD_REQUEST' })
 })
 
+test('ready promises nothing at a gap, until another instance has dealt with it', async () => {
+  const { island, bob, soon, consume, pause } = await setUp()
+  await soon(bob.put('c', `p${'f'.repeat(32)}.1`))
+  const alone = consume(count)
+  const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
+  expect(await soon(Promise.allSettled([alone.ready, alone]))).toMatchObject([gone, gone])
+
+  await soon(Promise.resolve(consume(count, { onGap: () => pause(2_000) }, bob).ready))
+  await island.pass(100)
+  const isReady = jest.fn()
+  void consume(count).ready?.then(isReady)
+  await island.pass(1_500)
+  expect(isReady).not.toHaveBeenCalled()
+  await island.pass(2_000)
+  expect(isReady).toHaveBeenCalled()
+})
+
 test('the cursor passes a gap only after onGap has dealt with the whole state', async () => {
   const { bob, soon, consume, read, comesTo } = await setUp()
   const cursor = `p${'f'.repeat(32)}.1+2`

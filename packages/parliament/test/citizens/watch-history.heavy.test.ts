@@ -322,3 +322,14 @@ describe('a slow reader of a long state', () => {
     expect(pieces).toMatchObject([{ first: true }, { first: true }, { first: false }, { more: false }])
   })
 })
+
+test('a consumer whose cursor is older than the history is not ready', async () => {
+  const { island, alpha, citizen, soon, write, restart, cursor } = await setUp()
+  await soon(citizen.put('consumer', cursor))
+  await write(45)
+  await island.pass(500)
+  await restart(alpha, () => alpha.disk.remove(`${filesOf(alpha, 'notes')[1]}`))
+  const consuming = citizen.consume('consumer', { key: 'k' }, () => {})
+  const gone = { status: 'rejected', reason: { code: 'STATE_GONE' } }
+  expect(await soon(Promise.allSettled([consuming.ready, consuming]))).toMatchObject([gone, gone])
+})

@@ -199,7 +199,7 @@ test('a link to a missing disk and a mount point are refused with their cause', 
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)
 })
 
-test('--if-older backs up after the first data, when the last backup is old or from the future, and after a restore', async () => {
+test('--if-older backs up after the first data, when the last backup is old, cut short or from the future, and after a restore', async () => {
   const { at, charter, command, adopt, start } = await desk(1)
   const backUp = (...more: string[]) =>
     command('backup', '--to', at('backups'), '--keep', '7', '--if-older', '1d', ...more)
@@ -212,7 +212,9 @@ test('--if-older backs up after the first data, when the last backup is old or f
     const { file } = JSON.parse((await backUp('--json')).slice(3))
     expect(await backUp('--json')).toMatch(/^0.*skipped.*the last one/)
     if (year !== null) fs.renameSync(file, file.replace(/\d{4}(?=\d{4}T\d{6}\.)/, year))
+    else fs.truncateSync(file, fs.statSync(file).size - 1)
   }
+  expect(await backUp()).toMatch(/^0.*is cut short.*backed up/s)
   await stopAll()
   expect(await command('restore', at('backups'), '--dir', at('restored'))).toMatch(/^0.* 1 key\./)
   expect(await adopt('alpha', 'restored')).toMatch(/^0/)

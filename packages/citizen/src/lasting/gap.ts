@@ -1,0 +1,35 @@
+import { ParliamentError, placeOf, quoted } from '@paxon/wire'
+import { get } from '../keys/get-and-delete.js'
+import type { Parts } from '../parts.js'
+import { pause } from '../signals.js'
+import { progressIn } from './backlog.js'
+import type { Order } from './job.js'
+
+/** At a gap, a standby looks so often whether another instance has dealt with it, ms. */
+const LOOK_MS = 1_000
+
+/** Resolves when the history has all changes after a consumer's cursor. @param stored the value of its key */
+export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
+  const cursor = progressIn(stored)?.cursor
+  if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
+  let now: string | null = stored
+  while (now === stored) {
+    await pause(parts.clock, LOOK_MS, signal)
+    now = await get(parts.calls, order.name, { signal }).then(({ value }) => value)
+  }
+}
+
+async function hasGap({ calls, search, watches }: Parts, { topic }: Order, cursor: string, signal: AbortSignal) {
+  const { parliament = null, decree = null } = placeOf(cursor) ?? {}
+  const isOurs = parliament === null || parliament === search.lastSeen.parliament
+  if (isOurs && ((await calls.status({ signal })).historyFrom ?? 0) <= (decree ?? 0) + 1) return false
+  // Another priest may reach further back, and a watch asks them all.
+  for await (const { kind } of watches.watch(topic, { after: cursor, signal })) return kind === 'state'
+  return false
+}
+
+export const gapError = (name: string): ParliamentError =>
+  new ParliamentError(
+    'STATE_GONE',
+    `The history no longer has the changes after the cursor ${quoted(name)}, as after a restore. Give onGap to rebuild your results from the state. Or delete that key, which skips these changes and all further ones until the consumer starts again.`,
+  )
