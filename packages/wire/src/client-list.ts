@@ -165,10 +165,7 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
 }
 
 /** One line, such as `billing/worker.js (pid 412 on web-1, 10.0.0.7:51234)`. */
-export function clientLabel(
-  client: (ClientIdentity & Pick<ClientRow, 'isAccount'>) | null,
-  ended = 'has left',
-): string {
+export function clientLabel(client: ClientIdentity | null, ended = 'has left'): string {
   if (client === null) return 'not known'
   const { via, name, host, pid, address, entry, connections } = client
   const where = [pid === null ? '' : `pid ${pid}`, host === null ? '' : `on ${host}`].join(' ').trim()
@@ -221,8 +218,10 @@ export function withClients<L extends HeldAndAwaited>(
     (a, b) => Math.sign(a.connections) - Math.sign(b.connections) || b.idleMs - a.idleMs,
   )
   const keepers = new Map<number, ClientIdentity>()
-  for (const { via, name, host, pid, release, address, entry, connections, leases } of lastHeardLast)
-    for (const lease of leases) keepers.set(lease, { via, name, host, pid, release, address, entry, connections })
+  for (const { via, name, host, pid, release, address, entry, isAccount, connections, leases } of lastHeardLast) {
+    const client = { via, name, host, pid, release, address, entry, ...(isAccount && { isAccount }), connections }
+    for (const lease of leases) keepers.set(lease, client)
+  }
   const named = <P extends Place>(place: P) => ({ ...place, client: keepers.get(place.lease) ?? null })
   return locks.map((lock) => ({ ...lock, holders: lock.holders.map(named), waiting: lock.waiting.map(named) }))
 }

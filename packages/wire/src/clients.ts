@@ -27,6 +27,8 @@ export interface ClientIdentity {
   readonly address: string
   /** Its account or entry of the rights file; null for the main secret. */
   readonly entry: string | null
+  /** Its `entry` is the name of an account. Otherwise this is left out. */
+  readonly isAccount?: true | undefined
   /** How many it has open. A client that has left has none. */
   readonly connections: number
 }
@@ -47,9 +49,7 @@ export interface ClientCounts {
 
 /** A client, as one priest knows it. */
 export interface ClientRow extends ClientIdentity {
-  /** Its `entry` is the name of an account. These three are left out unless they are true. */
-  readonly isAccount?: true | undefined
-  /** Its account or entry has a newer secret. */
+  /** Its account or entry has a newer secret. This and the next are left out unless they are true. */
   readonly olderSecret?: true | undefined
   /** The secret of its account is derived from a main secret that its priest only accepts. */
   readonly otherMainSecret?: true | undefined

@@ -10,7 +10,7 @@ test('atomically awaits a list of promises, so it never commits half of their wr
 
 test('a generator is refused as work, since calling it would run nothing', async () => {
   const { ada, soon, read } = await twoPrograms()
-  for (const work of [function* () {}, async function* () {}]) {
+  for (const work of [function* () {}, async function* () {}] as (() => unknown)[]) {
     const calls = [
       () => ada.consume('c', { prefix: 'o/' }, work),
       () => ada.atomically(work),

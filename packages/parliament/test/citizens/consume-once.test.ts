@@ -243,7 +243,13 @@ describe('end', () => {
 
   test('need not be called before `await using` ends the citizen', async () => {
     const { island, ada, soon, consume, send, mails, errors, onError, holders, read } = await withMailer(60)
-    const consuming = consume((changes, tx) => send(15)(changes, tx).then(() => ada.put('last', '')), { onError })
+    const consuming = consume(
+      async (changes, tx) => {
+        await send(15)(changes, tx)
+        await ada.put('last', '')
+      },
+      { onError },
+    )
     await island.pass(100)
     await soon(Promise.all([ada[Symbol.asyncDispose](), ada[Symbol.asyncDispose](), consuming]))
     expect([await read('count'), await holders('c'), errors]).toEqual([`${mails.length}`, [], []])

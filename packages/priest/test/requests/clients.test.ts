@@ -143,6 +143,20 @@ test('a holder that has reconnected and not renewed yet is not said to have left
   expect(labels()).toEqual(['worker (pid 1, 10.0.0.7:40001)'])
 })
 
+test('a holder with an account is not called an entry of the rights file', () => {
+  const { clients, alive } = setUp()
+  alive.set(7, 'shop')
+  const secret = { version: 3, isOlder: false, isOfOtherMain: false }
+  const record = clients.recordFor({ via: 'socket', address: '10.0.0.7:1', entry: 'shop' }, secret)
+  clients.enter(record, {})
+  record.keeps(7)
+  const rows = clients.list({ leases: [7] }).clients.map((row) => ({ ...row, priests: [] }))
+  const [lock] = withClients([{ holders: [{ lease: 7 }], waiting: [] }], { clients: rows })
+  expect(lock?.holders.map(({ client }) => client && keeperLabel(client))).toEqual([
+    expect.stringMatching(/account shop/),
+  ])
+})
+
 test('leases that a client has made up take bounded memory', () => {
   const { connect, list } = setUp()
   const record = connect({})
