@@ -135,7 +135,8 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
   const changes: HistoryChange[] = []
   for await (const change of other.history({ prefix }, { after })) if (change.key !== cursor) changes.push(change)
   const listed = decreesIn(line)
-  const unknown = /the outcome is unknown for (.*)/.exec(stderr)?.[1] ?? ''
+  // The parliament answers, so also an interrupted command knows what it has written.
+  expect(stderr).not.toContain('the outcome is unknown')
   const left = new Set<string>(undone.result?.leftOut.map(({ key }: { key: string }) => key))
   const mayDiffer = new Set([cursor])
   for (const { decree, key, value } of changes) {
@@ -146,8 +147,7 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
     } else if (listed.has(decree)) {
       // It is left only if the second writer has written it too, and otherwise must be back.
       if (left.has(key) && changes.some((each) => each.key === key && foreign.has(each.decree))) mayDiffer.add(key)
-    } else if (unknown.includes(`"${key}"`) || unknown.includes(`under "${prefix}"`)) mayDiffer.add(key)
-    else if (decree <= beforeUndo) throw new Error(`Decree ${decree} of ${key} is neither in the line nor named.`)
+    } else if (decree <= beforeUndo) throw new Error(`Decree ${decree} of ${key} is not in the line.`)
   }
   const keys = [...new Set([...expected.keys(), ...actual.keys()])].filter((key) => !mayDiffer.has(key))
   expect(keys.filter((key) => (actual.get(key) ?? null) !== (expected.get(key) ?? null))).toEqual([])
@@ -158,7 +158,7 @@ async function check(command: keyof typeof COMMANDS, run: Run): Promise<number> 
 }
 
 test.each(Object.keys(COMMANDS) as (keyof typeof COMMANDS)[])(
-  "after %s and its line, its own changes are gone or named, and nobody else's are touched",
+  "after %s and its line, its own changes are gone, and nobody else's are touched",
   async (command) => {
     let decrees = 0
     const property = fc.asyncProperty(anyRun, async (run) => {
@@ -185,4 +185,58 @@ test('the JSON of a sync whose second decree gets no answer has the line for the
   expect([code, error.outcome, result]).toMatchObject([3, 'unknown', { ok: false, written: 64, unknown: ['lost/k64'] }])
   expect(await runLine(result.undo.replace('parliament ', ''))).toMatchObject({ code: 0 })
   expect((await stateOf('lost/')).size).toBe(0)
+})
+
+async function run(line: string) {
+  const printed = await runLine(`${line} --at ${parliament.at[0]}`)
+  process.exitCode = undefined
+  return printed
+}
+
+test('an interrupted import begins no further writes, and names those that get no answer soon', async () => {
+  writeFileSync('names.json', JSON.stringify(Object.fromEntries(pairs('', 0, 130, 'new'))))
+  const { transact } = Citizen.prototype
+  const interrupted = async (prefix: string, write: typeof transact) => {
+    jest.spyOn(Citizen.prototype, 'transact').mockImplementationOnce(function (this: Citizen, ...given) {
+      process.emit('SIGINT')
+      return write.apply(this, given)
+    })
+    return JSON.parse((await run(`import names.json --prefix ${prefix} --sync --json`)).stdout).result
+  }
+  expect(await interrupted('quick/', transact)).toMatchObject({ ok: false, written: 64, unknown: [] })
+  const hang: typeof transact = (_, options) =>
+    new Promise((_, reject) =>
+      options?.signal?.addEventListener('abort', () => reject(new ParliamentError('ABORTED', 'Aborted.', 'unknown'))),
+    )
+  expect((await interrupted('hung/', hang)).unknown).toHaveLength(64)
+})
+
+test('undo fails if a key that had a TTL keeps the value of the mistake, but not if that has deleted it', async () => {
+  const undone = async (step: { put: string; value: string } | { delete: string }) => {
+    await other.put('ttl/a', 'for now', { ttlMs: 3_600_000 })
+    const { decree } = await other.transact({ then: [step, { put: 'ttl/b', value: 'mistake' }] })
+    return await run(`undo ttl/ --prefix --decrees ${decree}`)
+  }
+  const stderr = expect.stringContaining('ttl/a is left')
+  expect(await undone({ put: 'ttl/a', value: 'mistake' })).toMatchObject({ code: 3, stderr })
+  expect(await undone({ delete: 'ttl/a' })).toMatchObject({ code: 0, stderr })
+})
+
+test.each(['star/*', 'star/*/', 'star/\r', '\uFEFFstar/'])('the prefix %j does not pass for star/', async (prefix) => {
+  writeFileSync('names.json', '{"a":"1"}')
+  const stderr = expect.stringMatching(/no pattern|invisible/)
+  expect(await run(`decree limit 1MiB --prefix ${prefix}`)).toMatchObject({ code: 2, stderr })
+  expect(await run(`delete ${prefix} --prefix`)).toMatchObject({ code: 0, stderr })
+  expect(await run(`import names.json --prefix ${prefix}`)).toMatchObject({ code: 0, stderr })
+  // Now it is the prefix of a key.
+  for (const line of ['decree limit 1MiB --prefix', 'decree limit none --prefix', 'delete --prefix'])
+    expect(await run(`${line} ${prefix}`)).toMatchObject({
+      code: 0,
+      stderr: expect.not.stringMatching(/no pattern|invis/),
+    })
+})
+
+test('export names a key that it leaves out, since a sync would delete it', async () => {
+  await other.put('staging/trial', '', { ttlMs: 3_600_000 })
+  expect((await run('export staging/')).stderr).toMatch(/"staging\/trial".*--sync/)
 })

@@ -248,6 +248,10 @@ describe('a .properties file', () => {
     }
   })
 
+  test('may be several files that each begin with a byte order mark', () => {
+    expect(Object.fromEntries(read('\uFEFFa=1\n\uFEFF# b\n\uFEFFc=3', 'properties'))).toEqual({ a: '1', c: '3' })
+  })
+
   test('may end with a backslash', () => {
     for (const text of ['a=1\\', 'a=1\\\n']) expect(read(text, 'properties')).toEqual([['a', '1']])
   })

@@ -100,6 +100,7 @@ export async function writeAll(
   for (const [key, value] of all) {
     if (key === bulky?.[0]) continue
     while (underWay.writes >= WRITES_AT_ONCE || underWay.chars >= CHARS_AT_ONCE) await nextEnd()
+    if (own?.interruption) failures.push(own.interruption)
     if (failures.length > 0) break
     void write(key, value)
   }
@@ -161,6 +162,7 @@ export async function deletePrefix(
   let deleted = 0
   try {
     for (;;) {
+      if (own?.interruption) throw own.interruption
       const { decree, results } = await transact<typeof steps, typeof steps>(
         calls,
         { then: steps },

@@ -1,3 +1,5 @@
+import type { ParliamentError } from '@paxon/wire'
+import { abortedError } from '../errors.js'
 import type { Watched } from '../watches/watch.js'
 
 /** The first and the last of some decrees. */
@@ -19,6 +21,17 @@ export class OwnWrites {
   readonly decrees: number[] = []
   /** What the writes whose outcome is unknown may have changed. */
   readonly unknown: Watched[] = []
+  readonly #interrupt: AbortSignal | undefined
+
+  /** @param interrupt lets no further write begin. Unlike the signal of a call, it leaves those that are under way. */
+  constructor(interrupt?: AbortSignal) {
+    this.#interrupt = interrupt
+  }
+
+  /** Why no further write may begin; null if one may. */
+  get interruption(): ParliamentError | null {
+    return this.#interrupt?.aborted ? abortedError(this.#interrupt, 'none') : null
+  }
 
   get spans(): Span[] {
     return joined(this.decrees.map((decree) => ({ from: decree, to: decree })))

@@ -22,6 +22,8 @@ export interface UndoPlan extends Plan {
   readonly ends: readonly [HistoryChange, HistoryChange] | null
   /** A decree between those was not given, and looks like a part of the same action. */
   readonly hasGap: boolean
+  /** A key keeps the value of the given decrees for good, since its earlier lease or TTL cannot come back. */
+  readonly keepsValue: boolean
 }
 
 /** A key that the given decrees have changed. */
@@ -68,6 +70,7 @@ export async function planUndo(
   const unchanged: SeenKey[] = []
   const leftOut: Plan['leftOut'][number][] = []
   for (const [key, why] of moved) if (!touched.has(key)) leftOut.push({ key, why })
+  let keepsValue = false
   const lengths = [...touched].map(([key, { length }]) => [key, length] as const)
   for await (const [key, got] of readEach(citizen, lengths, { signal })) {
     const own = touched.get(key)
@@ -78,11 +81,13 @@ export async function planUndo(
     else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
     else if (own?.isChangedBetween) leftOut.push({ key, why: 'changedBetween' })
     else if (!isAsLeft(own, before)) leftOut.push({ key, why: 'changedLater' })
-    else if (lifetime === 'unknown') leftOut.push({ key, why: 'mayHaveBeenExpiring' })
-    else if (lifetime !== 'permanent') leftOut.push({ key, why: 'wasExpiring' })
-    else changes.push({ key, version, before, after })
+    else if (lifetime === 'permanent') changes.push({ key, version, before, after })
+    else {
+      leftOut.push({ key, why: lifetime === 'unknown' ? 'mayHaveBeenExpiring' : 'wasExpiring' })
+      keepsValue ||= before !== null
+    }
   }
-  return { changes, unchanged, leftOut, ends, hasGap }
+  return { changes, unchanged, leftOut, ends, hasGap, keepsValue }
 }
 
 /**

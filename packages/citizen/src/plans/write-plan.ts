@@ -80,7 +80,10 @@ export async function writePlan(
   let decrees: Span | null = null
   let from: number | undefined
   for (const part of parts) {
-    const { ok, decree } = await citizen.transact(transactionOf(part), { signal }).catch((cause: unknown) => {
+    const passing = own?.interruption
+      ? Promise.reject(own.interruption)
+      : citizen.transact(transactionOf(part), { signal })
+    const { ok, decree } = await passing.catch((cause: unknown) => {
       if (!(cause instanceof ParliamentError)) throw cause
       if (cause.outcome === 'unknown') own?.unknown.push(...part.changes.map(({ key }) => ({ key })))
       if (changes.length === 0) throw cause

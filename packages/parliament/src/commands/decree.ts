@@ -11,6 +11,7 @@ import {
   keyArgument,
   keyTtl,
   size,
+  slipIn,
   utf8Argument,
   valueOrStdin,
   wholeNumber,
@@ -133,8 +134,10 @@ async function deletePrefix(values: Values<typeof citizenSettings>, prefix: stri
   if (prefix === '')
     throw new ParliamentError('USAGE', 'an empty prefix would delete all keys: see whether a variable is not set')
   const { decree, deleted } = await asCitizen(values, (citizen, signal) =>
-    withUndoLine({ prefix }, (noting) => citizen.deletePrefix(prefix, { signal, ...noting })),
+    withUndoLine({ prefix }, signal, (noting) => citizen.deletePrefix(prefix, noting)),
   )
+  const slip = deleted === 0 ? slipIn(prefix) : null
+  if (slip !== null) printNote(`warning: no key began with ${slip}`)
   const line = `decree ${decree}: no key begins with ${shown(prefix)} any more, ${deleted} deleted`
   return { result: { decree, result: { deleted } }, line, ok: true }
 }
@@ -263,9 +266,12 @@ async function limitPrefix(values: Values<typeof citizenSettings>, word: string,
   if (word === '') throw new ParliamentError('USAGE', '--prefix is empty: see whether a variable is not set')
   const prefix = keyArgument(word)
   const bytes = given === 'none' ? null : memoryArgument(given, 'none')
-  const { decree, ...result } = await asCitizen(values, (citizen, signal) =>
-    citizen.limitPrefix(prefix, bytes, { signal }),
-  )
+  const { decree, ...result } = await asCitizen(values, async (citizen, signal) => {
+    const slip = bytes === null ? null : slipIn(prefix)
+    if (slip !== null && (await citizen.page({ prefix }, { limit: 1, values: false, signal })).entries.length === 0)
+      throw new ParliamentError('USAGE', `nothing was limited, since no key begins with ${slip}`)
+    return await citizen.limitPrefix(prefix, bytes, { signal })
+  })
   const removed = result.previous === null ? 'had no limit' : 'have no limit any more'
   const what = bytes === null ? removed : `may take ${inMiB(bytes)}`
   print(

@@ -197,14 +197,14 @@ const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean)
   asCitizen(values, async (citizen, signal, onServed) => {
     const before = values.before ?? (await citizen.page({ prefix }, { limit: 1, values: false, signal })).decree + 1
     const lines: string[] = []
-    let leftOut = 0
+    const leftOut = new LeftOut()
     for await (const { lifetime, ...entry } of citizen.past({ prefix }, { before, signal })) {
       onServed()
       if (lifetime === 'permanent') lines.push(jsonLine(entry))
       else if (values.expiring) lines.push(jsonLine({ ...entry, lifetime }))
-      else leftOut += 1
+      else leftOut.add(entry.key)
     }
-    if (!isSure && lines.length + leftOut === 0)
+    if (!isSure && lines.length + leftOut.count === 0)
       throw new ParliamentError(
         'USAGE',
         `${quoted(prefix)} is neither a priest's folder nor a backup, and no key began with it before decree ${before}: check the spelling`,
@@ -214,7 +214,7 @@ const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean)
     printNote(
       `exported ${counted(lines.length, 'key')}${soughtIfNone(lines.length, prefix)} as of decree ${before - 1}`,
     )
-    noteLeftOut(leftOut)
+    leftOut.note()
     if (split !== null)
       printNote(
         `warning: keys may be missing, since a deletion can take several decrees, and one began at ${split}: export with --before ${split} to get its keys too`,
@@ -252,19 +252,22 @@ async function exportFromSource(values: ExportValues, source: string, prefix: st
       `--before ${before} is out of reach, since ${knownIn(name, store)}: try another priest's folder or a backup from that time; priests with "--history all" keep every decree`,
     )
   for (const _ of withProgress(store, before - 1, null));
-  const count = { printed: 0, leftOut: 0 }
+  const leftOut = new LeftOut()
+  let printed = 0
   function* lines(): Generator<string, undefined> {
     for (const entry of store.keys(prefix)) {
-      const isLeftOut = !values.expiring && ('ttlMs' in entry || 'lease' in entry)
-      count[isLeftOut ? 'leftOut' : 'printed'] += 1
-      if (!isLeftOut) yield jsonLine(entry)
+      if (!values.expiring && ('ttlMs' in entry || 'lease' in entry)) leftOut.add(entry.key)
+      else {
+        printed += 1
+        yield jsonLine(entry)
+      }
     }
   }
   await printLines(lines())
   printNote(
-    `${knownIn(name, store)}; exported ${counted(count.printed, 'key')}${soughtIfNone(count.printed, prefix)} as of decree ${store.decree}`,
+    `${knownIn(name, store)}; exported ${counted(printed, 'key')}${soughtIfNone(printed, prefix)} as of decree ${store.decree}`,
   )
-  noteLeftOut(count.leftOut)
+  leftOut.note()
   const split = store.splitDeletion(prefix)
   if (split !== undefined)
     printNote(
@@ -272,8 +275,21 @@ async function exportFromSource(values: ExportValues, source: string, prefix: st
     )
 }
 
-function noteLeftOut(count: number): void {
-  if (count > 0) printNote(`left out ${counted(count, 'key')} with a TTL or a lease; --expiring includes such keys`)
+/** The keys with a TTL or a lease that an export lacks. */
+class LeftOut {
+  count = 0
+  private first = ''
+
+  add(key: string): void {
+    if (this.count++ === 0) this.first = key
+  }
+
+  note(): void {
+    if (this.count === 0) return
+    printNote(
+      `left out ${counted(this.count, 'key')} with a TTL or a lease, such as ${quoted(this.first)}, so import --sync would delete their copies; --expiring includes such keys`,
+    )
+  }
 }
 
 /** A pipe counts as a file. */

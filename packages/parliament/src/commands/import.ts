@@ -10,7 +10,7 @@ import { counted, EXIT, print, printLines, printNote, progressLine } from '../ou
 import { withUndoLine } from '../output/undo-line.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, readOrRefuse, type Settings, type Values, value } from '../settings/settings.js'
-import { oneOf, path, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
+import { oneOf, path, slipIn, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 // In a config file, `prefix` and `format` are the settings of `watch` and `ledger`.
 const settings = {
@@ -84,6 +84,8 @@ export const importKeys = command({
         'USAGE',
         `--separator is for a JSON object or YAML, not for --format ${format}: give one`,
       )
+    const slip = slipIn(prefix)
+    if (slip !== null) printNote(`warning: each key will begin with ${slip}`)
     checkSync(values, prefix, separator)
     let isExport = false
     const entries = await readEntries(file, {
@@ -131,8 +133,8 @@ export const importKeys = command({
         if (written === 1) onServed()
         show(`writing ${keys}: ${Math.floor((100 * written) / entries.size)} %`)
       }
-      const written = await withUndoLine({ prefix: prefix || sharedPrefix(entries) }, (noting) => {
-        const options = { signal, onProgress, ...noting }
+      const written = await withUndoLine({ prefix: prefix || sharedPrefix(entries) }, signal, (noting) => {
+        const options = { onProgress, ...noting }
         const writing = values['if-absent'] ? putAbsent(citizen, entries, options) : citizen.putAll(entries, options)
         return writing.finally(() => show(''))
       })

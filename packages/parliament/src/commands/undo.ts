@@ -50,7 +50,8 @@ export const undo = command({
       await noteBurst(citizen, topic, plan, signal)
       const job = { plan, topic, json }
       if (values['dry-run']) return await printPlan(citizen, job, signal)
-      const isRefused = plan.changes.length + plan.unchanged.length === 0 || plan.leftOut.some(isConflict)
+      const isEmpty = plan.changes.length + plan.unchanged.length === 0
+      const isRefused = isEmpty || plan.keepsValue || plan.leftOut.some(isConflict)
       return await carryOut(citizen, job, signal, { isRefused })
     })
   },
@@ -94,7 +95,7 @@ async function noteBurst(citizen: Citizen, topic: Watched, { ends, hasGap, chang
   const { from, to } = await burstBeside(citizen, topic, ends, { signal })
   if (hasGap || from < ends[0].decree || to > ends[1].decree)
     printNote(
-      `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. If no command has printed this line, see whether the others belong to it: ${historyLine(topic, from - 1)}`,
+      `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. Unless this line is from a command that knew all its writes, see whether the others belong to it: ${historyLine(topic, from - 1)}`,
     )
 }
 

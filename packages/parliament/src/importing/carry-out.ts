@@ -1,7 +1,7 @@
 import {
   type Citizen,
   LEFT_OUT,
-  OwnWrites,
+  type OwnWrites,
   type Plan,
   type PlannedChange,
   type PlanPart,
@@ -22,7 +22,7 @@ import {
   printNote,
   progressLine,
 } from '../output/print-and-exit-codes.js'
-import { noteUnknown, spanText, undoLine } from '../output/undo-line.js'
+import { noteUnknown, notingUntil, spanText, undoLine } from '../output/undo-line.js'
 import { lackOfRoom } from './room.js'
 
 // What `import --sync` and `undo` do with a plan, and what they print.
@@ -83,14 +83,15 @@ export async function carryOut(
       `the ${plan.changes.length} changes take ${parts.length} decrees, so readers may see a part of them. Deletions come last`,
     )
   const show = progressLine(json)
-  const own = new OwnWrites()
+  const noting = notingUntil(signal)
+  const { own } = noting
   let done: PlanWritten = { changes: [], decrees: null, conflict: null }
   const onProgress = (written: PlanWritten) => {
     done = written
     show(`writing: ${Math.floor((100 * written.changes.length) / plan.changes.length)} %`)
   }
   try {
-    done = await writePlan(citizen, parts, { signal, onProgress, own }).finally(() => show(''))
+    done = await writePlan(citizen, parts, { ...noting, onProgress }).finally(() => show(''))
     const key = done.conflict === null && done.decrees !== null ? await findConflict().catch(notChecked) : null
     if (key !== null) done = { ...done, conflict: { key } }
   } catch (error) {

@@ -8,7 +8,8 @@ import type { ImportEntries } from './entries.js'
 // Reads what `java.util.Properties.load` reads. The libraries properties-file and dot-properties differ from it in some
 // continued lines.
 
-const BLANKS = /[ \t\f\r\n]*/y
+/** Files that were joined may each have had a byte order mark. */
+const BLANKS = /[ \t\f\r\n\uFEFF]*/y
 const REST_OF_LINE = /[^\r\n]*/y
 const BREAK_AND_INDENT = /\r?\n?[ \t\f]*/y
 const SEPARATOR = /[ \t\f]*[=:]?[ \t\f]*/y

@@ -48,11 +48,25 @@ export function noteUnknown(topic: Watched, { unknown }: OwnWrites): void {
   printNote(`no line to undo has those writes; to see whether they have passed: ${history}`)
 }
 
+/** The decrees of writes that are under way at Ctrl-C belong into the line, so their answers get this time, ms. */
+const ANSWERS_MS = 2_000
+
+/** @returns the signal for the writes, and what notes them */
+export function notingUntil(interrupt: AbortSignal): { readonly own: OwnWrites; readonly signal: AbortSignal } {
+  const later = new AbortController()
+  interrupt.addEventListener('abort', () => setTimeout(() => later.abort(), ANSWERS_MS).unref())
+  return { own: new OwnWrites(interrupt), signal: interrupt.aborted ? interrupt : later.signal }
+}
+
 /** Runs a plain import or a deletion, and says on stderr how to undo it, also if it fails. */
-export async function withUndoLine<T>(topic: Watched, write: (noting: NotingOptions) => Promise<T>): Promise<T> {
-  const own = new OwnWrites()
+export async function withUndoLine<T>(
+  topic: Watched,
+  interrupt: AbortSignal,
+  write: (options: NotingOptions & { readonly signal: AbortSignal }) => Promise<T>,
+): Promise<T> {
+  const { own, signal } = notingUntil(interrupt)
   try {
-    return await write({ [OWN_WRITES]: own })
+    return await write({ signal, [OWN_WRITES]: own })
   } finally {
     const line = undoLine(topic, own)
     noteUnknown(topic, own)

@@ -12,6 +12,7 @@ import {
   LEVELS,
   type Level,
   ParliamentError,
+  quoted,
   ROUND_TRIP_MS_MAX,
 } from '@paxon/wire'
 import { statOf } from '../stat-of.js'
@@ -211,6 +212,13 @@ export function utf8Argument(what: string, text: string, instead: string): strin
 
 /** @throws ParliamentError USAGE, as for {@link utf8Argument} */
 export const keyArgument = (key: string): string => utf8Argument('the key', key, 'encode it, for example as base64')
+
+/** The prefix and why it is probably not what was meant, although keys may begin with it; null if nothing says so. */
+export function slipIn(prefix: string): string | null {
+  if (/\*\/?$/.test(prefix)) return `${quoted(prefix)}: a prefix is no pattern, so leave out the * at its end`
+  if (prefix === prefix.trim()) return null
+  return `${quoted(prefix)}: remove the space or invisible character around it, which may come from a file`
+}
 
 /**
  * A value as it was given; `-` stands for all that comes on stdin, byte for byte.
