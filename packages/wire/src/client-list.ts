@@ -79,8 +79,11 @@ type Counted = Pick<ClientRow, 'recent' | 'total'>
 export const busiestFirst = (a: Counted, b: Counted): number =>
   loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
 
-/** Up to these loads a command or a console explains no trouble. A loop of `parliament put` soon has more. */
-const QUIET_LOAD_MAX = 2_000
+/**
+ * Up to these loads a command or a console explains no trouble. The plan of an undo reads thousands of keys, while a
+ * loop of `parliament put` should be seen.
+ */
+const QUIET_LOAD_MAX = 20_000
 const QUIET_WRITES_MAX = 20
 
 /**

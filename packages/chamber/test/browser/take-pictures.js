@@ -30,7 +30,7 @@ try {
     await cluster.stopPriest(president, 'SIGKILL')
     await cluster.president(president)
     await sleep(PHASE_MS)
-    await page.setViewportSize({ width: 1_280, height: 1_100 })
+    await page.setViewportSize({ width: 1_280, height: 1_426 })
     await page.goto(link)
     await page.locator('.charts canvas').first().waitFor()
     await page.locator('#busiest tbody tr').first().waitFor()
@@ -38,11 +38,12 @@ try {
     await page.screenshot({ path: join(DOCS, 'console.png') })
     await page.evaluate("location.hash = 'view=keys&history=cfg/db'")
     await page.locator('.past ins').first().waitFor()
+    await page.evaluate('document.activeElement.blur()')
     await page.locator('.past').screenshot({ path: join(DOCS, 'key-history.png') })
   })
   await withParliament({ count: 5, mode: 'up' }, async (cluster, page) => {
     await watchElection(cluster, page, cluster.up.said[0].chamber)
-    await page.screenshot({ path: join(DOCS, 'live.png') })
+    await page.screenshot({ path: join(DOCS, 'live.png'), animations: 'disabled' })
   })
 } finally {
   await browser.close()

@@ -8,6 +8,7 @@ import { areAllAsked } from '../../live/live-scene.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
 import { bytesText, countOf, countText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, patch, remark, table } from '../elements.js'
+import { failureNote } from './list-view.js'
 import { link } from './place.js'
 import { askToLift, askToSlow, circumstancesOf, limitsText } from './slow-down.js'
 
@@ -61,8 +62,7 @@ export class AccountsPanel {
     if (!hasSecret) return [remark('Accounts need a main secret, and this parliament has none.')]
     void reading.refresh(`${this.openings} ${Math.floor(systemClock.now() / READ_MS)}`)
     const { answer, failure } = reading
-    const stale = answer === null ? '' : ' This list may be out of date.'
-    const trouble = html('p', { class: 'bad', 'data-name': 'failure' }, failure ? `Not read: ${failure}${stale}` : '')
+    const trouble = failureNote(reading)
     if (answer === null) return [failure === null ? remark('The accounts are being read…') : trouble]
     const shown = answer.filter(({ name }) => only === undefined || name === only)
     if (shown.length > 0) return [trouble, ...this.tableOf(shown, only !== undefined)]

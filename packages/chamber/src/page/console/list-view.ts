@@ -19,6 +19,13 @@ export function pageTurns(page: number, hasNext: boolean, turnTo: (page: number)
   return [html('p', { class: 'buttons', 'data-name': 'pages' }, ...turns)]
 }
 
+/** Says why a list was not read. It is empty if it was. */
+export function failureNote({ answer, failure }: { answer: unknown; failure: string | null }): Child {
+  const stale = answer === null ? '' : ' This list may be out of date.'
+  const text = failure === null ? '' : `Not read: ${failure.replace(/\.$/, '')}.${stale}`
+  return html('p', { class: 'bad', 'data-name': 'failure' }, text)
+}
+
 /** A view that lists what begins with a prefix, page by page. `P` says where a page begins. */
 export abstract class ListView<T, P> {
   /** The field cannot hold every prefix, since it drops line ends. */
@@ -89,10 +96,9 @@ export abstract class ListView<T, P> {
     const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
     // Priests up to 0.8 do not tell a team its prefixes.
     if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
-    const stale = answer === null ? '' : ' This list may be out of date.'
     patch(
       this.list,
-      html('p', { class: 'bad', 'data-name': 'failure' }, failure ? `Not read: ${failure}${stale}` : ''),
+      failureNote(reading),
       ...(answer === null ? [] : this.contents(answer)),
       ...pageTurns(starts.length, next !== null, turn),
     )
