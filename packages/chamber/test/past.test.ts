@@ -98,20 +98,23 @@ test('a deleted folder is one row, also if it took several decrees with others b
     [7, 30, 'ttl', 'tmp/brief'],
     [6, 29, 'deletePrefix', 'tmp/a/1'],
     [5, 10, 'deletePrefix', 'tmp/earlier'],
-    [4, 10, 'deletePrefix', 'top/other'],
+    [4, 10, 'deletePrefix', 'tmp/other'],
     [3, 10, 'deletePrefix', 'flat-2'],
     [3, 10, 'deletePrefix', 'flat-1'],
   ]
   const changes = rows.map(([decree, second, operation, key]) => {
     return { decree, time: new Date(1_000 * second).toISOString(), who: null, operation, key, value: null }
   })
-  const { changes: deletions } = byFolders({ changes, reach: { from: 1, to: 9, since: null }, isCut: false })
+  const past = { changes, full: new Set([6, 5, 3]), reach: { from: 1, to: 9, since: null }, isCut: false }
+  const { changes: deletions } = byFolders(past)
+  const cut = byFolders({ ...past, isCut: true }).changes.filter(({ isCut }) => isCut)
+  expect([deletions.some(({ isCut }) => isCut), cut.map(({ decree }) => decree)]).toEqual([false, [3]])
   expect(deletions.map(({ folder, keys }) => `${folder} ${keys.map(({ decree }) => decree)}`)).toEqual([
     'tmp/ 9',
     'tmp/ 8,8,6',
     'tmp/ 7',
     'tmp/ 5',
-    'top/ 4',
+    'tmp/ 4',
     ' 3,3',
   ])
 })

@@ -82,7 +82,7 @@ export function whyNoLimit(client: ListedClient | null, page: Circumstances): st
     if (!isAccount)
       return `This client has a secret of the entry ${entry} in the rights file, and only accounts have limits. ${later}`
     if (writeLoadOf(recent) <= WRITES_SHARE_MIN * loadOf(recent))
-      return `This client has hardly written lately, and a limit slows only writes. If its reads are the trouble, stop the program, or shut out all clients of its account with "parliament account remove ${entry}".`
+      return `Most of this client's load is reads, and a limit slows only writes. To set one all the same, use the list of accounts. If its reads are the trouble, stop the program, or shut out all clients of its account with "parliament account remove ${entry}".`
   }
   return page.hasMajority ? null : `A limit is set by a decree, and none can pass without a majority. ${STOP}.`
 }

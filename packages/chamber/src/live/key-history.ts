@@ -8,6 +8,7 @@ import {
   ParliamentError,
   type Span,
 } from '@paxon/citizen'
+import { DELETED_MAX } from '@paxon/law'
 import { HOUSEKEEPING } from './recent-writes.js'
 
 /** The page keeps about so many characters of a history, and drops the oldest changes beyond that. */
@@ -84,15 +85,24 @@ export function burstAround({ changes }: Past, place: number): Span {
   return { from: changes[oldest]?.decree ?? 0, to: changes[latest]?.decree ?? 0 }
 }
 
+export interface DeletedPast extends Past {
+  /** The decrees that have deleted as many keys as one can, so that a later one may have deleted the rest. */
+  readonly full: ReadonlySet<number>
+}
+
 /** The deletions of the keys with a prefix that have not been written since. */
-export async function readDeleted(citizen: Citizen, prefix: string, signal: AbortSignal): Promise<Past> {
+export async function readDeleted(citizen: Citizen, prefix: string, signal: AbortSignal): Promise<DeletedPast> {
   const history = citizen.history({ prefix }, { signal })
   const kept = new LatestChanges<string>()
+  const full = new Set<number>()
+  let last = { decree: 0, changes: 0 }
   for await (const change of history) {
     kept.remove(change.key)
     if (change.value === null) kept.add(change.key, change)
+    if (last.decree !== change.decree) last = { decree: change.decree, changes: 0 }
+    if (++last.changes === DELETED_MAX) full.add(change.decree)
   }
-  return { ...kept.result, reach: await history.reach() }
+  return { ...kept.result, full, reach: await history.reach() }
 }
 
 /** The latest deletion of some keys, which stands for all of them. */
@@ -101,27 +111,31 @@ export interface Deletion extends HistoryChange {
   readonly keys: readonly HistoryChange[]
   /** They all begin with this. */
   readonly folder: string
+  /** It may have more keys than the page has kept. */
+  readonly isCut: boolean
 }
 
 /** A large folder is deleted in many decrees, and the history does not name it. So it is guessed from the keys. */
-export function byFolders(past: Past): Past<Deletion> {
-  type Growing = HistoryChange & { keys: HistoryChange[]; folder: string }
+export function byFolders(past: DeletedPast): Past<Deletion> {
+  type Growing = HistoryChange & { keys: HistoryChange[]; folder: string; isCut: boolean }
   const deletions: Growing[] = []
   let open: Growing | undefined
   for (const change of past.changes) {
     const later = open?.keys.at(-1)
     if (open !== undefined && later !== undefined && change.operation === later.operation) {
       const folder = folderOf(commonPrefix([open.folder, change.key]))
-      if (change.decree === later.decree || (folder !== '' && isInOneBurst(change, later))) {
+      const goesOn = past.full.has(change.decree) && folder !== '' && isInOneBurst(change, later)
+      if (change.decree === later.decree || goesOn) {
         open.keys.push(change)
         open.folder = folder
         continue
       }
     }
-    const deletion = { ...change, keys: [change], folder: folderOf(change.key) }
+    const deletion = { ...change, keys: [change], folder: folderOf(change.key), isCut: false }
     deletions.push(deletion)
     if (change.operation === 'deletePrefix') open = deletion
   }
+  if (open !== undefined) open.isCut = past.isCut && isInOneBurst(past.changes.at(-1), open.keys.at(-1))
   return { ...past, changes: deletions }
 }
 

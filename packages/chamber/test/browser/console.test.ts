@@ -475,7 +475,9 @@ inBrowser(
 
     test('undoes the deletion of a folder from its one row, and no write between its decrees', async () => {
       const citizen = client()
-      await citizen.putAll(['gone/a/1', 'gone/a/2', 'gone/b/1'].map((key) => [key, 'old'] as const))
+      // The first decree is full, as that of a larger folder is.
+      const keys = [...Array.from({ length: 1_000 }, (_, i) => `gone/a/${i}`), 'gone/b/1']
+      await citizen.putAll(keys.map((key) => [key, 'old'] as const))
       await Promise.all([
         citizen.deletePrefix('gone/a/'),
         citizen.put('gone/new', 'kept'),
@@ -483,17 +485,13 @@ inBrowser(
       ])
       await page.goto(`${link}&view=keys&prefix=gone/`)
       await press('Deleted keys')
-      await shows('.past li:only-child', '3 keys in gone/')
+      await shows('.past li:only-child', '1,001 keys in gone/')
       await press('Undo…')
-      await shows('.past', 'changes 3 keys')
+      await shows('.past', 'changes 1,001 keys')
       await press('Undo')
       await shows('.past', 'no deleted keys')
-      expect((await citizen.page({ prefix: 'gone/' })).entries.map(({ value }) => value)).toEqual([
-        'old',
-        'old',
-        'old',
-        'kept',
-      ])
+      const { entries } = await citizen.page({ prefix: 'gone/' }, { limit: 2_000 })
+      expect(entries.map(({ value }) => value)).toEqual([...keys.map(() => 'old'), 'kept'])
     })
 
     test('leaves the focus where the user has put it while a history was read', async () => {

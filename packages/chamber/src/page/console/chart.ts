@@ -55,7 +55,8 @@ export function drawLines(place: HTMLElement, frame: Frame, lines: readonly Line
   })
   const values = { splits: () => [0, top], values: () => ['0', scale.text(top)] }
   const shade = (plot: Plot) => {
-    for (const span of [...marks.absences.values()].flat()) fill(plot, span, faded(paint('bad'), 0.09))
+    // Red is for the time without a president, as the legend says.
+    for (const span of [...marks.absences.values()].flat()) fill(plot, span, faded(paint('ink'), 0.06))
     for (const span of marks.vacancies) fill(plot, span, faded(paint('bad'), 0.3))
   }
   const options = optionsOf(frame, { height: HEIGHT, top, values, hasTimes: false, below: shade })

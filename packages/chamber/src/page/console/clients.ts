@@ -225,7 +225,9 @@ export class ClientsView {
       this.turnTo(0)
     })
     return [
-      rows.length === 0 ? html('p', {}, wanted === '' ? NO_PROGRAM : 'No such client is known.') : table(heads, rows),
+      rows.length === 0
+        ? html('p', {}, wanted === '' && this.team === undefined ? NO_PROGRAM : 'No such client is known.')
+        : table(heads, rows),
       ...(bystanders.size === 0 ? [] : [html('p', { 'data-name': 'bystanders' }, toggle)]),
       remark(
         `${countOf(clients.length, 'client')} in all.${more} The counts are of the last ${timeText(recentMs)} at most. A client chooses its name, host and process id itself, and only its address and team are proven.`,

@@ -8,7 +8,7 @@ import { showKeyPast } from './past.js'
 
 const MIXED = 'The lines of this value end in different ways, which a text field cannot keep. Change it with a client.'
 const GONE = 'It does not exist now. Saving creates it, without a lease or a time to live.'
-const FOREIGN_LEASE = 'Nothing was written: the lease belongs to another entry of the rights, so you cannot keep it.'
+const FOREIGN_LEASE = 'Nothing was written: the lease belongs to another team, so you cannot keep it.'
 const DROPS_LEASE =
   'Saving takes the lease away, so the key stays for ever. A program that has registered the key cannot change it until you delete it.'
 

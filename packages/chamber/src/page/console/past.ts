@@ -67,6 +67,8 @@ export function showFolderPast(citizen: Citizen, prefix: string): void {
   )
 }
 
+const TOO_MANY = 'This page cannot hold all of this deletion, so take it back with "parliament undo".'
+
 export function showDeleted(citizen: Citizen, prefix: string): void {
   openPast(
     prefix === '' ? 'Deleted keys' : `Deleted keys in ${prefix}`,
@@ -109,7 +111,7 @@ function deletedKey(
 function deletedFolder(citizen: Citizen, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
   const prefix = deletion.folder.length > within.length ? deletion.folder : within
   const decrees = [...new Set(deletion.keys.map(({ decree }) => decree))].reverse()
-  const title = `${countText(deletion.keys.length)} keys${prefix && ` in ${prefix}`}`
+  const title = `${deletion.isCut ? 'At least ' : ''}${countText(deletion.keys.length)} keys${prefix && ` in ${prefix}`}`
   const showKeys = () => {
     const read = async (signal: AbortSignal) => {
       const past = await readDeleted(citizen, prefix, signal)
@@ -122,6 +124,7 @@ function deletedFolder(citizen: Citizen, within: string, deletion: Deletion, { r
   const burst = { from: decrees[0] ?? 0, to: deletion.decree }
   const undo = () => showUndo(citizen, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
   const name = button(oneLine(title), showKeys, { class: 'link folder' })
+  if (deletion.isCut) return [html('div', { class: 'head' }, name), causeOf(deletion), remark(TOO_MANY)]
   return [html('div', { class: 'head' }, name, button('Undo…', undo)), causeOf(deletion)]
 }
 
