@@ -86,6 +86,7 @@ import {
 } from './options.js'
 import { endInOrder, handedLeasesOf, type Parts, partsFor, webLocksOf } from './parts.js'
 import { type ChangeRollOptions, OF_ROLL_CHANGE, type RollStatus, type RollWish } from './roll-requests.js'
+import { settleable } from './signals.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
@@ -786,9 +787,13 @@ export class Citizen {
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
-    this.#disposed ??= endInOrder(this.#parts, (closed) => {
+    if (this.#disposed !== null) return this.#disposed
+    // A listener of a signal that this aborts may call it again.
+    const ended = settleable()
+    this.#disposed = ended.promise.then(() => this.close())
+    void endInOrder(this.#parts, (closed) => {
       this.#calls = closed
-    }).then(() => this.close())
+    }).then(ended.resolve)
     return this.#disposed
   }
 }

@@ -1,3 +1,4 @@
+import { TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
 import { type ErrorCode, ParliamentError, quoted } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
@@ -22,6 +23,9 @@ export interface AtomicallyOptions extends WriteOptions {
 
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
+
+/** So often a function runs again for a key that was read past its transaction. That read may have been another's. */
+const PLAIN_RERUNS_MAX = 4
 
 const ATOMICALLY: TxCall = {
   name: 'atomically',
@@ -55,6 +59,7 @@ class AtomicCall {
   readonly #budget: TimeBudget
   readonly #fence: Fence
   #turn: Turn | undefined
+  #plainReruns = 0
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
@@ -111,11 +116,21 @@ class AtomicCall {
     }
   }
 
-  /** Lets keys that were read past the transaction count as its reads. @returns whether they are unchanged */
+  /** Lets keys that were read past the transaction count as its reads. @returns false if the function must run again */
   async #adopt(attempt: Attempt, versions: ReadonlyMap<string, number | null>): Promise<boolean> {
     const states = await this.#read(versions.keys())
-    for (const [key, state] of states) attempt.alsoRead(key, state)
-    return [...states].every(([key, { version }]) => version === versions.get(key))
+    const changed = [...states].find(([key, { version }]) => version !== versions.get(key))
+    const hasRoom = attempt.size + states.size <= TRANSACTION_SIZE_MAX
+    if (hasRoom && (changed === undefined || this.#plainReruns++ < PLAIN_RERUNS_MAX)) {
+      for (const [key, state] of states) attempt.alsoRead(key, state)
+      return changed === undefined
+    }
+    const [key = ''] = changed === undefined ? states.keys() : [changed[0]]
+    warn(
+      'PAXON_UNCHECKED_READ',
+      `atomically writes ${quoted(key)}, which was read with citizen.get while its function ran. If that function has read it, use tx.get, or it may overwrite the changes of others.`,
+    )
+    return true
   }
 
   /** Writes what the function wants. @returns how the call ends; null if a condition does not hold */

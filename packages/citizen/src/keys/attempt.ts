@@ -128,9 +128,8 @@ export class Attempt implements Tx {
     this.writes.set(key, null)
   }
 
-  /** Adds a key to the reads after the function has ended, if there is room. */
+  /** Adds a key to the reads after the function has ended. */
   alsoRead(key: string, state: KeyState): void {
-    if (this.#size === TRANSACTION_SIZE_MAX) return
     this.#size += 1
     this.reads.set(key, state)
   }

@@ -12,10 +12,14 @@ const LOOK_MS = 1_000
 export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
   const cursor = progressIn(stored)?.cursor
   if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
+  // A cursor that was deleted is stored again only by the next holder of the lock.
   let now: string | null = stored
-  while (now === stored) {
+  while (!signal.aborted && (now === stored || now === null)) {
     await pause(parts.clock, LOOK_MS, signal)
-    now = await get(parts.calls, order.name, { signal }).then(({ value }) => value)
+    now = await get(parts.calls, order.name, { signal }).then(
+      ({ value }) => value,
+      () => null,
+    )
   }
 }
 

@@ -1,3 +1,4 @@
+import { expectWarnings } from '../../../../testing/warnings.js'
 import { twoPrograms } from './two-programs.js'
 
 /** A function that is written in a hurry loses no work without an error. */
@@ -41,6 +42,26 @@ describe('a key that the function of atomically reads through its citizen, and t
     expect(await read('n')).toBe('18')
   })
 
+  test('is written with a warning if it changes in each run, since the read may be that of other code', async () => {
+    const { ada, bob, soon, read } = await twoPrograms()
+    const work = jest.fn(async (tx) => {
+      await ada.get('status')
+      await bob.put('status', 'bob')
+      tx.put('status', 'ada')
+    })
+    await soon(ada.atomically(work))
+    expect([work.mock.calls.length, await read('status')]).toEqual([5, 'ada'])
+    expectWarnings('PAXON_UNCHECKED_READ')
+  })
+
+  test('is written with a warning if the transaction has no room to check it', async () => {
+    const { ada, soon, read } = await twoPrograms()
+    const keys = Array.from({ length: 65 }, (_, i) => `k${i}`)
+    await soon(ada.atomically((tx) => keys.map((key) => ada.get(key).then(() => tx.put(key, 'done')))))
+    expect(await read('k64')).toBe('done')
+    expectWarnings('PAXON_UNCHECKED_READ')
+  })
+
   test('runs it again only if that key has changed since a read within the function', async () => {
     const { ada, bob, soon, pause, read } = await twoPrograms()
     const other = ada.atomically(() => pause(1_000))
@@ -53,4 +74,15 @@ describe('a key that the function of atomically reads through its citizen, and t
     await soon(Promise.all([ada.atomically(work), other]))
     expect([work.mock.calls.length, await read('earlier')]).toEqual([1, 'ada'])
   })
+})
+
+test('a listener may end the citizen whose end has aborted its lease', async () => {
+  const { island, ada, soon } = await twoPrograms()
+  const lease = await soon(ada.lease())
+  const ended = new Promise((resolve) =>
+    lease.signal.addEventListener('abort', () => resolve(ada[Symbol.asyncDispose]())),
+  )
+  const begunAt = island.clock.now()
+  await soon(Promise.all([ada[Symbol.asyncDispose](), ended]))
+  expect(island.clock.now() - begunAt).toBeLessThan(1_000)
 })

@@ -114,6 +114,24 @@ test('ready promises nothing at a gap, until another instance has dealt with it'
   expect(isReady).toHaveBeenCalled()
 })
 
+test('a standby at a gap is not ready after an outage, or while the cursor is deleted', async () => {
+  const { island, bob, soon, consume } = await setUp()
+  await soon(bob.put('c', `p${'f'.repeat(32)}.1`))
+  const held = await soon(bob.acquire('c'))
+  const isReady = jest.fn()
+  void consume(count, { onError() {} }).ready?.then(isReady)
+  await island.pass(500)
+  island.hub.cut('ada', 'alpha')
+  await island.pass(25_000)
+  island.hub.mend('ada', 'alpha')
+  await soon(bob.delete('c'))
+  await island.pass(10_000)
+  expect(isReady).not.toHaveBeenCalled()
+  await soon(held.release())
+  await island.pass(5_000)
+  expect(isReady).toHaveBeenCalled()
+})
+
 test('the cursor passes a gap only after onGap has dealt with the whole state', async () => {
   const { bob, soon, consume, read, comesTo } = await setUp()
   const cursor = `p${'f'.repeat(32)}.1+2`
