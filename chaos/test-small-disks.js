@@ -83,7 +83,8 @@ async function run() {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${DISK_MIB}m`, 'none', parliament.diskOf(name)])
     mounted.push(parliament.diskOf(name))
   }
-  await parliament.start()
+  // Gamma comes back as 0.7.0, which reads no later level.
+  await parliament.start('--hold-level', '8')
   const citizen = parliament.citizen(undefined, { deadlineMs: 30_000 })
   await fillAndUpgrade(citizen)
   const third = Math.ceil(Number(values.writes) / 3)
