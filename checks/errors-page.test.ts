@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CLOSE, ERROR_CODES } from '@paxon/wire'
+import { CLOSE, ERROR_CODES, ERROR_REASONS } from '@paxon/wire'
 
 /** The first two cells of each row in the table below a heading, without backticks. */
 function rows(name: string, heading: string): [string, string][] {
@@ -14,6 +14,12 @@ function rows(name: string, heading: string): [string, string][] {
 
 test('docs/reference/ERRORS.md lists exactly the error codes that exist, with their outcomes', () => {
   expect(rows('reference/ERRORS.md', 'Codes')).toEqual(Object.entries(ERROR_CODES))
+})
+
+test('docs/reference/ERRORS.md lists exactly the reasons that exist', () => {
+  const page = readFileSync(join(__dirname, '../docs/reference/ERRORS.md'), 'utf8')
+  const [, section = ''] = /\n## Reasons\n(.*?)\n## /s.exec(page) ?? []
+  expect([...section.matchAll(/^\| `([a-z-]+)` \|/gm)].map(([, reason]) => reason)).toEqual(ERROR_REASONS)
 })
 
 test('docs/internals/PROTOCOL.md lists exactly the close codes that exist, with their names', () => {

@@ -1,5 +1,12 @@
 export type { KeyChange } from '@paxon/law'
-export { type ErrorCode, type Level, type Outcome, ParliamentError, type PriestStatus } from '@paxon/wire'
+export {
+  type ErrorCode,
+  type ErrorReason,
+  type Level,
+  type Outcome,
+  ParliamentError,
+  type PriestStatus,
+} from '@paxon/wire'
 export type {
   Account,
   AccountAccess,

@@ -106,7 +106,10 @@ export const godDoor = (onConnection: Door['onConnection']): Door => ({
 function godPortError(host: string, port: number, error: NodeJS.ErrnoException | null): ParliamentError {
   const where = `god's port ${host}:${port}`
   return error?.code === 'EADDRINUSE'
-    ? new ParliamentError('USAGE', `${where} is taken by another program: free it, or give god another port`)
+    ? new ParliamentError(
+        'USAGE',
+        `${where} is taken by another program: free it, or give god another port (--port of "up", --listen of "god")`,
+      )
     : new ParliamentError(
         'USAGE',
         `${where} cannot be listened on (${error?.message}): give an address of this machine`,

@@ -52,4 +52,6 @@ export function statusOf(error: ParliamentError): ErrorStatus {
 }
 
 /** As the command line prints it with `--json`. */
-export const errorJson = ({ code, message, outcome }: ParliamentError) => ({ error: { code, message, outcome } })
+export const errorJson = ({ code, message, outcome, reason }: ParliamentError) => ({
+  error: { code, message, outcome, ...(reason && { reason }) },
+})

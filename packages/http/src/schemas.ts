@@ -85,6 +85,8 @@ export const failure = z.object({
     code: z.enum(Object.keys(ERROR_CODES)),
     message: z.string(),
     outcome: z.enum(['none', 'unknown']),
+    // No enum, since a generated client must bear the reasons of later releases.
+    reason: z.string().optional(),
   }),
 })
 

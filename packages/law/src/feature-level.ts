@@ -13,7 +13,7 @@
  * - 7: answers that nobody acknowledges expire, a law can have revisions, and Success may wait for the next proposal.
  * - 8: sweeps may lie a minute apart, priests tell each other what a copy of their history needs, values may be
  *   attached to their JSON, and the chain of a ledger builds on its checksums.
- * - 9: the state has accounts, and writes can be chained. No release has this level yet, so its forms may still change.
+ * - 9: the state has accounts, and writes can be chained.
  */
 export const FIRST_LEVEL = 1
 /** The highest level that this program supports. */

@@ -22,6 +22,7 @@ export {
   type Deleted,
   type Entry,
   type ErrorCode,
+  type ErrorReason,
   type FinishRotationOptions,
   type Freed,
   type Got,

@@ -247,9 +247,6 @@ const requestSchema = () =>
   ])
 type RequestHead = z.infer<ReturnType<typeof requestSchema>>
 
-/** The end of `why` in a status until the priest has read its ledger. `refound` relies on it, so it never changes. */
-export const OPENING_LEDGER = 'is still opening its ledger'
-
 export const STATES = ['legislator', 'learner', 'catching up', 'readmitted'] as const
 
 /**

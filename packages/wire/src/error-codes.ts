@@ -75,6 +75,22 @@ export const ERROR_CODES = {
 
 export type ErrorCode = keyof typeof ERROR_CODES
 
+/** What tells apart the causes that one code covers. docs/reference/ERRORS.md explains each, and more may come. */
+export const ERROR_REASONS = [
+  'store-full',
+  'prefix-full',
+  'lock-queue-full',
+  'not-a-counter',
+  'account-limit',
+  'conflict',
+  'late-function',
+  'late-use',
+  'function-threw',
+  'too-many-steps',
+] as const
+
+export type ErrorReason = (typeof ERROR_REASONS)[number]
+
 /** What the calls of the library reject with. Its `message` is for people; `cause` is the last attempt's error. */
 export class ParliamentError extends Error {
   override readonly name = 'ParliamentError'
@@ -82,12 +98,29 @@ export class ParliamentError extends Error {
   readonly code: ErrorCode
   /** `none` if the call has changed nothing and never will; `unknown` if its decree may have passed, or may yet. */
   readonly outcome: Outcome
+  /**
+   * Tells apart what one code covers, such as a full store or a conflict. Many errors have none, and later releases may
+   * add more. It is not enumerable, so errors compare and print as they do without it.
+   */
+  declare readonly reason?: ErrorReason
 
-  /** @param outcome the code's usual one, unless the caller knows more */
-  constructor(code: ErrorCode, message: string, outcome: Outcome = ERROR_CODES[code], options?: { cause?: unknown }) {
+  /**
+   * @param outcome the code's usual one, unless the caller knows more
+   * @param options without a `reason`, an error that only rewords a cause of the same code has the reason of that
+   */
+  constructor(
+    code: ErrorCode,
+    message: string,
+    outcome: Outcome = ERROR_CODES[code],
+    options?: { cause?: unknown; reason?: ErrorReason | undefined },
+  ) {
     super(message, options)
     this.code = code
     this.outcome = outcome
+    const cause = options?.cause
+    const value =
+      options?.reason ?? (cause instanceof ParliamentError && cause.code === code ? cause.reason : undefined)
+    if (value !== undefined) Object.defineProperty(this, 'reason', { value, writable: true, configurable: true })
   }
 }
 
@@ -164,13 +197,3 @@ export function nameValue(given: unknown): string {
 
 export const isThenable = <T>(given: T | PromiseLike<T>): given is PromiseLike<T> =>
   typeof given === 'object' && given !== null && 'then' in given && typeof given.then === 'function'
-
-const ACCOUNT_LIMIT = /\bthe account \S+ is limited to \d+ \w+ a second/
-
-/** The message of OVERLOADED for a write beyond the limit of its account. @param limit such as `100 writes` */
-export const accountLimitText = (account: string, limit: string): string =>
-  `the account ${account} is limited to ${limit} a second; write less, or have the limit raised`
-
-/** Whether an error tells of the limit of an account, and not of load. Released clients know no other code for it. */
-export const isAccountLimit = ({ code, message }: Pick<ParliamentError, 'code' | 'message'>): boolean =>
-  code === 'OVERLOADED' && ACCOUNT_LIMIT.test(message)

@@ -6,6 +6,7 @@ export * from './cursor.js'
 export * from './error-codes.js'
 export * from './founding-schemas.js'
 export * from './frame.js'
+export * from './frozen-texts.js'
 export * from './god-messages.js'
 export {
   DISK_WARN_BYTES,

@@ -1,9 +1,10 @@
-import { isThenable, nameValue, ParliamentError, quoted } from './error-codes.js'
+import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from './error-codes.js'
 import { nearestName } from './user-text.js'
 
 // Checks of what programs hand over, for those that are written without types. Each error names the argument.
 
-export const badRequest = (message: string): ParliamentError => new ParliamentError('BAD_REQUEST', message)
+export const badRequest = (message: string, reason?: ErrorReason): ParliamentError =>
+  new ParliamentError('BAD_REQUEST', message, 'none', { reason })
 
 /**
  * The table of a call's options. The type sees to it that none is left out. A misspelling of an option is refused,

@@ -6,8 +6,6 @@ import {
   mayHeal,
   ParliamentError,
   repeatsRelease,
-  troubleOf,
-  withTrouble,
 } from '../src/index.js'
 
 const codesWith = (has: (error: ParliamentError) => boolean) =>
@@ -26,9 +24,16 @@ test('everybody goes on through an outage, and nobody with a wrong secret', () =
   expect(goOn(new ParliamentError('WRONG_SECRET', ''))).toEqual([false, false, false])
 })
 
-test('an error keeps its trouble when it is reworded, and does not show it', () => {
-  const cause = withTrouble('no room', new ParliamentError('REFUSED_BY_LAW', 'full'))
-  expect(mayHeal(new ParliamentError('REFUSED_BY_LAW', 'in other words', 'none', { cause }))).toBe(true)
-  expect(troubleOf(new ParliamentError('BAD_REQUEST', 'another error', 'none', { cause }))).toBe('BAD_REQUEST')
-  expect({ ...cause }).toEqual({ ...new ParliamentError('REFUSED_BY_LAW', 'full') })
+test('a release is repeated after whatever may pass, such as a full disk', () => {
+  const final = ['BAD_REQUEST', 'CLOSED', 'FORBIDDEN', 'LEASE_ENDED', 'LOCKED', 'REFUSED_BY_LAW', 'STATE_GONE']
+  const more = ['TOO_LARGE', 'USAGE', 'WRONG_PARLIAMENT', 'WRONG_SECRET']
+  expect(codesWith((error) => !repeatsRelease(error))).toEqual([...final, ...more])
+})
+
+test('an error keeps its reason when it is reworded, and compares and prints as without it', () => {
+  const cause = new ParliamentError('REFUSED_BY_LAW', 'full', 'none', { reason: 'store-full' })
+  const reworded = new ParliamentError('REFUSED_BY_LAW', 'in other words', 'none', { cause })
+  expect([reworded.reason, mayHeal(reworded)]).toEqual(['store-full', true])
+  expect('reason' in new ParliamentError('BAD_REQUEST', 'another error', 'none', { cause })).toBe(false)
+  expect(JSON.stringify(cause)).toBe(JSON.stringify(new ParliamentError('REFUSED_BY_LAW', 'full')))
 })

@@ -15,13 +15,15 @@ import {
   checkMs,
   checkOptions,
   isThenable,
+  limitInRefusal,
+  type NamedLimit,
   nameValue,
   type Outcome,
   ParliamentError,
+  reasonOfRefusal,
+  says,
   utf8,
-  withTrouble,
 } from '@paxon/wire'
-import { isRefusedAsUnknown } from '../connection/abilities.js'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { CallOptions, InquiryOptions } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -139,12 +141,7 @@ const KEY_NAMES = new Set(['key', 'name', 'held', ...STEP_NAMES])
 
 const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length > bytesMax
 
-/** How the law refuses what needs a lease that has ended. Its texts never change. */
-const LEASE_ENDED = /^lease \d+ has ended$/
-/** How it refuses what may pass once others have made room. */
-const NO_ROOM = /: (?:delete some, or set a higher limit|delete (?:one|some) before you put .*|try again later)$/
-/** How it refuses an increment. The value looks right to a person if the cause is invisible, so the advice names it. */
-const NO_COUNTER = '"increment" cannot add to it'
+/** The value looks right to a person if the cause is invisible, so the advice names it. */
 const COUNTER_ADVICE =
   ' If it looks like one, it has a line end, as from echo or a file, or a space, a byte order mark, quotation marks, a plus or a leading zero: write it again without that.'
 
@@ -159,24 +156,24 @@ export function decode<T extends LawAnswer>(
   outcome: Outcome,
 ): Exclude<T, Refusal> {
   const answer = readOrExplain(read, bytes, outcome)
-  if (isRefusal(answer)) {
-    if (isRefusedAsUnknown(answer.refused))
-      throw badRequest(
-        'This needs a higher feature level, and a priest runs an older release: upgrade all priests, which "parliament status" shows.',
-      )
-    const advice = answer.refused.endsWith(NO_COUNTER) ? COUNTER_ADVICE : ''
-    const code = LEASE_ENDED.test(answer.refused) ? 'LEASE_ENDED' : 'REFUSED_BY_LAW'
-    const error = new ParliamentError(code, `The law refused it: ${answer.refused}.${advice}`)
-    throw NO_ROOM.test(answer.refused) ? withTrouble('no room', error) : error
-  }
+  if (isRefusal(answer)) throw errorOfRefusal(answer.refused)
   return answer as Exclude<T, Refusal>
 }
 
-/** The memory limit for which the law has refused a write. That of the whole store has the empty prefix. */
-export function limitNamedIn({ message }: ParliamentError): { readonly prefix: string; readonly bytes: number } | null {
-  const [, prefix = '""', bytes] =
-    /(?:with the prefix (".*") )?may take (\d+) bytes of memory, [^"]*$/s.exec(message) ?? []
-  return bytes === undefined ? null : { prefix: JSON.parse(prefix), bytes: Number(bytes) }
+/** The memory limits for which the law has refused writes. */
+export const limitsOfErrors = new WeakMap<ParliamentError, NamedLimit | null>()
+
+function errorOfRefusal(refusal: string): ParliamentError {
+  if (says('unknown-call', refusal))
+    return badRequest(
+      'This needs a higher feature level, and a priest runs an older release: upgrade all priests, which "parliament status" shows.',
+    )
+  const reason = reasonOfRefusal(refusal)
+  const message = `The law refused it: ${refusal}.${reason === 'not-a-counter' ? COUNTER_ADVICE : ''}`
+  const code = says('lease-ended', refusal) ? 'LEASE_ENDED' : 'REFUSED_BY_LAW'
+  const error = new ParliamentError(code, message, 'none', { reason })
+  limitsOfErrors.set(error, limitInRefusal(refusal))
+  return error
 }
 
 function readOrExplain<T>(read: (bytes: Uint8Array) => T, bytes: Uint8Array, outcome: Outcome): T {
@@ -184,7 +181,8 @@ function readOrExplain<T>(read: (bytes: Uint8Array) => T, bytes: Uint8Array, out
     return read(bytes)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    const message = 'This parliament keeps a law of its own, not key-value: use propose() and inquire().'
+    const message =
+      'This parliament keeps a law of its own, not key-value: use propose() and inquire(), or the commands "decree propose" and "inquire --raw".'
     throw new ParliamentError('BAD_REQUEST', message, outcome, { cause: error })
   }
 }

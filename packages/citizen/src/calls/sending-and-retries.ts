@@ -8,7 +8,7 @@ import {
   decodeMirrorPace,
   decodeSessionId,
   endsCall,
-  isAccountLimit,
+  errorOfPriest,
   type Level,
   ParliamentError,
   tryDecode,
@@ -420,14 +420,14 @@ export class PendingCalls implements LinkOwner {
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
     // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.
     if (call === undefined || call.state !== state) return
-    const error = new ParliamentError(code, message, outcome)
+    const error = errorOfPriest(code, message, outcome)
     // A priest before 0.6.0 replies with an error even though it has dropped the answers.
     if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (endsCall(code)) return this.#failFinally(call, error)
     if (outcome === 'none') this.#queue.refused(call)
-    if (isAccountLimit(error)) this.#limitedAt = clock.now()
+    if (error.reason === 'account-limit') this.#limitedAt = clock.now()
     if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || whereToRetry(code) === 'here')
       call.attemptsNotSlow += 1
     this.#retryLater(call, error)

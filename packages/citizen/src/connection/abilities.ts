@@ -40,10 +40,3 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   /** From 0.8 on. An older priest tells only its status. */
   'tell its clients': (_, firstReply) => firstReply?.type === 'status' && 'body' in firstReply,
 }
-
-/**
- * What the law can do depends on the feature level of the parliament, and not on one priest. A priest of an older
- * release passes a call that it does not know on to its law, which refuses it with these words.
- */
-export const isRefusedAsUnknown = (refusal: string): boolean =>
-  /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/.test(refusal)

@@ -15,6 +15,7 @@ import {
   CLOSE,
   decodeReplies,
   encodeRequests,
+  FROZEN_TEXTS,
   KEEP_STATE_MS,
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
@@ -423,7 +424,7 @@ export class PriestConnection implements Probed {
 
 /** Priests of every release advise a flag of the command line, which a program does not have. */
 const withOption = (message: string): string =>
-  message.replace(/pass [^:]{0,40}--secret-file.*/, 'give the option `secret` if the priests have one, and only then')
+  message.replace(FROZEN_TEXTS['secret-flag'], 'give the option `secret` if the priests have one, and only then')
 
 /** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
 function textOf(failure: DialFailure | null): string | undefined {

@@ -1,5 +1,5 @@
 import { attachedPut, TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { badRequest, isThenable, ParliamentError, quoted, withTrouble } from '@paxon/wire'
+import { badRequest, isThenable, ParliamentError, quoted } from '@paxon/wire'
 import { checkText, encode, type Stored, storedIn } from '../calls/law-calls.js'
 import { allOf } from '../signals.js'
 import type { TransactStep } from './transactions.js'
@@ -202,7 +202,7 @@ export class Attempt implements Tx {
     if (among.has(key)) return
     if (this.#size === TRANSACTION_SIZE_MAX) {
       const message = `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`
-      this.#excess = withTrouble('too many steps', badRequest(message))
+      this.#excess = badRequest(message, 'too-many-steps')
       throw this.#excess
     }
     this.#size += 1

@@ -63,6 +63,7 @@ export class TimeBudget {
         ? this.#contentionError()
         : badRequest(
             `${what} has returned nothing in the ${leftMs} ms that were left of ${this.#wholeMs}, so nothing was written: do slow work before the call, or give it a longer deadlineMs.`,
+            'late-function',
           )
     return this.#within(returned, this.#endsAt, late).finally(turn && clock.after(TURN_MS, turn.leave))
   }
@@ -113,6 +114,8 @@ export class TimeBudget {
     return new ParliamentError(
       'OVERLOADED',
       `Others have changed ${quoted(this.#key)} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms. Nothing was written: try again.`,
+      'none',
+      { reason: 'conflict' },
     )
   }
 }

@@ -162,7 +162,7 @@ export class Consumer {
       if (load !== null) this.#passed(first, batch, load, tx.excess ?? tx.wrongValue)
     } catch (error) {
       if (load === null) throw error
-      this.#failed(first, batch, load, error, transaction.changed)
+      this.#failed(first, batch, load, error, transaction)
     } finally {
       if (!transaction.mayHavePassed) job.committed = earlier
       transaction.close()
@@ -181,7 +181,8 @@ export class Consumer {
   }
 
   /** Carries out the verdict on a batch, and tells the program. @throws what makes the loop of retries go on */
-  #failed(first: Change, batch: Batch, load: Load, error: unknown, changed: readonly string[]): void {
+  #failed(first: Change, batch: Batch, load: Load, error: unknown, transaction: CursorTransaction): void {
+    const { changed, hasThrown: isThrown } = transaction
     const [job, term, { changes }] = [this.#job, this.#term, batch]
     const { parts, order, limits } = term
     const [now, cursor] = [parts.clock.now(), this.#stored.text]
@@ -189,6 +190,7 @@ export class Consumer {
     const timesLate = 1 + (job.late?.cursor === cursor ? job.late.attempts : 0)
     const { why, next, size } = verdictOn({
       error,
+      isThrown,
       changes: changes.length,
       isTermOver: limits.signal.aborted,
       timesLate,

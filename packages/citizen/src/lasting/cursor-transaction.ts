@@ -1,6 +1,6 @@
 import { attachedBytes } from '@paxon/law'
-import { badRequest, mayHeal, ParliamentError, quoted, withTrouble } from '@paxon/wire'
-import { limitNamedIn } from '../calls/law-calls.js'
+import { badRequest, mayHeal, ParliamentError, quoted } from '@paxon/wire'
+import { limitsOfErrors } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
 import { abortedError, lockLostError } from '../errors.js'
 import { wereTrueTogether } from '../keys/atomically.js'
@@ -41,6 +41,8 @@ export class CursorTransaction {
   mayHavePassed = false
   /** The keys that others have changed since they were read. */
   changed: readonly string[] = []
+  /** Whether the handler's own error has ended it. That may also be the error of a call within the handler. */
+  hasThrown = false
   readonly #term: Term
   readonly #cursor: string
   readonly #parliament: AbortSignal
@@ -114,7 +116,11 @@ export class CursorTransaction {
     // It may have caught or wrapped these.
     if (tx.failure !== null) throw tx.failure.error
     if (tx.excess !== null && !(mayPassOver && tx.excess.code === 'TOO_LARGE')) throw tx.excess
-    if ('error' in ending) return await this.#blame(ending.error)
+    if ('error' in ending) {
+      await this.#checkReads()
+      this.hasThrown = true
+      throw ending.error
+    }
     for (const [key, step] of tx.writes)
       if (key === order.name ? step !== own : isWithin(order.topic, key))
         throw badRequest(
@@ -144,9 +150,10 @@ export class CursorTransaction {
           ? new ParliamentError('TOO_LARGE', error.message, 'none', { cause: error })
           : Promise.reject(error),
       )
-    const obstacle = await repeating(parts.clock, send, pauseAfter, limits.signal).catch((error) =>
-      mayHeal(error, true) ? Promise.reject(error) : this.#blame(error),
-    )
+    const obstacle = await repeating(parts.clock, send, pauseAfter, limits.signal).catch(async (error) => {
+      if (!mayHeal(error, true)) await this.#checkReads()
+      throw error
+    })
     if (obstacle !== null) throw obstacle
     term.failures = 0
   }
@@ -183,17 +190,17 @@ export class CursorTransaction {
 
   /** Whether its puts alone would take over half of the limit that has refused them. */
   #mayNeverFit(error: ParliamentError): boolean {
-    const limit = limitNamedIn(error)
-    if (limit === null) return false
+    const limit = limitsOfErrors.get(error)
+    if (!limit) return false
     const puts = [...this.tx.writes].filter(([key]) => key.startsWith(limit.prefix))
     return 2 * puts.reduce((bytes, [, put]) => bytes + attachedBytes(put?.value ?? null), 0) > limit.bytes
   }
 
   /** Reads that never were true together may be the cause of any error, so that is a conflict. */
-  async #blame(error: unknown): Promise<never> {
-    if (wereTrueTogether(this.tx.reads)) throw error
+  async #checkReads(): Promise<void> {
+    if (wereTrueTogether(this.tx.reads)) return
     await this.#readAnew()
-    throw this.changed.length > 0 ? this.#conflictError() : error
+    if (this.changed.length > 0) throw this.#conflictError()
   }
 
   async #readAnew() {
@@ -208,7 +215,7 @@ export class CursorTransaction {
   #conflictError(): ParliamentError {
     const [key] = this.changed
     const message = `Somebody else has changed ${key === undefined ? 'a key' : quoted(key)} after the function had read it. If that happens often, give this consumer keys of its own.`
-    return withTrouble('conflict', new ParliamentError('OVERLOADED', message))
+    return new ParliamentError('OVERLOADED', message, 'none', { reason: 'conflict' })
   }
 
   /** Lets another instance go on while the handler hangs. */
@@ -226,9 +233,7 @@ const movedError = (name: string): ParliamentError =>
   new ParliamentError('BEHIND', `The cursor ${quoted(name)} was changed meanwhile, so the consumer reads it again.`)
 
 const lateError = (ms: number): ParliamentError =>
-  withTrouble(
-    'late',
-    badRequest(
-      `The function of consume has returned nothing in ${ms} ms, so nothing was written: give consume a longer deadlineMs.`,
-    ),
+  badRequest(
+    `The function of consume has returned nothing in ${ms} ms, so nothing was written: give consume a longer deadlineMs.`,
+    'late-function',
   )

@@ -1,4 +1,4 @@
-import { mayHeal, ParliamentError, troubleOf } from '@paxon/wire'
+import { mayHeal, ParliamentError } from '@paxon/wire'
 
 /** One change may take too long so many times, since an outage or a frozen process may have been the cause. */
 const LATE_ATTEMPTS = 3
@@ -6,6 +6,8 @@ const LATE_ATTEMPTS = 3
 /** A batch that the handler has got, and that was not committed. */
 export interface FailedBatch {
   readonly error: unknown
+  /** The handler has thrown it. */
+  readonly isThrown: boolean
   readonly changes: number
   /** The lock is lost, or the call is ending. */
   readonly isTermOver: boolean
@@ -31,10 +33,12 @@ export interface Verdict {
 
 /** The one decision about a failed batch. The first rule that fits counts. */
 export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
-  const trouble = error instanceof ParliamentError ? troubleOf(error) : null
+  const { code, reason } = error instanceof ParliamentError ? error : {}
+  // A call within the handler can be late or meet a conflict too, which says nothing of this batch.
+  const own = facts.isThrown ? undefined : reason
   const isSingle = changes === 1
   // A handler that is late has lost its lock for that, so this comes before the end of the term.
-  if (trouble === 'late')
+  if (own === 'late-function')
     return {
       why: 'late',
       next: isSingle && facts.timesLate >= LATE_ATTEMPTS ? 'give up' : 'later',
@@ -42,9 +46,9 @@ export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
     }
   // The handler may have blocked the event loop for longer than the lease lasts.
   if (facts.isTermOver) return { why: 'term over', next: 'later', size: 'fewer changes' }
-  if (trouble === 'too many steps' || trouble === 'TOO_LARGE')
+  if (reason === 'too-many-steps' || code === 'TOO_LARGE')
     return { why: 'too large', next: isSingle ? 'give up' : 'again', size: 'fewer changes' }
-  if (trouble === 'conflict')
+  if (own === 'conflict')
     return { why: 'conflict', next: 'again', size: facts.isContended ? 'fewer changes' : 'fewer decrees' }
   if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
     return { why: 'error', next: 'later', size: 'fewer changes' }

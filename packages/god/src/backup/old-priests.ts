@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import type { Address, Name, Roll } from '@paxon/synod'
-import { OPENING_LEDGER, ParliamentError } from '@paxon/wire'
+import { ParliamentError, says } from '@paxon/wire'
 import { type Access, askPatiently } from '../ask-priest.js'
 
 // Before `refound` makes a second parliament, it looks whether the first one still runs.
@@ -75,7 +75,7 @@ async function lookAt(
   if (welcome?.parliament === parliament) {
     const status = reply?.type === 'status' ? reply.status : null
     // Until it has read its ledger, every priest calls itself a learner.
-    const state = status?.role === 'learner' && !status.why?.endsWith(OPENING_LEDGER) ? 'learner' : 'voter'
+    const state = status?.role === 'learner' && !says('opening-ledger', status.why) ? 'learner' : 'voter'
     return { name: welcome.name, state, hearsPresident: status?.president != null }
   }
   if (answer.isLate) return { name, state: welcome !== null || (await isTaken(url)) ? 'mute' : 'unreached' }

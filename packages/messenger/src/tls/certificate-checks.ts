@@ -1,6 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import { checkServerIdentity, createSecureContext } from 'node:tls'
-import { showInvisible } from '@paxon/wire'
+import { ParliamentError, showInvisible } from '@paxon/wire'
 import type { Pem, TlsIdentity, TlsOptions } from './option-types.js'
 import { certificatesIn, privateKeyIn, unusable } from './pem.js'
 
@@ -18,8 +18,8 @@ export interface Credentials {
   readonly authorities: readonly string[] | undefined
 }
 
-/** @internal */
-export const KEY_DOES_NOT_FIT = 'does not fit the certificate'
+/** @internal The key is of another certificate, as it is for a moment while both are renewed. */
+export class KeyMismatchError extends ParliamentError {}
 
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1'
 
@@ -41,7 +41,10 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
   const [own] = chain
   const privateKey = privateKeyIn(key, ofKey)
   if (!chain.some((each) => each.checkPrivateKey(privateKey)))
-    throw unusable(ofKey, `${KEY_DOES_NOT_FIT} in ${ofCert}: give the key for which that one was made`)
+    throw new KeyMismatchError(
+      'USAGE',
+      `${ofKey} does not fit the certificate in ${ofCert}: give the key for which that one was made`,
+    )
   if (!own.checkPrivateKey(privateKey))
     throw unusable(ofCert, 'has its chain in the wrong order: write its own certificate first, then who signed each')
   const signers = signersOf(own, chain, trusted ?? [], now)

@@ -61,6 +61,3 @@ export const learntAddress = (given: readonly string[], url: string): string =>
 /** Whether an error goes back to a dial in which a certificate was not accepted, or only one side spoke TLS. */
 export const isOfTls = ({ cause }: Error): boolean =>
   cause instanceof Error ? isOfTls(cause) : (cause as { readonly kind?: string } | undefined)?.kind === 'tls'
-
-/** The reason phrase with which a listener refuses a plain request. Clients of every release show it. */
-export const REQUIRES_TLS = 'this port requires TLS, so write wss:// or https:// in the address'

@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { SUBPROTOCOL } from '@paxon/wire'
+import { REQUIRES_TLS, SUBPROTOCOL } from '@paxon/wire'
 import { type WebSocket, WebSocketServer } from 'ws'
 import { systemClock } from '../clocks.js'
 import {
@@ -16,7 +16,6 @@ import {
   NETWORK_CLOSE,
   POST_BYTES_MAX,
 } from '../network.js'
-import { REQUIRES_TLS } from '../tls/option-types.js'
 import { acceptTls } from '../tls/server.js'
 import { ArrivingFrames } from './arriving-frames.js'
 import { WebSocketConnection } from './connection.js'

@@ -1,7 +1,7 @@
 import type { ClientRequestArgs } from 'node:http'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
-import { definedOf, type Optional, SUBPROTOCOL } from '@paxon/wire'
+import { definedOf, type Optional, SUBPROTOCOL, says } from '@paxon/wire'
 import WebSocket from 'ws'
 import { BrowserConnection, type BrowserSocket } from '../browser/network.js'
 import { limitExchange, systemClock } from '../clocks.js'
@@ -17,7 +17,6 @@ import {
   type Network,
 } from '../network.js'
 import { dialTls, tlsFailureText } from '../tls/client.js'
-import { REQUIRES_TLS } from '../tls/option-types.js'
 import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'
@@ -87,7 +86,8 @@ function dialWebSocket(
   })
   webSocket.once('unexpected-response', (_request, response) => {
     const status = `${response.statusCode} ${response.statusMessage}`
-    if (response.statusMessage === REQUIRES_TLS) fail('tls', REQUIRES_TLS)
+    if (says('requires-tls', response.statusMessage))
+      fail('tls', 'this port requires TLS, so write wss:// in the address, or give a command --charter')
     else if (status === FULL) fail('full', status)
     else fail('rejected', status, response.statusCode)
   })

@@ -22,7 +22,7 @@ const withSecret = (inner: forNode.Network, secret: string, mac: forNode.Mac): f
 
 test('both entries export the same names, except for what only listeners and commands need', () => {
   const onlyInNode = ['nodeMac', 'TlsNetwork', 'HTTP_DOOR', 'httpToken']
-  onlyInNode.push('KEY_DOES_NOT_FIT', 'tryCertificates', 'slowLookupText', 'cleanCertificates', 'cleanPrivateKey')
+  onlyInNode.push('KeyMismatchError', 'tryCertificates', 'slowLookupText', 'cleanCertificates', 'cleanPrivateKey')
   const names = (all: object) => Object.keys(all).sort()
   expect(names(forBrowsers)).toEqual(names(forNode).filter((name) => !onlyInNode.includes(name)))
 })

@@ -3,6 +3,7 @@ import { ClientRequest } from 'node:http'
 import { createConnection, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect, type TLSSocket } from 'node:tls'
+import { REQUIRES_TLS } from '@paxon/wire'
 import { Authority, DAY_MS } from '../../../../testing/messenger/authority.js'
 import { dial, inTime, openPort, type Port, reach } from '../../../../testing/messenger/port.js'
 import { RawClient, upgradeRequest } from '../../../../testing/messenger/raw-client.js'
@@ -10,7 +11,6 @@ import {
   type Clock,
   ManualClock,
   type Network,
-  REQUIRES_TLS,
   systemClock,
   TlsNetwork,
   type TlsOptions,

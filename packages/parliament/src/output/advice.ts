@@ -13,15 +13,10 @@ const BARE_LINE =
 export const withReach = (text: string): string => text.replace(BARE_LINE, (_, words: string) => `"${advice(words)}"`)
 
 /**
- * The errors of the libraries speak of their options and calls. This gives the flags and commands for them instead.
+ * The errors of the libraries name their options in one notation. This gives the flag for each instead.
  * @example forCommandLine('give another port with the option `listen`') // → 'give another port with --listen'
  */
 export const forCommandLine = (message: string): string =>
-  withReach(message)
-    .replace(/the option `(\w+)`/g, (_, option: string) =>
-      option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
-    )
-    .replace('requires TLS, so', '$& give --charter, or')
-    .replace('wss:// or https://', 'wss://')
-    .replace('give god another port', '$& with --port of "up" or --listen of "god"')
-    .replace('propose() and inquire()', '"parliament decree propose" and "parliament inquire --raw"')
+  withReach(message).replace(/the option `(\w+)`/g, (_, option: string) =>
+    option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
+  )

@@ -211,9 +211,9 @@ const drained = (): Promise<void> => new Promise((resolve) => process.stdout.onc
  * @returns the exit code
  */
 export function printFailure(error: unknown, json: boolean, more: object = {}): number {
-  const { code, message: said, outcome } = asParliamentError(error)
+  const { code, message: said, outcome, reason } = asParliamentError(error)
   const message = forCommandLine(withoutUrls(said))
-  if (json) print(true, { error: { code, message, outcome }, ...more }, '')
+  if (json) print(true, { error: { code, message, outcome, ...(reason && { reason }) }, ...more }, '')
   // What a message quotes may have come with a line end, as from a script that was saved on Windows.
   else
     process.stderr.write(

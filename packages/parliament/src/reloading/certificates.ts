@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import {
-  KEY_DOES_NOT_FIT,
+  KeyMismatchError,
   PEM_BYTES_MAX,
   type TlsCertificates,
   type TlsOptions,
@@ -46,7 +46,7 @@ export async function tlsFilesFrom(
     } catch (error) {
       // A renewal writes certificate and key one after the other, so for a moment they do not fit. A running process
       // keeps its old ones meanwhile. A starting one has none, so it reads the files again.
-      if (before !== null || tries === 1 || !(error as Error).message.includes(KEY_DOES_NOT_FIT)) throw error
+      if (before !== null || tries === 1 || !(error instanceof KeyMismatchError)) throw error
       await sleep(KEY_PAUSE_MS)
       return readAll(files, null, tries - 1)
     }
