@@ -85,3 +85,13 @@ test('a limit is no load, and a change of it closes no connection', async () => 
   await watch.gets('xxx')
   expect(island.logged.filter(({ event }) => event === 'busiest clients')).toEqual([])
 })
+
+test('a caller that has used the older token and left is remembered', async () => {
+  await admin.accounts.rotate('billing')
+  const headers = [`authorization: Bearer ${island.token}`, 'user-agent: cron.py', 'connection: close']
+  await (await island.raw(head('GET /v1/keys/billing/a', ...headers))).gets('HTTP/1.1 404')
+  await island.metricBecomes('paxon_http_connections', 0)
+  const uses = [{ label: expect.stringMatching(/^cron\.py \(HTTP/), priests: [island.priest.name], isConnected: false }]
+  expect((await admin.accounts.list()).accounts).toMatchObject([{ clients: [], olderSecretUses: uses }])
+  await expect(admin.accounts.finishRotation('billing', { unusedForMs: 60_000 })).rejects.toThrow(/cron\.py/)
+})

@@ -231,6 +231,8 @@ function refuseUnknownFlags(
   if (unknown.length === 0) return
   const known = [...Object.keys(command?.settings ?? {}), ...Object.keys(COMMON_FLAGS), 'version']
   const likely = unknown.map((flag) => nearestName(flag.replace(/^-+/, ''), known)).map((name) => name && `--${name}`)
+  if (/ account (add|set)$/.test(path) && unknown.some((flag) => /^--(memory|quota)/.test(flag)))
+    likely.splice(0, likely.length, `parliament ${nameOfOther('quota')}`)
   const [value] = taken
   const dashes =
     value !== undefined

@@ -332,6 +332,7 @@ const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
   clients: ['who', 'top', 'connections', 'sessions', 'citizens'],
   account: ['accounts', 'user', 'users', 'role', 'auth', 'acl', 'grant', 'revoke'],
+  'decree limit 16MiB --prefix PREFIX': ['quota', 'quotas'],
   logs: ['tail', 'journal'],
   audit: ['check', 'verify', 'fsck'],
   '--version': ['version'],

@@ -299,6 +299,7 @@ export class Member implements LoopListener, MemberFacts {
       roll: () => rollAnswerOf(this.lawKeeper.roll, core, messenger),
       onLawThrew: (error) => this.faultLog.unanswered(options.law.name, error),
       onDelayed: () => options.door.clients.delayed(),
+      onReplied: (request, reply) => options.counts.teams.replied(request, reply),
       carrier: messenger,
       limits: { ...REQUEST_LIMITS, ...options.requestLimits },
       isSyncing: () => ledger.syncingSince !== null,

@@ -81,6 +81,11 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
    */
   readonly lastResort?: boolean | undefined
   /**
+   * The metrics name each account and each prefix with a memory limit. Default false, since `GET /metrics` needs no
+   * secret.
+   */
+  readonly teamMetrics?: boolean | undefined
+  /**
    * While this priest has a seat, the feature level does not rise above this one, so that an upgrade can be taken back.
    * A level that is higher already stays. Default: it rises once all priests support the next one.
    */
@@ -150,6 +155,7 @@ export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   resume: true,
   noSeat: 'rare',
   lastResort: 'rare',
+  teamMetrics: 'rare',
   holdLevel: true,
   environment: 'rare',
   pageBytes: 'rare',

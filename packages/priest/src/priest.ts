@@ -432,6 +432,7 @@ export class Priest {
       storeRefusals: door.clients.storeRefusals,
       certificateEndsAt: this.tls.endsAt,
       http: this.http?.counts,
+      showsTeams: this.options.teamMetrics === true,
     }
     return metricsText({ ...facts, status: this.status(), health: this.health() })
   }
@@ -631,9 +632,14 @@ export class Priest {
         onBroken: (error) => this.broken(error),
         onTick: (now, ...facts) => {
           this.samples.tick(now)
+          this.door.clients.olderSecrets.tick(now, (peer) => messenger.hasGreeted(peer))
           godClient.tick(now, ...facts)
         },
-        onAccounts: (accounts) => this.access.setAccounts(accounts),
+        onAccounts: (accounts) => {
+          this.door.clients.olderSecrets.follow(accounts)
+          this.counts.teams.follow(accounts)
+          this.access.setAccounts(accounts)
+        },
         onLeft: () => this.environment.endOfTurn(() => this.close()),
         onDoubted: (member) => this.environment.endOfTurn(() => this.reopenLedger(member)),
       },
@@ -689,6 +695,7 @@ export class Priest {
   private peerMet({ ledger, godClient, snapshots }: Parts, hello: PeerHello, hasDialled: boolean): void {
     this.knownBatches.helloReceived(hello.birth, hello)
     godClient.metPeer(hello)
+    this.door.clients.olderSecrets.met(hello.name)
     const event = peerMetEvent(hello, { opened: ledger.opened, life: this.life }, hasDialled)
     if (this.member !== null) this.member.loop.post(event)
     else if (rollbackReason(event, ledger.opened.batch, ledger.opened.batch) !== null) this.rollbackNoticed = event

@@ -1,6 +1,6 @@
 import { withoutControls } from '@paxon/law'
 import type { PriestStatus } from './citizen-messages.js'
-import type { ClientCounts, ClientIdentity, ClientRow, PriestClients } from './clients.js'
+import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.js'
 import { LEASES_NAMED_MAX } from './limits.js'
 
 /** Makes one list of what priests tell of their clients, and joins it with locks. Commands and the console share it. */
@@ -126,6 +126,26 @@ export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...
     else group.push(item)
   }
   return [...groups.values()]
+}
+
+type Program = Pick<SecretUse, 'via' | 'name' | 'host' | 'address'>
+
+/** The same for all runs of a job, whose process id and port differ each time. */
+export const programOf = ({ via, address, host, name }: Program): string =>
+  `${via}\n${withoutPort(address)}\n${host}\n${name}`
+
+/** Keeps the first use of each program. @param uses the latest first */
+export function latestUses<T extends Program>(uses: readonly T[]): T[] {
+  const latest = new Map<string, T>()
+  for (const use of uses) if (!latest.has(programOf(use))) latest.set(programOf(use), use)
+  return [...latest.values()]
+}
+
+/** How long ago a client did something, rounded down. */
+export function timeText(ms: number): string {
+  const seconds = Math.floor(ms / 1_000)
+  if (seconds < 120) return `${seconds} s`
+  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
 }
 
 /** Of the names of a client's locks, and of its leases, a row has so many. */

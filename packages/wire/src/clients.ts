@@ -80,6 +80,28 @@ export interface PriestClients {
   readonly leftOut: number
   /** The names in its rights file. Priests up to 0.8 do not tell them. */
   readonly entries?: readonly string[] | undefined
+  /** Told to the main secret, if it asks with `only`. Priests up to 0.9 do not tell them. */
+  readonly rotations?: Rotations | undefined
+}
+
+/** The last use of a secret by one program. */
+export interface SecretUse extends Pick<ClientIdentity, 'via' | 'name' | 'host' | 'pid' | 'address'> {
+  readonly isConnected: boolean
+  /** Since its connection has ended. */
+  readonly agoMs: number
+}
+
+/** What one priest has seen of the older secrets of accounts. */
+export interface Rotations {
+  readonly secrets: readonly {
+    readonly account: string
+    /** Since the priest has started, or has learnt of the rotation. */
+    readonly watchedMs: number
+    /** The last few programs, the latest first. */
+    readonly uses: readonly SecretUse[]
+  }[]
+  /** The other priests that it has met, and when each was last connected. They may have seen other uses. */
+  readonly peers: readonly { readonly name: string; readonly agoMs: number }[]
 }
 
 const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
@@ -92,11 +114,9 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     writtenBytes: count,
     sentBytes: count,
   })
+  const who = { via: z.enum(['socket', 'http']), name: text, host: text, pid: count.nullable() }
   const row = z.object({
-    via: z.enum(['socket', 'http']),
-    name: text,
-    host: text,
-    pid: count.nullable(),
+    ...who,
     release: text,
     address: z.string(),
     entry: text,
@@ -115,13 +135,26 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     lockCount: count,
     locks: z.array(z.string()),
   })
-  return z.object({ clients: z.array(row), recentMs: count, leftOut: count, entries: z.array(z.string()).optional() })
+  const use = z.object({ ...who, address: z.string(), isConnected: z.boolean(), agoMs: count })
+  const rotations = z.object({
+    secrets: z.array(z.object({ account: z.string(), watchedMs: count, uses: z.array(use) })),
+    peers: z.array(z.object({ name: z.string(), agoMs: count })),
+  })
+  return z.object({
+    clients: z.array(row),
+    recentMs: count,
+    leftOut: count,
+    entries: z.array(z.string()).optional(),
+    rotations: rotations.optional(),
+  })
 })
 
 /** Leaves out the last clients where they would take more than `bytesMax`. */
-export function encodeClients({ clients, recentMs, leftOut, entries }: PriestClients, bytesMax: number): Uint8Array {
+export function encodeClients(told: PriestClients, bytesMax: number): Uint8Array {
+  const { clients, recentMs, leftOut, entries, rotations } = told
   const rows: string[] = []
-  let bytes = 0
+  const rotating = rotations === undefined ? '' : `"rotations":${JSON.stringify(rotations)},`
+  let bytes = utf8(rotating).length
   for (const client of clients) {
     const row = JSON.stringify(client)
     bytes += (/[^ -~]/.test(row) ? utf8(row).length : row.length) + 1
@@ -130,7 +163,7 @@ export function encodeClients({ clients, recentMs, leftOut, entries }: PriestCli
   }
   const more = leftOut + clients.length - rows.length
   const named = entries === undefined ? '' : `"entries":${JSON.stringify(entries)},`
-  return utf8(`{"recentMs":${recentMs},"leftOut":${more},${named}"clients":[${rows.join()}]}`)
+  return utf8(`{"recentMs":${recentMs},"leftOut":${more},${named}${rotating}"clients":[${rows.join()}]}`)
 }
 
 /** @throws BadFrame */

@@ -5,8 +5,10 @@ import {
   type AccountTerms,
   accountChangeText,
   isOwner,
+  lostPrefixes,
   narrows,
   objectionToRights,
+  reachesInto,
   SALT_BYTES,
   type Account as Stored,
 } from '@paxon/law'
@@ -14,6 +16,7 @@ import { platformMac, type Secret, SecretProofs } from '@paxon/messenger'
 import {
   badRequest,
   type ClientsQuestion,
+  checkMs,
   clientLabel,
   definedOf,
   nameValue,
@@ -27,10 +30,11 @@ import type { RollReply } from '../calls/call.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Parts } from '../parts.js'
 import type { Account, AccountSettings, Accounts, FinishRotationOptions } from './accounts.js'
+import { doubtsAbout, usesOf } from './older-secret.js'
 import { type Survey, survey } from './survey.js'
 
 const OF_SETTINGS: OptionNames<AccountSettings> = { read: true, write: true, rate: true, bandwidth: true }
-const OF_FINISH: OptionNames<FinishRotationOptions> = { ...OF_EVERY_CALL, force: true }
+const OF_FINISH: OptionNames<FinishRotationOptions> = { ...OF_EVERY_CALL, force: true, unusedForMs: true }
 const NO_RIGHTS: AccountRights = { read: [], write: [], rate: null, bandwidth: null }
 const CLIENTS_SHOWN_MAX = 5
 
@@ -47,7 +51,7 @@ export function accountsOf(parts: Parts): Accounts {
     set: (name, settings, options) => run('set', options, (call) => call.set(checked(name), given(settings))),
     rotate: (name, options) => run('rotate', options, (call) => call.rotate(checked(name))),
     finishRotation: (name, options) =>
-      run('finishRotation', options, (call) => call.finishRotation(checked(name), options?.force ?? false)),
+      run('finishRotation', options, (call) => call.finishRotation(checked(name), options ?? {})),
     remove: (name, options) => run('remove', options, (call) => call.remove(checked(name))),
     list: (options) => run('list', options, (call) => call.list()),
     access: (name, options) => run('access', options, (call) => call.access(checked(name))),
@@ -114,7 +118,9 @@ class AccountCall {
     const { decree, terms, before } = await this.#change(name, (table) =>
       valid({ ...termsIn(table, name), ...settings }),
     )
-    return { ...(await this.#changed(decree, name, terms)), isNarrowed: narrows(termsIn(before, name), terms) }
+    const old = termsIn(before, name)
+    const changed = await this.#changed(decree, name, terms)
+    return { ...changed, isNarrowed: narrows(old, terms), lost: lostPrefixes(old, terms) }
   }
 
   async rotate(name: string) {
@@ -127,8 +133,13 @@ class AccountCall {
     return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)), wasRotating }
   }
 
-  async finishRotation(name: string, force: boolean) {
+  async finishRotation(name: string, options: FinishRotationOptions) {
+    const { unusedForMs } = options
+    const force = options.force ?? false
     if (typeof force !== 'boolean') throw badRequest(`force is ${nameValue(force)}: it must be true or false.`)
+    if (unusedForMs !== undefined) checkMs('unusedForMs', unusedForMs, Number.MAX_SAFE_INTEGER)
+    if (unusedForMs !== undefined && force)
+      throw badRequest('force ends the older secret without the check of unusedForMs: give only one of them.')
     let asked: Survey | undefined
     const { decree, terms } = await this.#change(name, async (table) => {
       const { salts, ...rights } = termsIn(table, name)
@@ -136,11 +147,13 @@ class AccountCall {
         throw badRequest(`The account ${name} has only one secret, so there is no rotation to finish.`)
       if (!force) {
         asked = await this.#survey({ only: 'older secrets' }, table.named(name)?.changedAt)
-        refuseIfUsed(name, asked)
+        refuseIfConnected(name, asked)
+        if (unusedForMs === undefined) refuseIfBlind(name, asked)
+        else refuseUnlessUnused(name, asked, unusedForMs)
       }
       return { ...rights, salts: salts.slice(1) }
     })
-    return await this.#changed(decree, name, terms, asked)
+    return { ...(await this.#changed(decree, name, terms, asked)), olderSecretUses: asked ? usesOf(name, asked) : [] }
   }
 
   async remove(name: string) {
@@ -155,10 +168,13 @@ class AccountCall {
   async list() {
     const { decree, table } = await this.#read()
     const asked = await this.#survey({ only: 'accounts' }, Math.max(0, ...table.all.map(({ changedAt }) => changedAt)))
-    const accounts = table.all.map(({ name }) => ({
+    const accounts = table.all.map(({ name, write, secrets }) => ({
       ...shown(name, termsIn(table, name)),
       entryAt: asked.entryAt(name),
       clients: clientsOf(name, asked),
+      olderSecretUses: usesOf(name, asked),
+      olderSecretUnusedMs: secrets.length > 1 ? (doubtsAbout(name, asked)[0]?.ms ?? null) : null,
+      quotas: (asked.store?.prefixes ?? []).filter(({ prefix }) => reachesInto({ write }, prefix)),
     }))
     return { decree, accounts, unanswered: asked.unanswered }
   }
@@ -308,17 +324,33 @@ const clientsOf = (name: string, { clients }: Survey) =>
       otherMainSecret: client.otherMainSecret === true,
     }))
 
-function refuseIfUsed(name: string, asked: Survey): void {
-  const force = 'finish with --force (in the library, `force: true`)'
+const BY_FORCE = 'finish with --force (in the library, `force: true`)'
+
+function firstFew(texts: readonly string[], separator: string): string {
+  const more = texts.length - CLIENTS_SHOWN_MAX
+  return [...texts.slice(0, CLIENTS_SHOWN_MAX), ...(more > 0 ? [`and ${more} more`] : [])].join(separator)
+}
+
+function refuseIfConnected(name: string, asked: Survey): void {
   const users = clientsOf(name, asked).map(({ label }) => label)
-  const more = users.length > CLIENTS_SHOWN_MAX ? ` and ${users.length - CLIENTS_SHOWN_MAX} more` : ''
   if (users.length > 0)
     throw badRequest(
-      `The older secret of ${name} is still used by ${users.slice(0, CLIENTS_SHOWN_MAX).join(', ')}${more}. Give them the new URL, or ${force}.`,
+      `The older secret of ${name} is still used by ${firstFew(users, ', ')}. Give them the new URL, or ${BY_FORCE}.`,
     )
+}
+
+function refuseUnlessUnused(name: string, asked: Survey, unusedForMs: number): void {
+  const reasons = doubtsAbout(name, asked).flatMap(({ ms, why }) => ((ms ?? 0) < unusedForMs ? why : []))
+  if (reasons.length > 0)
+    throw badRequest(
+      `The older secret of ${name} is not known to have been unused for so long: ${firstFew(reasons, '; ')}. Try again later, when each program has the new URL and every priest can tell.`,
+    )
+}
+
+function refuseIfBlind(name: string, asked: Survey): void {
   if (asked.answered.length <= asked.unanswered.length)
     throw badRequest(
-      `${asked.unanswered.join(', ')} did not answer, so it is not known who uses the older secret of ${name}. Run this where the priests can be reached, or ${force}.`,
+      `${asked.unanswered.join(', ')} did not answer, so it is not known who uses the older secret of ${name}. Run this where the priests can be reached, or ${BY_FORCE}.`,
     )
 }
 

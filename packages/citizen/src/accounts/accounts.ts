@@ -60,17 +60,48 @@ export interface AccountClient {
   readonly otherMainSecret: boolean
 }
 
+/** The last use of an account's older secret by one program. */
+export interface AccountUse extends Pick<AccountClient, 'label'> {
+  /** The priests at which it has used that secret. */
+  readonly priests: readonly string[]
+  /** It still has a connection with that secret. */
+  readonly isConnected: boolean
+  /** Since its last connection has ended; 0 while it has one. */
+  readonly agoMs: number
+}
+
+/** An account, with what the priests that have answered know of its use. */
+export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> {
+  /** Those that are connected. */
+  readonly clients: readonly AccountClient[]
+  /** During a rotation, the latest first. Each priest remembers 16 programs, until it ends. */
+  readonly olderSecretUses: readonly AccountUse[]
+  /** For so long nobody has used the older secret. Null without a rotation, and if some priest cannot tell. */
+  readonly olderSecretUnusedMs: number | null
+  /** The prefixes with a memory limit in which it may write. */
+  readonly quotas: readonly {
+    readonly prefix: string
+    readonly usedBytes: number
+    readonly limitBytes: number
+    readonly usedPercent: number
+  }[]
+}
+
 /** All accounts, as of one decree. */
 export interface AccountList extends Pick<AccountChanged, 'decree' | 'unanswered'> {
   /** In the order of their names. */
-  readonly accounts: readonly (Account &
-    Pick<AccountChanged, 'entryAt'> & { readonly clients: readonly AccountClient[] })[]
+  readonly accounts: readonly ListedAccount[]
 }
 
 /** Options of `finishRotation`. */
 export interface FinishRotationOptions extends CallOptions {
   /** Ends the older secret even if clients use it. Default false. */
   readonly force?: boolean | undefined
+  /**
+   * Ends it only if every priest answers, and has watched it for so long without a use. A priest begins to watch at the
+   * rotation, and anew at each start. Default: only connected clients count.
+   */
+  readonly unusedForMs?: number | undefined
 }
 
 /**
@@ -88,13 +119,13 @@ export interface Accounts {
   add(name: string, settings: AccountSettings, options?: CallOptions): Promise<AccountChanged & AccountAccess>
   /**
    * Replaces the settings that are given. Once it resolves, no later call can use a prefix that was taken away.
-   * @returns `isNarrowed` says whether one was
+   * @returns `isNarrowed` says whether one was, and `lost` names them
    */
   set(
     name: string,
     settings: AccountSettings,
     options?: CallOptions,
-  ): Promise<AccountChanged & { readonly isNarrowed: boolean }>
+  ): Promise<AccountChanged & { readonly isNarrowed: boolean; readonly lost: Pick<Account, 'read' | 'write'> }>
   /**
    * Gives an account a second secret. Until the rotation is finished, each call gives the same one.
    * @returns `wasRotating` says that an earlier call has made this secret
@@ -105,12 +136,17 @@ export interface Accounts {
   ): Promise<AccountChanged & AccountAccess & { readonly wasRotating: boolean }>
   /**
    * Ends the older secret. Once it resolves, no later call can use that.
-   * @throws ParliamentError `BAD_REQUEST` if the account has only one, or if a client is connected with the older one
+   * @returns `olderSecretUses` names programs that have used it, and may still have it. With `force` nobody is asked
+   * @throws ParliamentError `BAD_REQUEST` if the account has only one, if a client is connected with the older one, or
+   * if that is not known to have been unused for `unusedForMs`
    */
-  finishRotation(name: string, options?: FinishRotationOptions): Promise<AccountChanged>
+  finishRotation(
+    name: string,
+    options?: FinishRotationOptions,
+  ): Promise<AccountChanged & Pick<ListedAccount, 'olderSecretUses'>>
   /** Removes an account. Once it resolves, no later call can use its secrets. Its keys stay, and its leases run out. */
   remove(name: string, options?: CallOptions): Promise<AccountChanged>
-  /** Tells all accounts, and who is connected with their secrets. */
+  /** Tells all accounts, their quotas, and who uses their secrets. */
   list(options?: CallOptions): Promise<AccountList>
   /** Gives the newest URL and secret of an account again. */
   access(name: string, options?: CallOptions): Promise<AccountAccess>

@@ -1,4 +1,11 @@
-import { type ClientsQuestion, clientListOf, type ListedClient, type PriestClients } from '@paxon/wire'
+import {
+  type ClientsQuestion,
+  clientListOf,
+  type ListedClient,
+  type PriestClients,
+  type PriestStatus,
+  type Rotations,
+} from '@paxon/wire'
 import { Caller } from '../calls/caller.js'
 import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
@@ -9,6 +16,10 @@ export interface Survey {
   readonly clients: readonly ListedClient[]
   readonly answered: readonly string[]
   readonly unanswered: readonly string[]
+  /** By the names of those that have answered. Undefined for one that is too old to tell. */
+  readonly rotations: ReadonlyMap<string, Rotations | undefined>
+  /** As the priest that is furthest ahead knows it. */
+  readonly store: PriestStatus['store']
   /** The priests whose rights file has an entry of this name. */
   entryAt(name: string): string[]
 }
@@ -34,6 +45,8 @@ export async function survey(search: SearchOptions, question: SurveyQuestion): P
   const endsAt = clock.now() + PATIENCE * times.connectMsMax
   const told = new Map<string, PriestClients>()
   const answered = new Set<string>()
+  const rotations = new Map<string, Rotations | undefined>()
+  let furthest: PriestStatus | undefined
   const missing = () => [...priests.keys()].filter((name) => !answered.has(name)).sort()
   const callers = [...new Set([...book.all(), ...(search.learn ? priests.values() : [])])].map(
     (url) => new Caller({ ...search, book: new AddressBook([url]), learn: false, followRestore: false }, 1),
@@ -48,6 +61,8 @@ export async function survey(search: SearchOptions, question: SurveyQuestion): P
       told.set(status.name, clients)
       if (status.applied >= atLeast) {
         answered.add(status.name)
+        rotations.set(status.name, clients.rotations)
+        if (status.applied >= (furthest?.applied ?? 0)) furthest = status
         return missing().length === 0 ? closeAll() : undefined
       }
       await new Promise<void>((resolve) => clock.after(POLL_MS, resolve))
@@ -59,6 +74,8 @@ export async function survey(search: SearchOptions, question: SurveyQuestion): P
     clients: clientListOf([...told].map(([priest, clients]) => ({ priest, ...clients }))).clients,
     answered: [...answered],
     unanswered: missing(),
+    rotations,
+    store: furthest?.store,
     entryAt: (name) => [...told].flatMap(([priest, { entries }]) => (entries?.includes(name) ? priest : [])).sort(),
   }
 }

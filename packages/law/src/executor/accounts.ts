@@ -115,11 +115,24 @@ export class Accounts {
   }
 }
 
+/** The prefixes of each list that were allowed before, and are not any more, or only in part. */
+export function lostPrefixes(before: AccountRights, after: AccountRights): Pick<AccountRights, 'read' | 'write'> {
+  const outside = (prefixes: readonly string[]) => (old: string) => !prefixes.some((prefix) => old.startsWith(prefix))
+  return {
+    read: before.read.filter(outside([...after.read, ...after.write])),
+    write: before.write.filter(outside(after.write)),
+  }
+}
+
 /** Whether some key could be read or written before, and cannot any more. */
 export function narrows(before: AccountRights, after: AccountRights): boolean {
-  const covers = (prefixes: readonly string[]) => (old: string) => prefixes.some((prefix) => old.startsWith(prefix))
-  return !before.write.every(covers(after.write)) || !before.read.every(covers([...after.read, ...after.write]))
+  const { read, write } = lostPrefixes(before, after)
+  return read.length + write.length > 0
 }
+
+/** Whether an account may write some key with this prefix. */
+export const reachesInto = ({ write }: Pick<AccountRights, 'write'>, prefix: string): boolean =>
+  write.some((own) => own.startsWith(prefix) || prefix.startsWith(own))
 
 /** Keys that begin with half of a character do not stand together, so a range could not be checked against it. */
 export const isRightsPrefix = (prefix: unknown): prefix is string =>

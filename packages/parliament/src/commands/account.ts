@@ -1,12 +1,15 @@
 import type { Account, AccountAccess, AccountChanged, AccountList, AccountSettings, Accounts } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { cleanText, ParliamentError, quoted } from '@paxon/wire'
+import { cleanText, ParliamentError, quoted, timeText } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
+import { quotaText } from '../output/status-table.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
-import { wholeNumber } from '../settings/value-parsers.js'
+import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
+
+type ListedAccount = AccountList['accounts'][number]
 
 // A config file sets none of these flags, since it is not meant for one account.
 
@@ -82,7 +85,7 @@ const set = command({
     if (Object.values(wanted).every((given) => given === undefined))
       throw new ParliamentError('USAGE', 'nothing would change: give --read, --write, --rate or --bandwidth')
     const changed = await withAccounts(values, (accounts, signal) => accounts.set(name, wanted, { signal }))
-    const lost = changed.isNarrowed ? ', and has lost its other rights' : ''
+    const lost = changed.isNarrowed ? `, and has lost its right to ${prefixesText(changed.lost)}` : ''
     return printChange(json, changed, `${name} ${rightsText(changed.account)}${lost}`)
   },
 })
@@ -93,16 +96,25 @@ const rotate = command({
   settings: {
     finish: { ...flag('end the older secret, unless a client is connected with it'), isFlagOnly: true },
     force: { ...flag('with --finish: end it even then'), isFlagOnly: true },
+    'unused-for': value<number | null>(
+      'with --finish: end it only if every priest has seen no use of it for so long, such as 1d',
+      daysOrLess,
+      { default: null, isFlagOnly: true },
+    ),
     ...citizenSettings,
   },
   args,
   examples: [
     ['account rotate billing', 'then give the service the new URL'],
     ['account rotate billing --finish', 'once it has that'],
+    ['account rotate billing --finish --unused-for 1d', 'only if no daily job still has the old one'],
   ],
   run: async ({ values, args: { name = '' }, json }) => {
     const { finish, force } = values
     if (force && !finish) throw new ParliamentError('USAGE', '--force ends the older secret: give it with --finish')
+    const unusedForMs = values['unused-for'] ?? undefined
+    if (unusedForMs !== undefined && (force || !finish))
+      throw new ParliamentError('USAGE', '--unused-for is a check of --finish: give it with that, and without --force')
     if (!finish) {
       const rotated = await withAccounts(values, (all, signal) => all.rotate(name, { signal }))
       if (rotated.wasRotating)
@@ -111,7 +123,10 @@ const rotate = command({
         )
       return printUrl(json, rotated)
     }
-    const finished = await withAccounts(values, (all, signal) => all.finishRotation(name, { force, signal }))
+    const finished = await withAccounts(values, (all, signal) =>
+      all.finishRotation(name, { force, unusedForMs, signal }),
+    )
+    if (unusedForMs === undefined) warnOfUses(name, finished.olderSecretUses)
     return printChange(json, finished, `the older secret of ${name} has ended`)
   },
 })
@@ -143,7 +158,7 @@ const url = command({
 
 const list = command({
   usage: 'list',
-  describe: 'show the rights and limits of each account, and who uses which secret; the default',
+  describe: 'show the rights, limits and quotas of each account, and who uses which secret; the default',
   settings: citizenSettings,
   examples: [['account list', 'before you finish a rotation']],
   run: async ({ values, json }) => {
@@ -193,6 +208,16 @@ function warnOfRest({ account, entryAt, unanswered }: AccountChanged): number {
   return EXIT.DONE
 }
 
+/** Restarting a service with the new URL ends a use too, so this cannot be a refusal. */
+function warnOfUses(name: string, uses: ListedAccount['olderSecretUses']): void {
+  if (uses.length === 0) return
+  const more = uses.length - CLIENTS_SHOWN_MAX
+  const named = uses.slice(0, CLIENTS_SHOWN_MAX).map(({ label, agoMs }) => `${label} ${timeText(agoMs)} ago`)
+  printNote(
+    `the older secret was used by ${named.join(', ')}${more > 0 ? ` and ${more} more` : ''}. A program that still has it fails at its next run, until it gets the URL that "${advice('account url', [name])}" prints`,
+  )
+}
+
 function warnOfEntry(name: string, priests: readonly string[]): void {
   if (priests.length > 0)
     printNote(
@@ -207,12 +232,16 @@ function warnOfUnanswered(priests: readonly string[]): void {
     )
 }
 
-function rightsText({ read, write, rate, bandwidth }: Account): string {
+function prefixesText({ read, write }: Pick<Account, 'read' | 'write'>): string {
   const keys = (given: readonly string[]) =>
     given.includes('') ? 'all keys' : given.map((prefix) => JSON.stringify(prefix)).join(', ')
-  const rights = [write.length > 0 && `write ${keys(write)}`, read.length > 0 && `read ${keys(read)}`].filter(Boolean)
+  const rights = [write.length > 0 && `write ${keys(write)}`, read.length > 0 && `read ${keys(read)}`]
+  return rights.filter(Boolean).join(' and ')
+}
+
+function rightsText({ read, write, rate, bandwidth }: Account): string {
   const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
-  return `may ${rights.join(' and ') || 'do nothing'}, ${limits.length === 0 ? 'without a limit' : `with at most ${limits.join(' and ')} a second`}`
+  return `may ${prefixesText({ read, write }) || 'do nothing'}, ${limits.length === 0 ? 'without a limit' : `with at most ${limits.join(' and ')} a second`}`
 }
 
 const bytesText = (bytes: number): string =>
@@ -223,9 +252,13 @@ const bytesText = (bytes: number): string =>
       : counted(bytes, 'byte')
 
 const CLIENTS_SHOWN_MAX = 10
+const USES_SHOWN_MAX = 16
 
-function accountLines(account: AccountList['accounts'][number]): string[] {
-  const { name, isRotating, clients } = account
+const firstLines = (lines: readonly string[], most: number): readonly string[] =>
+  lines.length > most ? [...lines.slice(0, most), `${lines.length - most} more are shown with --json`] : lines
+
+function accountLines(account: ListedAccount): string[] {
+  const { name, isRotating, clients, olderSecretUses, olderSecretUnusedMs, quotas } = account
   // Those that still have to move come first.
   const lines = [...clients]
     .sort((a, b) => Number(b.olderSecret || b.otherMainSecret) - Number(a.olderSecret || a.otherMainSecret))
@@ -233,11 +266,15 @@ function accountLines(account: AccountList['accounts'][number]): string[] {
       const secret = olderSecret ? 'older secret' : isRotating ? 'new secret' : 'connected'
       return `${secret}${otherMainSecret ? ', from another main secret' : ''}: ${label} at ${priests.join(', ')}`
     })
-  const more = lines.length - CLIENTS_SHOWN_MAX
+  const ended = olderSecretUses
+    .filter(({ isConnected }) => !isConnected)
+    .map(({ label, priests, agoMs }) => `older secret, ${timeText(agoMs)} ago: ${label} at ${priests.join(', ')}`)
   const details = [
+    ...quotas.map((quota) => `the quota of ${quotaText(quota)}`),
     ...(isRotating ? [`two secrets work, until "${advice('account rotate', [name], { finish: true })}"`] : []),
-    ...(lines.length === 0 ? ['no client is connected'] : lines.slice(0, CLIENTS_SHOWN_MAX)),
-    ...(more > 0 ? [`${more} more are shown with --json`] : []),
+    ...(olderSecretUnusedMs ? [`no priest has seen the older secret for ${timeText(olderSecretUnusedMs)}`] : []),
+    ...firstLines(ended, USES_SHOWN_MAX),
+    ...(lines.length === 0 ? ['no client is connected'] : firstLines(lines, CLIENTS_SHOWN_MAX)),
   ]
   return [`${name} ${rightsText(account)}`, ...details.map((line) => `  ${line}`)]
 }

@@ -1,5 +1,13 @@
 import { withoutControls } from '@paxon/law'
-import { type ClientList, clientLabel, isBystander, type ListedClient, ParliamentError, sizeText } from '@paxon/wire'
+import {
+  type ClientList,
+  clientLabel,
+  isBystander,
+  type ListedClient,
+  ParliamentError,
+  sizeText,
+  timeText,
+} from '@paxon/wire'
 import { command } from '../define-command.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
@@ -101,10 +109,4 @@ function detailsOf(client: ListedClient): string {
   ]
     .filter(Boolean)
     .join('; ')
-}
-
-function timeText(ms: number): string {
-  const seconds = Math.floor(ms / 1_000)
-  if (seconds < 120) return `${seconds} s`
-  return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
 }

@@ -2,6 +2,7 @@ import { FIRST_LEVEL, withoutControls } from '@paxon/law'
 import { whyText } from '@paxon/synod'
 import {
   changeOf,
+  type fullestPrefixes,
   judgeHealth,
   lawTrouble,
   type Problem,
@@ -196,10 +197,12 @@ export function rightsText(lines: readonly StatusLine[]): string | null {
 
 /** A line for each prefix that has a limit. */
 export const prefixTexts = (lines: readonly StatusLine[]): string[] =>
-  (latestStoreOf(lines)?.prefixes ?? []).map(
-    ({ prefix, usedBytes, limitBytes, usedPercent }) =>
-      `The prefix "${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)}).`,
-  )
+  (latestStoreOf(lines)?.prefixes ?? []).map((quota) => `The prefix ${quotaText(quota)}.`)
+
+type Quota = ReturnType<typeof fullestPrefixes>[number]
+
+export const quotaText = ({ prefix, usedBytes, limitBytes, usedPercent }: Quota): string =>
+  `"${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)})`
 
 const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
 

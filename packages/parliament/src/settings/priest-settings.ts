@@ -98,6 +98,13 @@ export const priestSettings = {
     { ...flag('it is far away or weak, and presides only if no other priest can'), env: 'PARLIAMENT_LAST_RESORT' },
     { option: (lastResort) => ({ lastResort }) },
   ),
+  'team-metrics': row(
+    {
+      ...flag('name each account and quota in /metrics, which needs no secret'),
+      env: 'PARLIAMENT_TEAM_METRICS',
+    },
+    { up: true, option: (teamMetrics) => ({ teamMetrics }) },
+  ),
   'hold-level': row(
     orNull(
       'keep the feature level from rising above this one, so that an upgrade can be taken back',

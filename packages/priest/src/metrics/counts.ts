@@ -1,6 +1,7 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { type Ballot, sameBallot } from '@paxon/synod'
 import { type CitizenRequest, ERROR_CODES, type ErrorCode, isAccountLimit, type ParliamentError } from '@paxon/wire'
+import { TeamCounts } from './team-counts.js'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
 
@@ -34,6 +35,7 @@ export class Counts {
   readonly refused = Object.fromEntries(Object.keys(ERROR_CODES).map((code) => [code, 0])) as Record<ErrorCode, number>
   /** Their writes that were beyond the limit of an account. These are not among `refused`, since they show no load. */
   limited = 0
+  readonly teams = new TeamCounts()
   readonly syncs = new Durations(SYNC_BOUNDS_MS)
   readonly stalls = new Durations(STALL_BOUNDS_MS)
   presidentChanges = 0

@@ -1,6 +1,6 @@
 import type { Durations } from './counts.js'
 
-// The text format of Prometheus. No name, label or help comes from a client or has a character that needs an escape.
+// The text format of Prometheus. No name or help has a character that needs an escape.
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
@@ -22,9 +22,27 @@ export const counter = (name: string, count: number, help: string): Metric =>
 
 /** @param counts by the value of the label */
 export function counterBy(name: string, label: string, counts: Readonly<Record<string, number>>, help: string): Metric {
-  const samples = Object.entries(counts).map(([of, count]) => [`{${label}="${of}"}`, count] as const)
-  return metric(name, 'counter', help, samples)
+  const series = Object.entries(counts).map(([of, count]): Series => [{ [label]: of }, count])
+  return labelled(name, 'counter', series, help)
 }
+
+export type Series = readonly [labels: Readonly<Record<string, string>>, value: number]
+
+/** Texts that differ only in half of a character are the same in UTF-8. The first counts, since a series must be unique. */
+export function labelled(name: string, type: 'counter' | 'gauge', series: readonly Series[], help: string): Metric {
+  const samples = new Map<string, number>()
+  for (const [labels, value] of series) {
+    const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escaped(text)}"`)
+    if (!samples.has(`{${pairs}}`)) samples.set(`{${pairs}}`, value)
+  }
+  return metric(name, type, help, [...samples])
+}
+
+const escaped = (text: string): string =>
+  text
+    .replace(/["\\]/g, '\\$&')
+    .replace(/\n/g, '\\n')
+    .replace(/\p{Cs}/gu, '\ufffd')
 
 export function histogram(name: string, { buckets, sumMs }: Durations, help: string): Metric {
   let total = 0

@@ -1,11 +1,23 @@
+import { reachesInto } from '@paxon/law'
 import type { Clock, HttpAnswer } from '@paxon/messenger'
 import { fullestPrefixes, isChangeWaiting, type PriestStatus } from '@paxon/wire'
 import type { HttpCounts } from '../http-host.js'
 import type { Member } from '../member.js'
 import type { Health } from '../status-and-ready.js'
 import type { Counts } from './counts.js'
-import { CONTENT_TYPE, counter, counterBy, gauge, histogram, type Metric, textOf } from './exposition.js'
+import {
+  CONTENT_TYPE,
+  counter,
+  counterBy,
+  gauge,
+  histogram,
+  labelled,
+  type Metric,
+  type Series,
+  textOf,
+} from './exposition.js'
 import { processMetrics } from './process-metrics.js'
+import type { TeamCount } from './team-counts.js'
 
 export interface MetricsFacts {
   readonly status: PriestStatus
@@ -20,17 +32,19 @@ export interface MetricsFacts {
   readonly certificateEndsAt: number | null
   /** Undefined without a door for HTTP. */
   readonly http: HttpCounts | undefined
+  readonly showsTeams: boolean
 }
 
 /**
  * The metrics of a priest, which docs/reference/METRICS.md lists. Only numbers that are at hand are read: a scrape
  * that asked a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes
- * from a client.
+ * from a client, and accounts and prefixes are named only if the operator wants that.
  */
 export const metricsText = (facts: MetricsFacts): Promise<string> =>
   textOf([
     ...ofParliament(facts),
     ...ofCitizens(facts),
+    ...(facts.showsTeams ? ofTeams(facts) : []),
     ...ofHttp(facts),
     ...ofStorage(facts),
     ...processMetrics(facts.status.rss),
@@ -124,6 +138,33 @@ function ofCitizens({ status, counts, member, citizens, storeRefusals }: Metrics
       fullest && fullest.usedPercent / 100,
       'How near the fullest prefix is to its limit.',
     ),
+  ]
+}
+
+/** Each metric has at most one series for each account, or for each prefix with a limit. */
+function ofTeams({ status, counts, member }: MetricsFacts): Metric[] {
+  const quotas = fullestPrefixes(status.store)
+  const byAccount = (name: string, field: keyof TeamCount, help: string) => {
+    const series = [...counts.teams.byAccount].map(([account, count]): Series => [{ account }, count[field]])
+    return labelled(name, 'counter', series, help)
+  }
+  const byPrefix = (name: string, field: 'usedBytes' | 'limitBytes', help: string) => {
+    const series = quotas.map((quota): Series => [{ prefix: quota.prefix }, quota[field]])
+    return labelled(name, 'gauge', series, help)
+  }
+  const fullest = (member?.lawKeeper.accounts.all ?? []).flatMap((account): Series[] => {
+    const quota = quotas.find(({ prefix }) => reachesInto(account, prefix))
+    return quota === undefined ? [] : [[{ account: account.name, prefix: quota.prefix }, quota.usedPercent / 100]]
+  })
+  return [
+    byAccount('paxon_team_writes_total', 'writes', 'Writes of its clients that have passed.'),
+    byAccount('paxon_team_written_bytes_total', 'writtenBytes', 'The bytes of these writes.'),
+    byAccount('paxon_team_reads_total', 'reads', 'Reads of its clients that were answered.'),
+    byAccount('paxon_team_limited_total', 'limited', 'Tries of writes that the limit of the account has refused.'),
+    byAccount('paxon_team_store_refused_total', 'refused', 'Requests that the store has refused, as for a full quota.'),
+    labelled('paxon_team_quota_used_ratio', 'gauge', fullest, 'How full the fullest quota is that it may write to.'),
+    byPrefix('paxon_quota_used_bytes', 'usedBytes', 'Memory that the keys with this prefix take.'),
+    byPrefix('paxon_quota_limit_bytes', 'limitBytes', 'The memory that they may take.'),
   ]
 }
 

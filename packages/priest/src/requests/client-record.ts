@@ -33,6 +33,9 @@ const REFUSAL_START = utf8('{"refused":')
 /** The law answers the empty question with this refusal, by which clients only check that a majority answers. */
 const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
 
+export const isStoreRefusal = (answer: Uint8Array): boolean =>
+  startsWith(answer, REFUSAL_START) && !startsWith(answer, ANSWER_TO_CHECK)
+
 const NO_COUNTS: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0, writtenBytes: 0, sentBytes: 0 }
 
 /**
@@ -122,7 +125,7 @@ export class ClientRecord {
     this.sent(bytes)
     if (reply.type === 'error') this.refused(reply.code, reply.message)
     else if (reply.type !== 'answer') return
-    else if (startsWith(reply.body, REFUSAL_START) && !startsWith(reply.body, ANSWER_TO_CHECK)) {
+    else if (isStoreRefusal(reply.body)) {
       this.refused('REFUSED_BY_LAW')
       this.keeper.refusedByStore()
     }

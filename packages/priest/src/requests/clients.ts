@@ -12,6 +12,7 @@ import {
   type PriestClients,
   withoutPort,
 } from '@paxon/wire'
+import { OlderSecrets } from '../rights/older-secrets.js'
 import { ClientRecord, type RecordKeeper } from './client-record.js'
 
 /** Recent counts are of the period that runs and of the one before it. */
@@ -46,6 +47,7 @@ export interface ClientsOptions {
 export class Clients implements RecordKeeper {
   /** How many answers were refusals by the store, also to the citizens of the door for HTTP. */
   storeRefusals = 0
+  readonly olderSecrets: OlderSecrets
   private readonly options: ClientsOptions
   /** Each with the connection by which the store knows its watches. */
   private readonly connected = new Map<ClientRecord, object | null>()
@@ -59,6 +61,7 @@ export class Clients implements RecordKeeper {
 
   constructor(options: ClientsOptions) {
     this.options = options
+    this.olderSecrets = new OlderSecrets(options.clock)
     this.recentAt = this.periodAt = options.clock.now()
   }
 
@@ -81,6 +84,7 @@ export class Clients implements RecordKeeper {
 
   left(record: ClientRecord): void {
     if (!this.connected.delete(record)) return
+    this.olderSecrets.left(record)
     this.dropEndedLeases(record)
     this.remember(record)
     if (this.gone.size > LEFT_CLIENTS_MAX) this.forgetLeastBusy()
@@ -141,7 +145,12 @@ export class Clients implements RecordKeeper {
       const leases = asked ? row.leases.filter((lease) => asked.has(lease)) : row.leases.slice(0, CLIENT_SAMPLES_MAX)
       return { ...row, leases, lockCount: locks.length, locks: locks.slice(0, CLIENT_SAMPLES_MAX) }
     })
-    return { clients, recentMs: Math.max(0, Math.floor(now - this.recentAt)), leftOut: all.length - clients.length }
+    return {
+      clients,
+      recentMs: Math.max(0, Math.floor(now - this.recentAt)),
+      leftOut: all.length - clients.length,
+      ...(only !== undefined && team === undefined && { rotations: this.olderSecrets.told(this.connected.keys()) }),
+    }
   }
 
   private report(how: 'refuses' | 'delays'): void {

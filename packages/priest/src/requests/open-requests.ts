@@ -54,6 +54,7 @@ export interface RequestOptions {
   readonly onLawThrew: (error: Error) => void
   /** Requests have waited for long because of load. */
   readonly onDelayed: () => void
+  readonly onReplied: (request: PendingRequest, reply: CitizenReply) => void
   readonly limits: RequestLimits
   /** Whether a sync of the ledger is under way. */
   readonly isSyncing: () => boolean
@@ -184,6 +185,7 @@ export class OpenRequests {
     const { client } = request
     subtract(this.bytesByClient, client, request.bytes)
     if (request.isVital) subtract(this.vitalByClient, client, 1)
+    this.options.onReplied(request, reply)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 

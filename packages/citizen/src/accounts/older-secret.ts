@@ -1,0 +1,52 @@
+import { clientLabel, latestUses, programOf, timeText } from '@paxon/wire'
+import type { AccountUse } from './accounts.js'
+import type { Survey } from './survey.js'
+
+// What the answers of the priests say together about the older secret of an account.
+
+/** The programs that have used it, the latest first. */
+export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
+  const all = [...rotations]
+    .flatMap(([priest, told]) =>
+      (told?.secrets.find((each) => each.account === account)?.uses ?? []).map((use) => ({ ...use, priest })),
+    )
+    .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
+  const priests = new Map<string, Set<string>>()
+  for (const use of all) priests.set(programOf(use), (priests.get(programOf(use)) ?? new Set<string>()).add(use.priest))
+  return latestUses(all).map((use) => ({
+    label: clientLabel({ ...use, release: null, entry: null, connections: 1 }),
+    priests: [...(priests.get(programOf(use)) ?? [])].sort(),
+    isConnected: use.isConnected,
+    agoMs: use.agoMs,
+  }))
+}
+
+/** A reason why the secret is not known to have been unused for longer than `ms`. Null: not for any time. */
+export interface Doubt {
+  readonly ms: number | null
+  readonly why: string
+}
+
+/** The weightiest first. Each priest gives at least one, so the first says for how long the secret is surely unused. */
+export function doubtsAbout(account: string, asked: Survey): Doubt[] {
+  const doubts: Doubt[] = usesOf(account, asked).map(({ label, agoMs }) => ({
+    ms: agoMs,
+    why: `${label} has used it ${timeText(agoMs)} ago`,
+  }))
+  for (const priest of asked.unanswered) doubts.push({ ms: null, why: `${priest} did not answer` })
+  const absent = new Map<string, number>()
+  for (const priest of asked.answered) {
+    const told = asked.rotations.get(priest)
+    const ms = told?.secrets.find((each) => each.account === account)?.watchedMs
+    if (told === undefined) doubts.push({ ms: null, why: `${priest} is too old to remember uses` })
+    else if (ms === undefined) doubts.push({ ms: null, why: `${priest} does not know this rotation` })
+    else doubts.push({ ms, why: `${priest} has watched it for only ${timeText(ms)}, since its start or the rotation` })
+    for (const { name, agoMs } of told?.peers ?? [])
+      if (!asked.answered.includes(name) && !asked.unanswered.includes(name))
+        absent.set(name, Math.min(agoMs, absent.get(name) ?? agoMs))
+  }
+  for (const [priest, ms] of absent)
+    doubts.push({ ms, why: `${priest} cannot be asked, and has still run ${timeText(ms)} ago` })
+  if (asked.answered.length === 0) doubts.push({ ms: null, why: 'no priest has answered' })
+  return doubts.sort((a, b) => (a.ms ?? -1) - (b.ms ?? -1))
+}

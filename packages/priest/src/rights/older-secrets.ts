@@ -1,0 +1,105 @@
+import type { Accounts } from '@paxon/law'
+import type { Clock, ProvedSecret } from '@paxon/messenger'
+import type { Name } from '@paxon/synod'
+import { type ClientIdentity, latestUses, type Rotations, type SecretUse } from '@paxon/wire'
+
+/** For each older secret, so many programs are remembered. */
+const USES_MAX = 16
+const PEERS_MAX = 256
+
+/** A connection, as the list of clients knows it. */
+type User = Pick<ClientIdentity, 'via' | 'name' | 'host' | 'pid' | 'address' | 'entry'> & {
+  readonly secret: ProvedSecret | undefined
+}
+
+type Use = Omit<SecretUse, 'agoMs'> & { readonly at: number }
+
+/** One rotation, as far as this priest has seen it. */
+interface Rotation {
+  /** Of the older secret. A narrowing gives that a higher version, but keeps the salt. */
+  readonly salt: string
+  readonly firstVersion: number
+  /** No use from then on was missed. */
+  since: number
+  /** The latest first. */
+  ended: readonly Use[]
+}
+
+/**
+ * Who has used the older secret of each account at this priest, and for how long it has watched that. A job that
+ * connects only now and then is in no list of connected clients. All of this is lost when the priest ends.
+ */
+export class OlderSecrets {
+  private readonly clock: Clock
+  private byAccount: ReadonlyMap<string, Rotation> = new Map()
+  /** When each other priest was last connected. One that has left the roll has taken its uses with it. */
+  private readonly peers = new Map<Name, number>()
+
+  constructor(clock: Clock) {
+    this.clock = clock
+  }
+
+  follow(accounts: Accounts): void {
+    const rotations = new Map<string, Rotation>()
+    for (const { name, secrets } of accounts.all) {
+      const [older, newer] = secrets
+      if (older === undefined || newer === undefined) continue
+      const known = this.byAccount.get(name)
+      const begun = { salt: older.salt, firstVersion: older.version, since: this.clock.now(), ended: [] }
+      rotations.set(name, known?.salt === older.salt ? known : begun)
+    }
+    this.byAccount = rotations
+  }
+
+  /** A connection uses its secret until it ends, also while it is idle. */
+  left(user: User): void {
+    const rotation = this.rotationOf(user)
+    if (rotation === undefined) return
+    rotation.ended = latestUses([useOf(user, false, this.clock.now()), ...rotation.ended]).slice(0, USES_MAX)
+  }
+
+  met(peer: Name): void {
+    this.peers.delete(peer)
+    this.peers.set(peer, this.clock.now())
+    if (this.peers.size <= PEERS_MAX) return
+    const [name, at] = [...this.peers].reduce((oldest, each) => (each[1] < oldest[1] ? each : oldest))
+    this.peers.delete(name)
+    for (const rotation of this.byAccount.values()) rotation.since = Math.max(rotation.since, at)
+  }
+
+  tick(now: number, isConnected: (peer: Name) => boolean): void {
+    if (this.byAccount.size === 0) return
+    for (const peer of this.peers.keys()) if (isConnected(peer)) this.peers.set(peer, now)
+  }
+
+  told(connected: Iterable<User>): Rotations {
+    const now = this.clock.now()
+    const ago = (at: number) => Math.max(0, Math.floor(now - at))
+    const open = new Map([...this.byAccount.values()].map((rotation) => [rotation, [] as Use[]]))
+    for (const user of connected) {
+      const rotation = this.rotationOf(user)
+      if (rotation !== undefined) open.get(rotation)?.push(useOf(user, true, now))
+    }
+    return {
+      secrets: [...this.byAccount].map(([account, rotation]) => ({
+        account,
+        watchedMs: ago(rotation.since),
+        uses: latestUses([...(open.get(rotation) ?? []), ...rotation.ended])
+          .slice(0, USES_MAX)
+          .map(({ at, ...use }) => ({ ...use, agoMs: ago(at) })),
+      })),
+      peers: [...this.peers].map(([name, at]) => ({ name, agoMs: ago(at) })),
+    }
+  }
+
+  /** The connections of a secret that has ended may close after the next rotation has begun. */
+  private rotationOf({ entry, secret }: User): Rotation | undefined {
+    if (entry === null || !secret?.isOlder || secret.version === undefined) return undefined
+    const rotation = this.byAccount.get(entry)
+    return rotation !== undefined && secret.version >= rotation.firstVersion ? rotation : undefined
+  }
+}
+
+function useOf({ via, name, host, pid, address }: User, isConnected: boolean, at: number): Use {
+  return { via, name, host, pid, address, isConnected, at }
+}
