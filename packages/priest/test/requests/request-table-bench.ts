@@ -120,6 +120,7 @@ export class Bench {
       lawName: 'key-value',
       onLawThrew: () => {},
       onDelayed: () => {
+      onReplied: () => {},
         this.delays += 1
       },
       clock: this.clock,
