@@ -119,8 +119,8 @@ export class Bench {
       watches: this.watches,
       lawName: 'key-value',
       onLawThrew: () => {},
-      onDelayed: () => {
       onReplied: () => {},
+      onDelayed: () => {
         this.delays += 1
       },
       clock: this.clock,
