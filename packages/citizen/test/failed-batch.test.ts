@@ -8,6 +8,9 @@ test.each<[Partial<FailedBatch>, string]>([
   [{ error: new Error() }, 'error, search, same'],
   [{ error: undefined, changes: 1 }, 'error, give up, same'],
   [{ error: new Error(), changes: 1, isTermOver: true }, 'term over, later, fewer changes'],
+  [{ error: new Error(), changes: 1, isThrown: true, mayRetry: true }, 'error, retry, same'],
+  [{ error: new Error(), isThrown: true, mayRetry: true }, 'error, search, same'],
+  [{ error: coded('FORBIDDEN'), changes: 1, mayRetry: true }, 'error, give up, same'],
   [{ error: coded('UNREACHABLE'), changes: 1 }, 'error, later, fewer changes'],
   [{ error: coded('REFUSED_BY_LAW', 'prefix-full') }, 'error, later, fewer changes'],
   [{ error: coded('REFUSED_BY_LAW') }, 'error, search, same'],
@@ -26,6 +29,7 @@ test.each<[Partial<FailedBatch>, string]>([
   const usual = {
     changes: 9,
     isThrown: false,
+    mayRetry: false,
     isTermOver: false,
     timesLate: 1,
     isContended: false,

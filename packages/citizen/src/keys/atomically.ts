@@ -1,6 +1,5 @@
-import { TRANSACTION_SIZE_MAX } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import { type ErrorCode, ParliamentError, quoted } from '@paxon/wire'
+import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
 import { checkFunction } from '../options.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
@@ -24,17 +23,10 @@ export interface AtomicallyOptions extends WriteOptions {
 /** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
-/** So often a function runs again for a key that was read past its transaction. That read may have been another's. */
-const PLAIN_RERUNS_MAX = 4
-
 const ATOMICALLY: TxCall = {
   name: 'atomically',
   ownSteps: 0,
-  onLate(key) {
-    const message = `${quoted(key)} is used after the function of atomically has returned, so its transaction goes without it: await all of its work, as forEach(async …) does not.`
-    warn('PAXON_LATE_WRITE', message)
-    return message
-  },
+  onLate: ({ message }) => warn('PAXON_LATE_WRITE', message),
 }
 
 export type AtomicParts = UpdateParts & { readonly plainReads: PlainReads }
@@ -59,7 +51,6 @@ class AtomicCall {
   readonly #budget: TimeBudget
   readonly #fence: Fence
   #turn: Turn | undefined
-  #plainReruns = 0
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
@@ -72,12 +63,8 @@ class AtomicCall {
   async run<T>(work: (tx: Attempt) => T | Promise<T>): Promise<Ending<T>> {
     try {
       for (;;) {
-        const { attempt, ending, plain } = await this.#attempt(work)
+        const { attempt, ending } = await this.#attempt(work)
         const { reads, writes } = attempt
-        if ('result' in ending && plain.size > 0 && !(await this.#adopt(attempt, plain))) {
-          await this.#prepareRetry(reads)
-          continue
-        }
         if ('result' in ending && this.#turn === undefined) {
           // Calls that only read the same key do not collide, so they do not wait for each other.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
@@ -106,31 +93,15 @@ class AtomicCall {
     const endReads = this.#parts.plainReads.begin()
     try {
       const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
-      return { attempt, ending, plain: endReads([...attempt.writes.keys()].filter((key) => !attempt.reads.has(key))) }
+      endReads((key) => attempt.writes.has(key) && !attempt.reads.has(key))
+      return { attempt, ending }
     } catch (error) {
-      endReads([])
+      endReads(() => false)
       attempt.end(error)
       // A read has the same deadline. If the function waits for one, its error tells the cause.
       await Promise.all(underWay)
       throw error
     }
-  }
-
-  /** Lets keys that were read past the transaction count as its reads. @returns false if the function must run again */
-  async #adopt(attempt: Attempt, versions: ReadonlyMap<string, number | null>): Promise<boolean> {
-    const states = await this.#read(versions.keys())
-    const changed = [...states].find(([key, { version }]) => version !== versions.get(key))
-    const hasRoom = attempt.size + states.size <= TRANSACTION_SIZE_MAX
-    if (hasRoom && (changed === undefined || this.#plainReruns++ < PLAIN_RERUNS_MAX)) {
-      for (const [key, state] of states) attempt.alsoRead(key, state)
-      return changed === undefined
-    }
-    const [key = ''] = changed === undefined ? states.keys() : [changed[0]]
-    warn(
-      'PAXON_UNCHECKED_READ',
-      `atomically writes ${quoted(key)}, which was read with citizen.get while its function ran. If that function has read it, use tx.get, or it may overwrite the changes of others.`,
-    )
-    return true
   }
 
   /** Writes what the function wants. @returns how the call ends; null if a condition does not hold */
@@ -205,15 +176,11 @@ class AtomicCall {
     this.#known = new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
   }
 
-  async #readAnew(reads: States): Promise<void> {
-    this.#known = await this.#read(reads.keys())
-    for (const [key, state] of this.#known) this.#turn?.saw(key, state)
-  }
-
   /** The reads travel together, so they are mostly answered as of one decree. */
-  async #read(keys: Iterable<string>): Promise<States> {
+  async #readAnew(reads: States): Promise<void> {
     const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
-    return new Map(await Promise.all([...keys].map(read)))
+    this.#known = new Map(await Promise.all([...reads.keys()].map(read)))
+    for (const [key, state] of this.#known) this.#turn?.saw(key, state)
   }
 }
 

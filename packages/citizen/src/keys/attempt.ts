@@ -29,11 +29,10 @@ export interface TxCall {
   readonly name: string
   /** How many of the reads and writes are not the program's. */
   readonly ownSteps: number
-  /**
-   * Hears of the first key that is used after the function has returned, since the program may catch that error.
-   * @returns the message of that error, which may also be the last thing that the program prints
-   */
-  onLate(key: string): string
+  /** What the function was called for, if that may be more than one thing: ` for decree 7`. */
+  readonly work?: string
+  /** Hears of the first key that is used after the function has returned, since the program may catch that error. */
+  onLate(error: ParliamentError): void
 }
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
@@ -53,9 +52,8 @@ export class Attempt implements Tx {
   /** The error of the first put of what is no string. */
   wrongValue: unknown = null
   #isOver = false
-  /** The function has returned in time. */
-  #hasReturned = false
-  #lateText: string | null = null
+  /** The function has returned in time, so its transaction may pass, and nobody has heard of a late use yet. */
+  #reportsLateUse = false
   /** Why the transaction has ended before its function. */
   #cutShortBy: unknown
 
@@ -85,7 +83,7 @@ export class Attempt implements Tx {
     try {
       const result = await work(this)
       if (Array.isArray(result)) await allOf(result)
-      this.#hasReturned = !this.#isOver
+      this.#reportsLateUse = !this.#isOver
       this.end()
       if (this.#failure !== null) return this.#failure
       for (const key of this.#asked.keys())
@@ -126,12 +124,6 @@ export class Attempt implements Tx {
   delete(key: string): void {
     this.#admit(key, this.writes)
     this.writes.set(key, null)
-  }
-
-  /** Adds a key to the reads after the function has ended. */
-  alsoRead(key: string, state: KeyState): void {
-    this.#size += 1
-    this.reads.set(key, state)
   }
 
   /** `get` for typed values. */
@@ -186,19 +178,7 @@ export class Attempt implements Tx {
   /** Checks that the transaction is open, and has room for the key among its reads or its writes. */
   #admit(key: string, among: ReadonlyMap<string, unknown>): void {
     checkText('key', key)
-    const cause = this.#cutShortBy
-    if (cause instanceof Error) {
-      const message = `${quoted(key)} comes too late, since its transaction has ended and writes nothing: ${cause.message}`
-      throw new ParliamentError('BAD_REQUEST', message, 'none', { cause })
-    }
-    if (this.#hasReturned) {
-      this.#lateText ??= this.#call.onLate(key)
-      throw badRequest(this.#lateText)
-    }
-    if (this.#isOver)
-      throw badRequest(
-        `${quoted(key)} is used after the function of ${this.#call.name} has ended, so its transaction goes without it, and is not repeated for that: await all of its work.`,
-      )
+    if (this.#isOver) throw this.#usedLate(key)
     if (among.has(key)) return
     if (this.#size === TRANSACTION_SIZE_MAX) {
       const message = `With ${quoted(key)}, ${this.#call.name} has more than ${TRANSACTION_SIZE_MAX - this.#call.ownSteps} reads and writes: divide the work.`
@@ -206,6 +186,21 @@ export class Attempt implements Tx {
       throw this.#excess
     }
     this.#size += 1
+  }
+
+  #usedLate(key: string): ParliamentError {
+    const [cause, { name, work = '' }] = [this.#cutShortBy, this.#call]
+    if (cause instanceof Error) {
+      const message = `${quoted(key)} comes too late, since its transaction has ended and writes nothing: ${cause.message}`
+      return new ParliamentError('BAD_REQUEST', message, 'none', { cause, reason: 'late-use' })
+    }
+    const error = badRequest(
+      `${quoted(key)} is used after the function of ${name} has ended${work}, so its transaction goes without it, and is not repeated for that. Either the function does not await all of its work, as with forEach(async …), or a timeout has left some of it running.`,
+      'late-use',
+    )
+    if (this.#reportsLateUse) this.#call.onLate(error)
+    this.#reportsLateUse = false
+    return error
   }
 
   /** The error of the whole transaction would only name the place of the step. */

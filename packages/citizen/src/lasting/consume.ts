@@ -31,6 +31,11 @@ export interface ConsumeOptions extends LeadOptions {
    * slow. Default 4,096.
    */
   readonly maxBatch?: number | undefined
+  /**
+   * If `handle` throws at a single change, it gets that change again for so many ms before the call rejects, with pauses
+   * that grow to 3 s. The lock is kept, and `onError` hears of each try. `Infinity` is allowed. Default 0.
+   */
+  readonly retryMs?: number | undefined
 }
 
 /** What `consume` returns. It settles when the call ends. */
@@ -106,20 +111,22 @@ async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<v
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE, CLOSED */
 function orderFrom(parts: Parts, name: string, what: Watched, handle: Handle, options: ConsumeOptions): Order {
-  checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: 'rare' })
-  const { onGap, onError, value, maxBatch = Number.POSITIVE_INFINITY } = options
+  checkLasting(parts, 'consume', options, { onGap: true, value: true, maxBatch: 'rare', retryMs: 'rare' })
+  const { onGap, onError, value, maxBatch = Number.POSITIVE_INFINITY, retryMs = 0 } = options
   const { ttlMs } = wishFrom(parts.calls.times(), name, { ttlMs: options.ttlMs, value })
   const topic = topicFrom(what)
   checkFunction('handle', handle)
   if (onGap !== undefined) checkFunction('onGap', onGap)
   if (!(typeof maxBatch === 'number' && maxBatch >= 1 && maxBatch === Math.floor(maxBatch)))
     throw badRequest(`maxBatch is ${nameValue(maxBatch)}, and must be a whole number from 1 on.`)
+  if (!(typeof retryMs === 'number' && retryMs >= 0))
+    throw badRequest(`retryMs is ${nameValue(retryMs)}, and must be a number of ms from 0 on, or Infinity.`)
   if (isWithin(topic, name))
     throw badRequest(`The consumer ${quoted(name)} would consume its own cursor: give it a name outside of those keys.`)
   const mostMs = Math.min(ttlMs, parts.calls.deadlineMs(options.deadlineMs))
   const batchMs = Math.min(BATCH_TIME.ms, BATCH_TIME.part * mostMs)
   const listener = listenerOf(parts, `The consumer ${quoted(name)}`, options)
-  return { name, topic, handle, onGap, onError, listener, maxBatch, batchMs }
+  return { name, topic, handle, onGap, onError, listener, maxBatch, retryMs, batchMs }
 }
 
 async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions, onReady: () => void): Promise<void> {
@@ -158,7 +165,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   await claim
   forget()
   detach()
-  job.conclude()
+  if (job.failure !== null) throw job.failure.error
 }
 
 /** A majority has confirmed the read, so a consumer without a cursor can begin at its decree. */

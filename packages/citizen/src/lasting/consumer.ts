@@ -4,6 +4,7 @@ import {
   badRequest,
   commandLine,
   cursorOf,
+  type ErrorReason,
   nameValue,
   ParliamentError,
   placeOf,
@@ -15,6 +16,7 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Attempt } from '../keys/attempt.js'
 import { get } from '../keys/get-and-delete.js'
 import type { Entry } from '../keys/list.js'
+import { retryPauseMs } from '../retry-backoff.js'
 import { allOf, pause } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { Backlog, type Batch, type Progress, progressIn, textOfProgress } from './backlog.js'
@@ -22,7 +24,7 @@ import type { Load } from './batch-size.js'
 import { CursorTransaction, type Term } from './cursor-transaction.js'
 import { type Verdict, verdictOn } from './failed-batch.js'
 import { gapError } from './gap.js'
-import type { Job, Run } from './job.js'
+import type { Job } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
 /**
@@ -34,6 +36,7 @@ const PIECES = 32
 const QUIET = { decrees: 1_000, bytes: 1024 * 1024, ms: 3_600_000 }
 
 type Change = WatchEvent & { readonly kind: 'change' }
+type Cause = { readonly cause: unknown; readonly reason?: ErrorReason | undefined }
 
 /** Consumes from the stored cursor on, until the lock is lost or something fails. */
 export class Consumer {
@@ -121,20 +124,27 @@ export class Consumer {
     const { clock } = parts
     // The first repetition after a conflict comes at once.
     if (this.#conflict !== null && failures > 1)
-      await pause(clock, lastingPauseMs(failures - 2, parts.chance()), limits.signal)
+      await pause(clock, retryPauseMs(failures - 2, parts.chance()), limits.signal)
+    if (job.thrown?.cursor !== this.#stored.text) job.thrown = null
+    if (job.thrown !== null) {
+      const leftMs = Math.max(0, job.thrown.since + order.retryMs - clock.now())
+      await pause(clock, Math.min(leftMs, lastingPauseMs(job.thrown.times - 1, parts.chance())), limits.signal)
+    }
     const most = Math.min(
-      order.maxBatch,
+      job.thrown === null ? order.maxBatch : 1,
       this.#suspects?.piece ?? Number.POSITIVE_INFINITY,
       this.#suspects?.left ?? order.maxBatch,
     )
     const batch = backlog.batch(first, job.size.room(most))
     const { changes, progress } = batch
-    const lastDecree = changes.at(-1)?.version ?? first.decree
-    const run: Run = { number: ++job.runs, cursor: this.#stored.text, firstDecree: first.decree, lastDecree }
+    const [from, to = from] = [first.decree, changes.at(-1)?.version]
     const text = textOfProgress(progress)
-    const transaction = new CursorTransaction(this.#term, text, (key) => job.strayed(order.name, run, key))
+    const transaction = new CursorTransaction(
+      this.#term,
+      text,
+      from < to ? `decrees ${from} to ${to}` : `decree ${from}`,
+    )
     const { tx } = transaction
-    const earlier = job.committed
     let load = null as Load | null
     const handler = async () => {
       const begunAt = clock.now()
@@ -155,7 +165,6 @@ export class Consumer {
     try {
       await transaction.begin(this.#stored.text, this.#conflict?.keys)
       await transaction.run(handler, changes.length === 1)
-      job.committed = run
       await transaction.commit(changes.length > 1)
       this.#note(text, progress)
       backlog.drop(batch.events, progress.count)
@@ -164,7 +173,6 @@ export class Consumer {
       if (load === null) throw error
       this.#failed(first, batch, load, error, transaction)
     } finally {
-      if (!transaction.mayHavePassed) job.committed = earlier
       transaction.close()
       job.workEnded(this.#stored.text === text)
     }
@@ -173,11 +181,13 @@ export class Consumer {
   #passed(first: Change, batch: Batch, load: Load, caught: unknown): void {
     const { changes } = batch
     this.#job.size.passed(changes, load)
-    this.#conflict = null
+    this.#conflict = this.#job.thrown = null
     if (this.#suspects !== null) this.#suspects.left -= changes.length
     if (this.#suspects?.left === 0) this.#suspects = null
     if (caught !== null)
-      this.#tell(`has committed ${nameOf(first, batch)} without a write whose error its function has caught`, caught)
+      this.#tell(`has committed ${nameOf(first, batch)} without a write whose error its function has caught`, {
+        cause: caught,
+      })
   }
 
   /** Carries out the verdict on a batch, and tells the program. @throws what makes the loop of retries go on */
@@ -188,12 +198,14 @@ export class Consumer {
     const [now, cursor] = [parts.clock.now(), this.#stored.text]
     const since = this.#conflict?.since ?? now
     const timesLate = 1 + (job.late?.cursor === cursor ? job.late.attempts : 0)
+    const thrown = { cursor, since: job.thrown?.since ?? now, times: 1 + (job.thrown?.times ?? 0) }
     const { why, next, size } = verdictOn({
       error,
       isThrown,
       changes: changes.length,
       isTermOver: limits.signal.aborted,
       timesLate,
+      mayRetry: now - thrown.since < order.retryMs,
       isContended: now - since >= parts.calls.deadlineMs(limits.deadlineMs),
       followsRestore: parts.search.followRestore,
     })
@@ -201,10 +213,16 @@ export class Consumer {
     if (why === 'late' && changes.length === 1) job.late = { cursor, attempts: timesLate }
     this.#conflict = why === 'conflict' ? { keys: changed, since } : null
     if (why === 'conflict') term.failures += 1
-    if (next === 'give up') return this.#giveUp(first, batch, error)
+    const cause = { cause: error, reason: isThrown ? 'function-threw' : undefined } as const
+    if (next === 'give up') return this.#giveUp(first, batch, cause)
+    if (next === 'retry') {
+      job.thrown = thrown
+      const message = `It has failed at ${nameOf(first, batch)}, and tries again: ${showInvisible(textOf(error))}`
+      return report({ onError: order.listener }, new ParliamentError('BAD_REQUEST', message, 'none', cause))
+    }
     if (next === 'search') {
       this.#suspects = { piece: Math.ceil(changes.length / PIECES), left: changes.length }
-      return this.#tell(`has failed at ${nameOf(first, batch)}, and handles them again in smaller ones`, error)
+      return this.#tell(`has failed at ${nameOf(first, batch)}, and handles them again in smaller ones`, cause)
     }
     if (why === 'term over') return this.#reportStop(first, batch)
     const reason = repeatError(why, first, batch, error as ParliamentError)
@@ -216,14 +234,14 @@ export class Consumer {
   #reportStop(first: Change, batch: Batch): void {
     const { order, lock } = this.#term
     const { code } = lock.signal.reason
-    if (code === 'LEASE_ENDED' || this.#job.isFailing) return
+    if (code === 'LEASE_ENDED' || this.#job.failure !== null) return
     const advice = this.#job.isEnding ? '' : ' To finish a batch first, stop it with end().'
     const message = `The consumer ${quoted(order.name)} was stopped before it had committed ${nameOf(first, batch)}, which may be handled again.${advice}`
     report(order, new ParliamentError(code, message, 'unknown'))
   }
 
   /** Names the one change of a batch, and ends the call with its error. */
-  #giveUp(first: Change, batch: Batch, error: unknown): void {
+  #giveUp(first: Change, batch: Batch, cause: Cause): void {
     const { name } = this.#term.order
     const line = commandLine(`decree cas --if ${shellWord(this.#stored.text ?? '')}`, [
       name,
@@ -231,17 +249,17 @@ export class Consumer {
     ])
     this.#tell(
       `stops at ${nameOf(first, batch)}`,
-      error,
-      `\nIf that trouble passes, start the consumer again. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: ${line}`,
+      cause,
+      `\nIf that trouble passes, start the consumer again; the option retryMs waits for that. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: ${line}`,
     )
-    this.#job.giveUp(error)
+    this.#job.giveUp(cause.cause)
   }
 
-  #tell(what: string, cause: unknown, advice = ''): void {
+  #tell(what: string, cause: Cause, advice = ''): void {
     const { order } = this.#term
-    const message = `The consumer ${quoted(order.name)} ${what}: ${showInvisible(textOf(cause))}${advice}`
+    const message = `The consumer ${quoted(order.name)} ${what}: ${showInvisible(textOf(cause.cause))}${advice}`
     if (order.onError === undefined) warn('PAXON_BAD_CHANGE', message)
-    else report(order, new ParliamentError('BAD_REQUEST', message, 'none', { cause }))
+    else report(order, new ParliamentError('BAD_REQUEST', message, 'none', cause))
   }
 
   #note(text: string, { cursor }: Progress): void {
@@ -300,5 +318,5 @@ function repeatError(why: Verdict['why'], first: Change, batch: Batch, cause: Pa
     return new ParliamentError(cause.code, message, cause.outcome, { cause })
   }
   const message = `A batch of ${length} changes was too ${why === 'late' ? 'slow for its deadline' : 'large for a transaction'}, so they are handled again in smaller ones. A lower maxBatch avoids that, unless one change alone is the cause.`
-  return new ParliamentError('TOO_LARGE', message, 'none', { cause })
+  return new ParliamentError('TOO_LARGE', message, 'none', { cause, reason: cause.reason })
 }

@@ -1,4 +1,5 @@
 import { attachedBytes } from '@paxon/law'
+import { warn } from '@paxon/messenger'
 import { badRequest, mayHeal, ParliamentError, quoted } from '@paxon/wire'
 import { limitsOfErrors } from '../calls/law-calls.js'
 import { onAbort } from '../calls/sending-and-retries.js'
@@ -37,8 +38,6 @@ export interface Term {
  */
 export class CursorTransaction {
   readonly tx: Attempt
-  /** Whether a commit has passed, or was sent and got no answer. */
-  mayHavePassed = false
   /** The keys that others have changed since they were read. */
   changed: readonly string[] = []
   /** Whether the handler's own error has ended it. That may also be the error of a call within the handler. */
@@ -47,14 +46,21 @@ export class CursorTransaction {
   readonly #cursor: string
   readonly #parliament: AbortSignal
   #leaveTurn = () => {}
+  /** Whether a commit was sent and got no answer. */
+  #mayHavePassed = false
 
-  /** @param onLate hears if the handler uses `tx` after it has returned */
-  constructor(term: Term, cursor: string, onLate: (key: string) => string = () => '') {
-    const { parts, limits } = term
+  /** @param decrees those of the changes that the handler gets: `decrees 5 to 7` */
+  constructor(term: Term, cursor: string, decrees = '') {
+    const { parts, order, limits } = term
     this.#term = term
     this.#cursor = cursor
     this.#parliament = parts.calls.parliamentSignal()
-    this.tx = new Attempt((key) => readState(parts, key, limits), 1, { name: 'consume', ownSteps: OWN_STEPS, onLate })
+    this.tx = new Attempt((key) => readState(parts, key, limits), 1, {
+      name: 'consume',
+      ownSteps: OWN_STEPS,
+      work: ` for ${decrees} in the consumer ${quoted(order.name)}`,
+      onLate: (error) => (order.onError ? report(order, error) : warn('PAXON_LATE_WRITE', error.message)),
+    })
   }
 
   /**
@@ -172,10 +178,9 @@ export class CursorTransaction {
     const then = [...writes].map(([key, put]) => put ?? { delete: key })
     const request = { if: [...conditions, { held: lock.name, token: lock.token }], then }
     const { ok } = await transact(parts.calls, request, limits).catch((error: ParliamentError) => {
-      this.mayHavePassed ||= error.outcome === 'unknown'
+      this.#mayHavePassed ||= error.outcome === 'unknown'
       throw error
     })
-    this.mayHavePassed ||= ok
     if (ok) return null
     const [{ decree, holders }, now] = await Promise.all([lockStatus(parts.calls, lock.name, limits), this.#readAnew()])
     if (!holders.some(({ token }) => token === lock.token)) {
@@ -184,7 +189,7 @@ export class CursorTransaction {
       // The cursor tells nothing now, since the next holder may have committed the same batch.
       return lockLostError(lock)
     }
-    if (this.mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
+    if (this.#mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 

@@ -13,6 +13,8 @@ export interface FailedBatch {
   readonly isTermOver: boolean
   /** How often the same change has taken too long, with this time. */
   readonly timesLate: number
+  /** `retryMs` is not over yet for this change. */
+  readonly mayRetry: boolean
   /** Conflicts have followed each other for a whole deadline. */
   readonly isContended: boolean
   readonly followsRestore: boolean
@@ -23,10 +25,11 @@ export interface Verdict {
   readonly why: 'late' | 'term over' | 'too large' | 'conflict' | 'error'
   /**
    * - `again`: at once, in this term
+   * - `retry`: this change alone, after a pause, in this term
    * - `search`: in pieces, to find the change that is the cause
    * - `later`: from the stored cursor, after a pause or in another term
    */
-  readonly next: 'again' | 'search' | 'later' | 'give up'
+  readonly next: 'again' | 'retry' | 'search' | 'later' | 'give up'
   /** `fewer decrees` leaves each decree whole. */
   readonly size: 'same' | 'fewer decrees' | 'fewer changes'
 }
@@ -52,5 +55,7 @@ export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
     return { why: 'conflict', next: 'again', size: facts.isContended ? 'fewer changes' : 'fewer decrees' }
   if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
     return { why: 'error', next: 'later', size: 'fewer changes' }
-  return { why: 'error', next: isSingle ? 'give up' : 'search', size: 'same' }
+  if (!isSingle) return { why: 'error', next: 'search', size: 'same' }
+  // A handler that has returned has had its effects, which each further try would have again.
+  return { why: 'error', next: facts.isThrown && facts.mayRetry ? 'retry' : 'give up', size: 'same' }
 }

@@ -66,6 +66,20 @@ describe('the commit is repeated, and not the handler,', () => {
   })
 })
 
+test('a commit that has passed unanswered is known as its own after a later try has certainly failed', async () => {
+  const { island, ada, consume, send, mails, errors, onError, comesTo } = await withMailer(2)
+  const handle: Handle = async (changes, tx) => {
+    await send(0)(changes, tx)
+    if (mails.length === 1) island.hub.cut('alpha', 'ada')
+  }
+  void consume(handle, { deadlineMs: 1_000, ttlMs: 60_000, maxBatch: 1, onError }, ada)
+  await island.until(() => errors.some(({ outcome }) => outcome === 'none'), 20_000)
+  expect(errors[0]?.outcome).toBe('unknown')
+  island.hub.mend('alpha', 'ada')
+  await comesTo('count', '2')
+  expect(errors.filter(({ message }) => !message.includes('waits for its commit'))).toEqual([])
+})
+
 describe('the handler runs again, and onError hears why,', () => {
   test('after a conflict', async () => {
     const { bob, consume, errors, onError, comesTo } = await withMailer(1)
@@ -377,34 +391,57 @@ describe('a use of tx after the function has returned', () => {
     ['put', (tx) => tx.put('invoice', '')],
     ['delete', (tx) => tx.delete('invoice')],
     ['get', (tx) => tx.get('invoice')],
-  ])('ends the consumer, which names the decrees and the way back: %s', async (_, use) => {
-    const { bob, soon, consume, pause, read, comesTo } = await withMailer(3)
-    const [from, to] = await soon(Promise.all([bob.get('o/0'), bob.get('o/2')]))
-    const error = await soon(consume((_, tx) => late(() => pause(300), use)(tx)).catch((error) => error))
-    expect(error).toMatchObject({ code: 'BAD_REQUEST' })
-    expect(error.message).toMatch(new RegExp(`"invoice".* decrees ${from.version} to ${to.version} `))
-    await soon(bob.put('c', `${/parliament put c (\S+)$/.exec(error.message)?.[1]}`))
-    expect(await read('count')).toBeNull()
-    void consume(count)
-    await comesTo('count', '3')
+  ])('throws, and onError hears once of the key and the decrees: %s', async (_, use) => {
+    const { island, bob, soon, consume, pause, errors, onError, read } = await withMailer(1)
+    const thrown: unknown[] = []
+    const handle: Handle = async (changes, tx) => {
+      await count(changes, tx)
+      for (const ms of [300, 400])
+        pause(ms)
+          .then(() => use(tx))
+          .catch((error) => thrown.push(error))
+    }
+    void consume(handle, { onError })
+    await island.pass(1_000)
+    const { decree } = await soon(bob.transact(inOneDecree(orders(2))))
+    await island.pass(1_000)
+    const late = { code: 'BAD_REQUEST', reason: 'late-use' }
+    expect([await read('count'), await read('invoice')]).toEqual(['3', null])
+    expect([errors, thrown]).toMatchObject([Array(2).fill(late), Array(4).fill(late)])
+    expect(errors[1]?.message).toMatch(new RegExp(`"invoice".* decree ${decree}\\b.*forEach.*timeout`))
   })
 
-  test('drops a commit that is not sent yet', async () => {
-    const { bob, soon, consume, pause, onError, read } = await withMailer(1)
+  test('names the first and the last decree of a batch', async () => {
+    const { island, bob, soon, consume, pause, errors, onError } = await withMailer(3)
+    const [from, to] = await soon(Promise.all([bob.get('o/1'), bob.get('o/2')]))
+    const work = late(
+      () => pause(300),
+      (tx) => tx.put('invoice', ''),
+    )
+    void consume((_, tx) => work(tx), { onError })
+    await island.pass(1_000)
+    expect(errors.at(-1)?.message).toContain(`decrees ${from.version} to ${to.version}`)
+  })
+
+  test('keeps a commit that is not sent yet', async () => {
+    const { island, bob, soon, consume, pause, onError, comesTo } = await withMailer(1)
     await soon(bob.limitPrefix('sent/', 65_536))
-    const cursor = await read('c')
-    const handle: Handle = (_, tx) => {
+    const handle = jest.fn<void, Parameters<Handle>>((_, tx) => {
       tx.put('sent/1', 'x'.repeat(70_000))
+      tx.put('count', '1')
       late(
         () => pause(300),
         () => tx.put('invoice', ''),
       )(tx)
-    }
-    await expect(soon(consume(handle, { onError }))).rejects.toThrow('Nothing of that batch')
-    expect(await read('c')).toBe(cursor)
+    })
+    void consume(handle, { onError })
+    await island.pass(1_000)
+    await soon(bob.limitPrefix('sent/', null))
+    await comesTo('count', '1')
+    expect(handle).toHaveBeenCalledTimes(1)
   })
 
-  test('warns once the consumer has ended, and in atomically', async () => {
+  test('warns without onError, also once the consumer has ended, and in atomically', async () => {
     const { island, ada, soon, consume, pause } = await withMailer(1)
     const work = late(
       () => pause(1_000),
@@ -416,7 +453,7 @@ describe('a use of tx after the function has returned', () => {
     await island.pass(1_000)
     expect(expectWarnings('PAXON_LATE_WRITE', 'PAXON_LATE_WRITE')).toEqual([
       expect.stringContaining('decree 5'),
-      expect.stringContaining('atomically'),
+      expect.stringMatching(/atomically.*forEach.*timeout/),
     ])
   })
 

@@ -38,6 +38,25 @@ test('the recipes elect, list and consume', async () => {
   ])
 })
 
+test('the outbox outlasts an outage of its mail server, and sets aside a mail that is refused', async () => {
+  const { island, ada, bob, soon, read } = await twoPrograms()
+  const [stop, sent, upAt] = [new AbortController(), [] as string[], island.clock.now() + 60_000]
+  const send = async (mail: string) => {
+    if (island.clock.now() < upAt) throw new Error('connect ECONNREFUSED')
+    if (mail === 'to nobody') throw Object.assign(new Error('no such user'), { responseCode: 550 })
+    sent.push(mail)
+  }
+  const names = { shutdown: stop.signal, console: { error() {} }, send }
+  const running = [ada, bob].map((citizen) => run(recipe('An outbox'), { ...names, citizen }))
+  await island.pass(200)
+  for (const [at, mail] of ['first', 'to nobody', 'last'].entries())
+    await soon(ada.put(`outbox/${at}`, mail, { ttlMs: 10_000 }))
+  await island.pass(65_000)
+  stop.abort()
+  await soon(Promise.all(running))
+  expect([sent, await read('refused/outbox/1')]).toEqual([['first', 'last'], 'to nobody'])
+})
+
 test('each call in the table for those who move in does its job', async () => {
   const { ada, soon } = await twoPrograms()
   const names = {
