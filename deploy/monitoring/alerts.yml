@@ -1,12 +1,18 @@
 # Alert rules for Prometheus. docs/reference/METRICS.md says what each alert means, and `runbook` where its steps
 # are.
-# A parliament is all priests with the same `job` and `namespace`. The name of the job has `paxon` in it.
+# A parliament is all priests with the same `job` and `namespace`. A priest is known by its metrics of the last
+# day, so other programs may share its job. If the job's name has `paxon` in it, each target counts as a priest.
 groups:
   - name: paxon
     rules:
       - alert: PaxonNoPresident
         # A pod without an address is no target, so `up` ends when all priests are evicted.
-        expr: group by (job, namespace) (last_over_time(up{job=~".*paxon.*"}[1d])) unless on (job, namespace) paxon_presides == 1
+        # A job that has only learners has no president.
+        expr: >-
+          group by (job, namespace) (
+            last_over_time(up{job=~".*paxon.*"}[1d])
+            or (last_over_time(paxon_presides[1d]) unless last_over_time(paxon_has_seat[1d]) == 0)
+          ) unless on (job, namespace) paxon_presides == 1
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -20,7 +26,9 @@ groups:
           summary: "The president of {{ $labels.job }} misses {{ $value }} of its seats."
           runbook: docs/operations/RUNBOOK.md#a-priest-is-down
       - alert: PaxonPriestDown
-        expr: up{job=~".*paxon.*"} == 0 unless on (job, namespace, instance) last_over_time(paxon_has_seat[1d]) == 0
+        expr: >-
+          (up{job=~".*paxon.*"} == 0 or (up == 0 and on (job, namespace, instance) last_over_time(paxon_presides[1d])))
+          unless on (job, namespace, instance) last_over_time(paxon_has_seat[1d]) == 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -86,6 +94,22 @@ groups:
         annotations:
           summary: "A prefix of {{ $labels.job }} has reached {{ $value | humanizePercentage }} of its limit."
           runbook: docs/operations/RUNBOOK.md#a-full-prefix
+      # The next two need priests with --team-metrics.
+      - alert: PaxonTeamPrefixNearlyFull
+        expr: max by (job, namespace, account, prefix) (paxon_team_quota_used_ratio) >= 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The prefix {{ printf "%q" $labels.prefix }} of the account {{ $labels.account }} has reached {{ $value | humanizePercentage }} of its quota.'
+          runbook: docs/operations/RUNBOOK.md#a-full-prefix
+      - alert: PaxonTeamLimited
+        expr: >-
+          sum by (job, namespace, account) (rate(paxon_team_limited_total[1m]) or irate(paxon_team_limited_total[5m])) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The account {{ $labels.account }} of {{ $labels.job }} has been slowed by its limit for 10 minutes."
+          runbook: docs/operations/RUNBOOK.md#a-team-is-limited
       - alert: PaxonLawSilent
         expr: paxon_law_answers == 0
         for: 2m

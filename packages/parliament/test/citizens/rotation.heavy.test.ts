@@ -145,6 +145,15 @@ test('a change of the rights names the prefixes that it takes away', async () =>
   expect(await done(admin.accounts.set('shop', { write: [''] }))).toMatchObject({ lost: { write: [], read: [] } })
 })
 
+test('a narrowing also ends a lock that shares its lease with one that is taken away', async () => {
+  const shop = island.as('', island.follower, { secret: fresh.secret })
+  const kept = await done(shop.acquire('shop/lock', { ttlMs: 1_000 }))
+  await done(shop.acquire('jobs/lock', { ttlMs: 1_000 }))
+  await done(admin.accounts.set('shop', { write: ['shop/'] }))
+  await island.until(() => kept.signal.aborted, 2_000)
+  expect(await done(shop.put('shop/a', '1'))).toHaveProperty('decree')
+})
+
 test('the list has the quotas that can refuse a write of the account', async () => {
   for (const prefix of ['shop/carts/', 'job', 'cfg/', 'billing/']) await done(admin.limitPrefix(prefix, 10_000))
   await done(admin.put('shop/carts/a', 'v'.repeat(5_000)))

@@ -5,6 +5,7 @@ import { readUrl } from '@paxon/wire'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { freePorts } from '../../../../testing/processes/machine.js'
+import { programOf } from '../../../../testing/processes/releases.js'
 import { outcomesOf, tried } from './limited-rights.js'
 import { RecordingProxy } from './recording-proxy.js'
 import { releasedService } from './released.js'
@@ -72,6 +73,7 @@ test('the life of an account with a released client leaves its secrets in no fil
   const listed = (await account()).stdout
   expect(listed).toMatch(/^billing may write "billing\/" and read "cfg\/".*older secret: old worker/s)
   expect(await account('rotate', 'billing', '--finish')).toMatchObject({
+    code: 1,
     stderr: expect.stringContaining('old worker'),
   })
   await old.program.stop()
@@ -104,6 +106,43 @@ test('the life of an account with a released client leaves its secrets in no fil
   expect(forms.flatMap(having)).toEqual([])
   // The search does look into logs, ledgers and backups.
   expect(having('cfg/').join()).toMatch(/(?=.*alpha\.log)(?=.*disk-of-beta)(?=.*the\.backup)(?=.*restored)/)
+})
+
+test('a rotation beside a priest of 0.9.0 names the job that has left, and is not called unused', async () => {
+  cluster = new Cluster({ hosts: [{}, {}, { release: '0.9.0' }] })
+  await cluster.start()
+  const first = await urlFrom('account', 'add', ...BILLING)
+  await cluster.json('decree', 'limit', '1MiB', '--prefix', 'billing/')
+  await urlFrom('account', 'rotate', 'billing')
+  const job = releasedService(cluster, '0.9.0', {
+    ...cluster.access,
+    secret: secretIn(first),
+    at: cluster.urlOf('alpha'),
+    name: 'cron',
+  })
+  expect(await job('put', 'billing/a', '1')).toEqual({})
+  await job.program.stop()
+  await eventually('the job has left', async () => (await account()).stdout.includes('no client is connected'))
+  expect((await account()).stdout).toMatch(
+    /quota of "billing\/" is 0% full.*older secret, \d+ s ago: cron .* at alpha/s,
+  )
+  const released = cluster.launch([
+    process.execPath,
+    programOf('0.9.0'),
+    'account',
+    'list',
+    '--json',
+    ...cluster.target,
+  ])
+  expect(await released.says(() => true)).toMatchObject({ accounts: [{ clients: [] }], unanswered: [] })
+
+  const finish = ['rotate', 'billing', '--finish', '--unused-for', '1ms']
+  expect(await account(...finish)).toMatchObject({ code: 1, stderr: expect.stringContaining('gamma is too old') })
+  expect(await account('rotate', 'billing', '--finish')).toMatchObject({
+    code: 0,
+    stderr: expect.stringContaining('cron'),
+  })
+  expect((await account('set', 'billing', '--read', 'jobs/')).stdout).toMatch(/lost .*read "cfg\/"/)
 })
 
 test('a released client has the rights of an account as those of an entry', async () => {

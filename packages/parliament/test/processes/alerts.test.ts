@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import type { Citizen } from '@paxon/citizen'
 import { DISK_WARN_BYTES } from '@paxon/wire'
 import { citizenOf, failure, settled } from '../../../../testing/citizen/citizen.js'
+import { SECRET } from '../../../../testing/citizen/rights-island.js'
 import { TEST_MS } from '../../../../testing/eventually.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
@@ -20,6 +21,7 @@ import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 const NAMES = ['alpha', 'beta', 'gamma']
 const RULES = join(MONITORING, 'alerts.yml')
+const SHARED = 'job="kubernetes-pods",namespace="default"'
 const SCRAPE_S = 15
 const SCRAPES = 12
 /** After so many scrapes all has followed from a cause that is not repeated, and further ones would be the same. */
@@ -37,7 +39,11 @@ interface Cause {
   readonly what: string
   /** All alerts that fire in the end. */
   readonly fires: readonly string[]
+  /** The accounts and prefixes that they name. */
+  readonly names?: readonly string[]
   readonly options?: () => HostOptions
+  /** How many scrapes the cause lasts, if not the usual number. */
+  readonly scrapes?: number
   /** How many more scrapes the alert needs, in which all stays as it was. */
   readonly staysFor?: number
   readonly once?: (scene: Scene) => unknown
@@ -66,6 +72,22 @@ const certifiedFor = (days: number) => (): HostOptions => {
   const names = NAMES.map((name) => `DNS:${name}`).join()
   return { tls: { ...new Authority().issue({ names, to: days }), allowPlain: true } }
 }
+
+const withTeams = (): HostOptions => ({ secret: SECRET, teamMetrics: true })
+let shop: Citizen
+
+/** Adds two teams with a quota and a limit, of which only shop gets into trouble. */
+async function addTeams({ island, citizen }: Scene): Promise<void> {
+  for (const name of ['billing', 'shop']) {
+    await settled(island, citizen.limitPrefix(`${name}/`, 10_000))
+    const { secret } = await settled(island, citizen.accounts.add(name, { write: [`${name}/`], rate: 1 }))
+    shop = citizenOf(island, NAMES, { secret })
+    await settled(island, shop.put(`${name}/a`, '1'))
+  }
+}
+
+const flood = ({ island }: Scene) =>
+  settled(island, Promise.allSettled([1, 2, 3, 4].map((i) => shop.put(`shop/${i}`, '1', { deadlineMs: 300 }))))
 
 const CAUSES: readonly Cause[] = [
   { what: 'writes pass', fires: [], options: certifiedFor(15), again: write },
@@ -173,6 +195,33 @@ const CAUSES: readonly Cause[] = [
     },
   },
   {
+    what: 'the prefix of a team fills up',
+    fires: ['PaxonPrefixNearlyFull', 'PaxonTeamPrefixNearlyFull'],
+    names: ['account="shop",prefix="shop/"'],
+    options: withTeams,
+    once: async (scene) => {
+      await addTeams(scene)
+      await settled(scene.island, shop.put('shop/a', 'v'.repeat(9_000)))
+    },
+  },
+  {
+    what: 'a team keeps exceeding its limit',
+    fires: ['PaxonTeamLimited'],
+    names: ['account="shop"'],
+    options: withTeams,
+    once: addTeams,
+    again: flood,
+    scrapes: 44,
+  },
+  {
+    what: 'a team exceeds its limit for 3 minutes',
+    fires: [],
+    options: withTeams,
+    once: addTeams,
+    again: flood,
+    staysFor: 40,
+  },
+  {
     what: 'the law is not deterministic',
     fires: ['PaxonLawSilent', 'PaxonPriestNotReady'],
     options: () => ({ law: wrongLaw() }),
@@ -194,9 +243,11 @@ const CAUSES: readonly Cause[] = [
 ]
 
 /** @returns for each series its values, as promtool reads them */
-async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ series: string; values: string }[]> {
+async function suffer(cause: Cause): Promise<{ series: string; values: string }[]> {
+  const { options, once, again, scrapes: count = SCRAPES, staysFor = 0 } = cause
+  const secret = options === withTeams ? SECRET : undefined
   const island = new Island(...NAMES)
-  island.god()
+  island.god(island.names, secret)
   for (const host of hostsOf(island)) {
     host.disk.capacityBytes = 2 ** 30
     void host.start(options?.())
@@ -204,10 +255,10 @@ async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ 
   await island.until(() => hostsOf(island).every((host) => host.get('/ready')?.status === 200))
   await island.pass(1_000)
   const { president, follower } = island
-  const scene = { island, president, follower, citizen: citizenOf(island, NAMES) }
+  const scene = { island, president, follower, citizen: citizenOf(island, NAMES, { secret }) }
   const scrapes = [await scrapeAll(island)]
   await once?.(scene)
-  for (let scrape = 0; scrape < (again ? SCRAPES : SETTLED_SCRAPES); scrape++) {
+  for (let scrape = 0; scrape < (again ? count : SETTLED_SCRAPES); scrape++) {
     const end = island.clock.now() + SCRAPE_S * 1_000
     await again?.(scene, scrape)
     while (island.clock.now() < end) {
@@ -216,7 +267,7 @@ async function suffer({ options, once, again, staysFor = 0 }: Cause): Promise<{ 
     }
     scrapes.push(await scrapeAll(island))
   }
-  scrapes.push(...Array(1 + SCRAPES + staysFor - scrapes.length).fill(scrapes.at(-1)))
+  scrapes.push(...Array(1 + count + staysFor - scrapes.length).fill(scrapes.at(-1)))
   const all = new Set(scrapes.flatMap((samples) => [...samples.keys()]))
   return [...all].map((series) => ({ series, values: scrapes.map((at) => at.get(series) ?? 'stale').join(' ') }))
 }
@@ -236,13 +287,32 @@ async function scrapeAll(island: Island): Promise<Map<string, number>> {
 }
 
 /** Expects that exactly these alerts have fired at some time up to the end. */
-function expectAlerts(fires: readonly string[], series: readonly object[], scrapeS: number, endS: number): void {
+function expectAlerts(
+  { fires, names = [] }: Pick<Cause, 'fires' | 'names'>,
+  series: readonly object[],
+  scrapeS: number,
+  endS: number,
+): void {
   const check = {
     expr: `group by (alertname) (last_over_time(ALERTS{alertstate="firing"}[${endS}s]))`,
     eval_time: `${endS}s`,
     exp_samples: fires.map((name) => ({ labels: `{alertname="${name}"}`, value: 1 })),
   }
-  const tests = [{ interval: `${scrapeS}s`, input_series: series, promql_expr_test: [check] }]
+  const ofTeams = {
+    expr: `group by (account, prefix) (last_over_time(ALERTS{alertstate="firing",account!=""}[${endS}s]))`,
+    eval_time: `${endS}s`,
+    exp_samples: names.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
+  }
+  const ofOthers = {
+    expr: `last_over_time(ALERTS{instance="other"}[${endS}s])`,
+    eval_time: `${endS}s`,
+    exp_samples: [],
+  }
+  expectResults([check, ofTeams, ofOthers], series, scrapeS)
+}
+
+function expectResults(checks: readonly object[], series: readonly object[], scrapeS: number): void {
+  const tests = [{ interval: `${scrapeS}s`, input_series: series, promql_expr_test: checks }]
   const folder = mkdtempSync(join(tmpdir(), 'alerts-'))
   try {
     const file = join(folder, 'test.yml')
@@ -253,11 +323,47 @@ function expectAlerts(fires: readonly string[], series: readonly object[], scrap
   }
 }
 
+withPrometheus('the dashboard', () => {
+  test(
+    'has the team in trouble at the top of each panel of its row for teams',
+    async () => {
+      const again = async (scene: Scene) => {
+        await failure(scene.island, shop.put('shop/large', 'v'.repeat(20_000)))
+        await settled(scene.island, shop.get('shop/a'))
+        await flood(scene)
+        await settled(scene.island, shop.put('shop/a', 'v'.repeat(1_000)))
+      }
+      const series = await suffer({ what: 'trouble', fires: [], options: withTeams, once: addTeams, again, scrapes: 4 })
+      const { panels } = JSON.parse(readFileSync(join(MONITORING, 'dashboard.json'), 'utf8')) as {
+        panels: { type: string; targets: { expr: string }[] }[]
+      }
+      const row = panels.slice(panels.findIndex(({ type }) => type === 'row')).flatMap(({ targets }) => targets)
+      const checks = row.map(({ expr }) => ({
+        expr: `topk(1, ${expr.replaceAll('$job', 'paxon').replaceAll('$__rate_interval', '45s')} > 0) > bool 0`,
+        eval_time: `${4 * SCRAPE_S}s`,
+        exp_samples: [{ labels: expr.includes('by (prefix)') ? '{prefix="shop/"}' : '{account="shop"}', value: 1 }],
+      }))
+      expect(checks).toHaveLength(6)
+      expectResults(checks, series, SCRAPE_S)
+    },
+    TEST_MS,
+  )
+})
+
 withPrometheus('the alert rules', () => {
   test.each(CAUSES)(
-    'when $what: $fires',
-    async (cause) =>
-      expectAlerts(cause.fires, await suffer(cause), SCRAPE_S, (SCRAPES + (cause.staysFor ?? 0)) * SCRAPE_S),
+    'when $what: $fires, also under a job that other pods share',
+    async (cause) => {
+      const scrapes = (cause.scrapes ?? SCRAPES) + (cause.staysFor ?? 0)
+      const own = await suffer(cause)
+      expectAlerts(cause, own, SCRAPE_S, scrapes * SCRAPE_S)
+      const shared = own.map(({ series, values }) => ({ series: series.replace('job="paxon"', SHARED), values }))
+      const others = [SHARED, SHARED.replace('default', 'web')].map((labels) => ({
+        series: `up{${labels},instance="other"}`,
+        values: `1 0+0x${scrapes}`,
+      }))
+      expectAlerts(cause, [...shared, ...others], SCRAPE_S, scrapes * SCRAPE_S)
+    },
     TEST_MS,
   )
 
@@ -272,7 +378,19 @@ withPrometheus('the alert rules', () => {
       { series: `paxon_presides{${labels}}`, values: up },
       { series: `paxon_refused_total{${labels},code="OVERLOADED"}`, values: refused },
     ]
-    expectAlerts(fires, series, 60, 12 * 60)
+    expectAlerts({ fires }, series, 60, 12 * 60)
+  })
+
+  test.each([
+    ['a priest was never reached', 'job="paxon"', { up: '0+0x12' }, ['PaxonNoPresident', 'PaxonPriestDown']],
+    ['all priests vanish', SHARED, { up: '1 stale', paxon_presides: '1 stale' }, ['PaxonNoPresident']],
+    ['it has only a learner', 'job="web"', { up: '1+0x5 0+0x6', paxon_presides: '0+0x5', paxon_has_seat: '0+0x5' }, []],
+  ])('under a job, when %s', (_, labels, metrics, fires) => {
+    const series = Object.entries(metrics).map(([name, values]) => ({
+      series: `${name}{${labels},instance="alpha"}`,
+      values,
+    }))
+    expectAlerts({ fires }, series, 60, 12 * 60)
   })
 })
 

@@ -11,11 +11,15 @@ import { MONITORING, promtool, withPrometheus } from './prometheus.js'
 
 jest.setTimeout(TEST_MS)
 
+const SECRET = '0123456789abcdef'.repeat(4)
+/** It would end its label, and begin another series. */
+const PREFIX = 'shop"} 1\nup{a="\\\r\té/'
+
 let island: Cluster
 let folder: string
 let prometheus: ChildProcess | null
 beforeEach(() => {
-  island = new Cluster({ mode: 'up' })
+  island = new Cluster({ mode: 'up', access: { secret: SECRET } })
   folder = mkdtempSync(join(tmpdir(), 'prometheus-'))
   prometheus = null
 })
@@ -35,10 +39,14 @@ async function freeAddress(): Promise<string> {
   return `127.0.0.1:${port}`
 }
 
+function secretFile(): string {
+  writeFileSync(join(folder, 'secret'), SECRET, { mode: 0o600 })
+  return join(folder, 'secret')
+}
+
 /** Starts a priest that has a secret and no parliament. @returns its answer to `GET /metrics` */
 async function scrapeUnfounded(): Promise<Response> {
-  const [listen, secret] = [await freeAddress(), join(folder, 'secret')]
-  writeFileSync(secret, '0123456789abcdef'.repeat(4), { mode: 0o600 })
+  const [listen, secret] = [await freeAddress(), secretFile()]
   island.spawn('priest', '--name', 'alpha', '--dir', island.dir, '--listen', listen, '--secret-file', secret)
   return await eventually('its metrics', () => metricsAt(listen).catch(() => null))
 }
@@ -58,11 +66,15 @@ withPrometheus('the metrics', () => {
   })
 
   test('Prometheus scrapes three priests while the president is killed, and each query of the dashboard has data', async () => {
-    await island.start('--priests', '3', '--no-restart')
+    await island.start('--priests', '3', '--no-restart', '--team-metrics', '--secret-file', secretFile())
+    const admin = island.citizen()
+    await admin.limitPrefix(PREFIX, 10_000)
+    await admin.accounts.add('shop', { write: [PREFIX] })
     const hostOf = (name: string) => new URL(island.urlOf(name)).host
     const query = await startPrometheus(island.priests.map(({ name }) => hostOf(name)))
     const holds = (expr: string) => eventually(expr, async () => ((await query(expr)).length > 0 ? true : null))
     await holds('sum(paxon_ready) == 3 and sum(paxon_presides) == 1 and min(paxon_seats_present) == 3')
+    await holds(`paxon_team_quota_used_ratio{account="shop",prefix=${JSON.stringify(PREFIX)}}`)
     const president = await island.president()
     promtool(['check', 'metrics'], await (await metricsAt(hostOf(president))).text())
 
@@ -71,7 +83,7 @@ withPrometheus('the metrics', () => {
     // On a busy machine there may be more than one election. The simulated priests count exactly.
     await holds('count(increase(paxon_president_changes_total[1m]) > 0) >= 2')
     await holds('count(ALERTS{alertname=~"PaxonSeatAbsent|PaxonPriestDown"}) == 2')
-    expect(await island.run('decree', 'put', 'colour', 'blue')).toMatchObject({ code: 0 })
+    await admin.put('colour', 'blue')
     await holds('sum(paxon_requests_total{kind="petition"}) > 0 and max(paxon_keys) == 1')
 
     const { panels } = JSON.parse(readFileSync(join(MONITORING, 'dashboard.json'), 'utf8')) as {
@@ -79,6 +91,18 @@ withPrometheus('the metrics', () => {
     }
     const queries = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr))
     expect(queries.length).toBeGreaterThan(20)
+    for (const metric of [
+      'account_limited',
+      'store_refused',
+      'prefix_used',
+      'team_writes',
+      'team_limited',
+      'quota_used',
+    ])
+      expect(queries.join()).toContain(`paxon_${metric}`)
+    // Other programs under the same job have these too.
+    for (const expr of queries.filter((each) => /process_|nodejs_/.test(each)))
+      expect(expr).toContain('and on (instance)')
     // Not even NaN is at least 0.
     for (const expr of queries)
       await holds(`(${expr.replaceAll('$job', 'paxon').replaceAll('$__rate_interval', '1m')}) >= 0`)

@@ -41,7 +41,9 @@ test('the lines of TEAMS take a service from its account to a quota, a rotation,
   await next()
   expect(await next()).toContain(`pid ${worker.child.pid} `)
   await worker.stop()
-  await eventually('the worker has left', async () => !JSON.stringify(await parliament('account')).includes('worker'))
+  await eventually('the worker has left', async () =>
+    JSON.stringify(await parliament('account')).includes('"clients":[]'),
+  )
   await next()
   expect(await put(first, 'billing/a')).toMatchObject(refusal('WRONG_SECRET'))
 

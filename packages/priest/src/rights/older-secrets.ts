@@ -5,7 +5,7 @@ import { type ClientIdentity, latestUses, type Rotations, type SecretUse } from 
 
 /** For each older secret, so many programs are remembered. */
 const USES_MAX = 16
-const PEERS_MAX = 256
+const MET_PRIESTS_MAX = 256
 
 /** A connection, as the list of clients knows it. */
 type User = Pick<ClientIdentity, 'via' | 'name' | 'host' | 'pid' | 'address' | 'entry'> & {
@@ -61,7 +61,7 @@ export class OlderSecrets {
   met(peer: Name): void {
     this.peers.delete(peer)
     this.peers.set(peer, this.clock.now())
-    if (this.peers.size <= PEERS_MAX) return
+    if (this.peers.size <= MET_PRIESTS_MAX) return
     const [name, at] = [...this.peers].reduce((oldest, each) => (each[1] < oldest[1] ? each : oldest))
     this.peers.delete(name)
     for (const rotation of this.byAccount.values()) rotation.since = Math.max(rotation.since, at)
