@@ -11,6 +11,7 @@ const OFFERED = `
   Freed ListedLock LockHolder LockMode LockWaiter WebLock WebLockInfo WebLockOptions WebLocks WhoseLock
   RightsEntry Secrets UrlOptions
   Account AccountAccess AccountChanged AccountClient AccountList AccountSettings Accounts FinishRotationOptions
+  AccountUse ListedAccount
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
   HeldLocks WriteOptions UpdateOptions ConsumeOptions Consuming LeadOptions LastingOptions Registration
   RanOnce RunOnceOptions

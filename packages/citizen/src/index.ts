@@ -15,7 +15,9 @@ export type {
   AccountList,
   AccountSettings,
   Accounts,
+  AccountUse,
   FinishRotationOptions,
+  ListedAccount,
 } from './accounts/accounts.js'
 export { askClients } from './ask-clients.js'
 export type { CallEvent } from './calls/call-events.js'

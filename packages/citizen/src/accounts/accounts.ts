@@ -70,16 +70,19 @@ export interface AccountUse extends Pick<AccountClient, 'label'> {
   readonly agoMs: number
 }
 
-/** An account, with what the priests that have answered know of its use. */
+/**
+ * An account, with what the priests that have answered know of its use. `list` sets every field; some are optional so
+ * that a test double need not have them.
+ */
 export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> {
   /** Those that are connected. */
   readonly clients: readonly AccountClient[]
   /** During a rotation, the latest first. Each priest remembers 16 programs, until it ends. */
-  readonly olderSecretUses: readonly AccountUse[]
+  readonly olderSecretUses?: readonly AccountUse[]
   /** For so long nobody has used the older secret. Null without a rotation, and if some priest cannot tell. */
-  readonly olderSecretUnusedMs: number | null
+  readonly olderSecretUnusedMs?: number | null
   /** The prefixes with a memory limit in which it may write. */
-  readonly quotas: readonly {
+  readonly quotas?: readonly {
     readonly prefix: string
     readonly usedBytes: number
     readonly limitBytes: number
@@ -125,7 +128,7 @@ export interface Accounts {
     name: string,
     settings: AccountSettings,
     options?: CallOptions,
-  ): Promise<AccountChanged & { readonly isNarrowed: boolean; readonly lost: Pick<Account, 'read' | 'write'> }>
+  ): Promise<AccountChanged & { readonly isNarrowed: boolean; readonly lost?: Pick<Account, 'read' | 'write'> }>
   /**
    * Gives an account a second secret. Until the rotation is finished, each call gives the same one.
    * @returns `wasRotating` says that an earlier call has made this secret

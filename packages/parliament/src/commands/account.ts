@@ -1,4 +1,12 @@
-import type { Account, AccountAccess, AccountChanged, AccountList, AccountSettings, Accounts } from '@paxon/citizen'
+import type {
+  Account,
+  AccountAccess,
+  AccountChanged,
+  AccountSettings,
+  Accounts,
+  AccountUse,
+  ListedAccount,
+} from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { cleanText, ParliamentError, quoted, timeText } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
@@ -8,8 +16,6 @@ import { quotaText } from '../output/status-table.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
 import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
-
-type ListedAccount = AccountList['accounts'][number]
 
 // A config file sets none of these flags, since it is not meant for one account.
 
@@ -85,7 +91,7 @@ const set = command({
     if (Object.values(wanted).every((given) => given === undefined))
       throw new ParliamentError('USAGE', 'nothing would change: give --read, --write, --rate or --bandwidth')
     const changed = await withAccounts(values, (accounts, signal) => accounts.set(name, wanted, { signal }))
-    const lost = changed.isNarrowed ? `, and has lost its right to ${prefixesText(changed.lost)}` : ''
+    const lost = changed.isNarrowed && changed.lost ? `, and has lost its right to ${prefixesText(changed.lost)}` : ''
     return printChange(json, changed, `${name} ${rightsText(changed.account)}${lost}`)
   },
 })
@@ -209,7 +215,7 @@ function warnOfRest({ account, entryAt, unanswered }: AccountChanged): number {
 }
 
 /** Restarting a service with the new URL ends a use too, so this cannot be a refusal. */
-function warnOfUses(name: string, uses: ListedAccount['olderSecretUses']): void {
+function warnOfUses(name: string, uses: readonly AccountUse[] = []): void {
   if (uses.length === 0) return
   const more = uses.length - CLIENTS_SHOWN_MAX
   const named = uses.slice(0, CLIENTS_SHOWN_MAX).map(({ label, agoMs }) => `${label} ${timeText(agoMs)} ago`)
@@ -258,7 +264,7 @@ const firstLines = (lines: readonly string[], most: number): readonly string[] =
   lines.length > most ? [...lines.slice(0, most), `${lines.length - most} more are shown with --json`] : lines
 
 function accountLines(account: ListedAccount): string[] {
-  const { name, isRotating, clients, olderSecretUses, olderSecretUnusedMs, quotas } = account
+  const { name, isRotating, clients, olderSecretUses = [], olderSecretUnusedMs, quotas = [] } = account
   // Those that still have to move come first.
   const lines = [...clients]
     .sort((a, b) => Number(b.olderSecret || b.otherMainSecret) - Number(a.olderSecret || a.otherMainSecret))

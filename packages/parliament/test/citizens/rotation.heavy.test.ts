@@ -45,8 +45,8 @@ describe('a use of the older secret that has ended', () => {
     const uses = [{ label: expect.stringMatching(/^cron /), priests, isConnected: false, agoMs: expect.any(Number) }]
     const account = await listed()
     expect(account).toMatchObject({ clients: [], olderSecretUses: uses })
-    expect(Math.floor((account?.olderSecretUses[0]?.agoMs ?? 0) / 1_000)).toBe(3)
-    expect(account?.olderSecretUnusedMs).toBe(account?.olderSecretUses[0]?.agoMs)
+    expect(Math.floor((account?.olderSecretUses?.[0]?.agoMs ?? 0) / 1_000)).toBe(3)
+    expect(account?.olderSecretUnusedMs).toBe(account?.olderSecretUses?.[0]?.agoMs)
     expect(await done(admin.accounts.finishRotation('shop'))).toMatchObject({ olderSecretUses: uses })
     expect(await listed()).toMatchObject({ isRotating: false, olderSecretUses: [], olderSecretUnusedMs: null })
   })
@@ -55,7 +55,7 @@ describe('a use of the older secret that has ended', () => {
     for (let i = 0; i < 20; i++) await runJob(`job${i}`)
     for (let i = 0; i < 20; i++) await runJob('job4')
     await runJob('job20')
-    const names = (await listed())?.olderSecretUses.map(({ label }) => label.split(' ')[0])
+    const names = (await listed())?.olderSecretUses?.map(({ label }) => label.split(' ')[0])
     expect(names).toEqual(['job20', 'job4', ...Array.from({ length: 14 }, (_, i) => `job${19 - i}`)])
   })
 
