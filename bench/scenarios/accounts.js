@@ -3,8 +3,10 @@ import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { quantile } from '../../testing/figures.js'
 import { Cluster } from '../../testing/processes/cluster.js'
-import { cpuTimeOf, inParallel, keyOf, times } from '../measure.js'
+import { cpuTimeOf, inParallel, keyOf, timed, times } from '../measure.js'
+import { STEADY_WRITER, steadily, writerOf } from '../steady-writer.js'
 import { figuresTable } from '../tables.js'
 
 /**
@@ -19,6 +21,11 @@ const IN_FLIGHT = 64
 /** The two sides take so many turns in a round, since the speed of a machine drifts within seconds. */
 const SLICES = 10
 const CONNECTS_IN_SLICE = 10
+/** A flood offers so many times this limit, for so many times `seconds`, which outlasts the deadline of its writes. */
+const FLOOD = { rate: 50, offered: 20, length: 4 }
+/** One of the accounts that the run adds. */
+const FLOODER = 'team-1'
+const NEIGHBOUR_PER_SECOND = 100
 const LIMITS = { rate: 200, bandwidth: 20 * 1024 }
 
 /** @type {Call} */
@@ -28,9 +35,10 @@ const get = (citizen, n) => citizen.get(keyOf(n))
 
 /** @type {import('../turns.js').Scenario} */
 export const scenario = {
-  about: 'An account beside an entry of the rights file, and how closely limits are kept. The size counts accounts.',
+  about:
+    'An account beside an entry of the rights file, and what limits do to a flood and its neighbour. The size counts accounts.',
   sides: ['serve'],
-  cases: ['put', 'get', 'connect', 'rate', 'bandwidth'],
+  cases: ['put', 'get', 'connect', 'rate', 'bandwidth', 'http', 'library'],
   full: { rounds: 5, seconds: 3, size: 64 },
   tiny: { seconds: 0.2, size: 2 },
   async measure(run) {
@@ -39,7 +47,7 @@ export const scenario = {
     const { accounts } = mixed.cluster.citizen()
     // The secret that a priest tries last.
     const name = 'team-z'
-    for (let n = 1; n < size; n++) await accounts.add(`team-${n}`, { write: [''] })
+    for (let n = 1; n < Math.max(2, size); n++) await accounts.add(`team-${n}`, { write: [''] })
     const account = { ...mixed, secret: (await accounts.add(name, { write: [''] })).secret }
 
     /** @type {Record<string, () => Promise<Figures>>} */
@@ -49,7 +57,11 @@ export const scenario = {
       connect: () => connecting(account, entries),
       rate: () => keptLimit('rate', 1),
       bandwidth: () => keptLimit('bandwidth', JSON.stringify({ op: 'put', key: keyOf(100), value: VALUE }).length),
+      http: () => besideFlood('http'),
+      library: () => besideFlood('library'),
     }
+    /** The order alternates from round to round. */
+    const limitedWasFirst = new Set()
     await run.inTurns(async (_, each) => (await cases[each]?.()) ?? {})
 
     /** @param {Team} one @param {Team} other @param {Call} call */
@@ -65,6 +77,40 @@ export const scenario = {
       const [first = 0, second = 0] = sides.map(({ calls, ms }) => calls / ms)
       for (const { citizen } of sides) citizen.close()
       return first / second
+    }
+
+    /** Both teams write in the same way, at the president. @param {string} way @returns {Promise<Figures>} */
+    async function besideFlood(way) {
+      const { cluster, president } = mixed
+      const [at, ca] = [cluster.urlOf(president), `${cluster.access.tls?.ca}`]
+      const neighbour = writerOf({ way, name, at, secret: account.secret, ca })
+      const p99 = { limited: 0, free: 0 }
+      /** @type {(keyof typeof p99)[]} */
+      const kinds = ['limited', 'free']
+      if (!limitedWasFirst.delete(way)) limitedWasFirst.add(way)
+      for (const kind of limitedWasFirst.has(way) ? kinds : kinds.reverse()) {
+        const rate = kind === 'limited' ? FLOOD.rate : null
+        await accounts.set(FLOODER, { rate })
+        await Promise.all(times(8, neighbour.put))
+        const writer = JSON.stringify({ way, name: FLOODER, at, secret: (await accounts.access(FLOODER)).secret, ca })
+        const pace = [FLOOD.offered * FLOOD.rate, FLOOD.length * seconds + 1].map(String)
+        const flooder = cluster.launch([process.execPath, STEADY_WRITER, writer, ...pace])
+        await flooder.line('"writing"')
+        /** @type {Promise<number>[]} */
+        const puts = []
+        await steadily(NEIGHBOUR_PER_SECOND, FLOOD.length * seconds, () => {
+          puts.push(timed(neighbour.put).catch(() => Number.POSITIVE_INFINITY))
+        })
+        p99[kind] = Number(quantile(await Promise.all(puts), 0.99))
+        await flooder.stop()
+      }
+      neighbour.close()
+      const title = `a neighbour's 99th percentile beside a flood (${way})`
+      return {
+        [`${title}, without a limit`]: [p99.free, 'ms'],
+        [`${title}, with one`]: [p99.limited, 'ms'],
+        [`${title}, with a limit against without`]: [p99.limited / p99.free, 'ratio'],
+      }
     }
 
     /** @param {keyof typeof LIMITS} limit @param {number} cost of one put @returns {Promise<Figures>} */

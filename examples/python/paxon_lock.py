@@ -1,5 +1,6 @@
 """A lock of a parliament, over HTTP and with the standard library alone. docs/reference/HTTP.md explains the rules."""
 
+import contextlib
 import http.client
 import json
 import threading
@@ -34,6 +35,8 @@ class Lock:
     wait_per_request = 40.0
     # A frozen priest is as silent as one at which a request waits, so it must first show within this time that it runs.
     probe_timeout = 3.0
+    # For each write that a priest makes for us. Besides its wait, a request for the lock takes up to three.
+    step_deadline = 4.0
 
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None):
         self.urls, self.name, self.ttl, self.wait = list(urls), name, ttl, wait
@@ -94,6 +97,8 @@ class Lock:
     def _call(self, route, arguments, timeout):
         """Asks one priest after another. Returns when the request was sent that got an answer, and that answer."""
         urls, reasons = self.urls, []
+        # With a deadline below our timeout we get an answer that says why, such as the limit of the account.
+        arguments = {**arguments, "deadlineMs": int(min(0.8 * timeout, self.step_deadline) * 1000)}
         for at, url in enumerate(urls):
             request = urllib.request.Request(f"{url}/v1/{route}", json.dumps(arguments).encode(), self.headers)
             try:
@@ -107,6 +112,8 @@ class Lock:
                 if answer.code < 500:
                     raise Refused(json.load(answer)["error"]) from None
                 reasons.append(f"{url}: {answer}")
+                with contextlib.suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
+                    reasons[-1] += f" ({json.load(answer)['error']['message']})"
             except (OSError, http.client.HTTPException) as error:
                 reasons.append(f"{url}: {error}")
         raise Unavailable(f"No priest answered /v1/{route}. " + "; ".join(reasons))

@@ -50,7 +50,7 @@ import { type ConsumeOptions, type Consuming, consume } from './lasting/consume.
 import { type LeadOptions, lead } from './lasting/lead.js'
 import { type Registration, register } from './lasting/register.js'
 import type { LastingOptions } from './lasting/retry-loop.js'
-import type { HandedLeases } from './locks/handed-leases.js'
+import type { HandedLeases, Writing } from './locks/handed-leases.js'
 import type { HeldLock } from './locks/held-lock.js'
 import type { Leader } from './locks/leaders.js'
 import { type Lease, type LeaseOptions, leaseWishFrom } from './locks/lease-renewer.js'
@@ -587,9 +587,9 @@ export class Citizen {
     return this.#parts.watches.watchLock(name, options)
   }
 
-  /** @internal Leases and locks for the callers of the door for HTTP. */
-  static handed(citizen: Citizen): HandedLeases {
-    return handedLeasesOf(citizen.#parts)
+  /** @internal Leases, locks and the limit of the account, for the door for HTTP. */
+  static handed(citizen: Citizen, writing?: Writing): HandedLeases {
+    return handedLeasesOf(citizen.#parts, writing)
   }
 
   /**

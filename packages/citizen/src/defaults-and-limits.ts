@@ -20,6 +20,10 @@ export const INQUIRIES_MAX = 1_024
  * ones wait in the client, where a missed deadline has the outcome `none`.
  */
 export const PETITION_BYTES_MAX = 4 * 1024 * 1024
+/** Of the UNACKED_ANSWERS_MAX answers that the law keeps for a session, so many are left to releases. */
+export const RELEASES_ROOM = 24
+/** Updates are not chained for so long after the limit of the account has held up a write. */
+export const UNCHAINED_MS = 60_000
 /** Calls without an answer, whether they wait or are at a priest. Further ones are OVERLOADED. */
 export const CALLS_MAX = 11_024
 /** A frame is sent at this size, so that one more body of any size keeps it below CITIZEN_FRAME_BYTES_MAX. */

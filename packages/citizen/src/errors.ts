@@ -10,6 +10,25 @@ export const closedError = (outcome: Outcome): ParliamentError =>
 export const abortedError = (signal: AbortSignal, outcome: Outcome): ParliamentError =>
   new ParliamentError('ABORTED', 'The call was aborted.', outcome, { cause: signal.reason })
 
+/**
+ * As the reason of a signal it ends a write that the limit of its account holds up. Unlike an abort it awaits the
+ * answer to a try that is under way, so the outcome stays certain.
+ */
+export class Withdrawal extends ParliamentError {
+  constructor(refusal: ParliamentError) {
+    const message = `Too many writes wait already, since ${refusal.message}. Nothing was decreed.`
+    super('OVERLOADED', message, 'none', { cause: refusal })
+  }
+
+  /** The error of a call that ends for this reason. */
+  errorWith(outcome: Outcome): ParliamentError {
+    if (outcome === 'none') return this
+    const { cause } = this
+    const message = `The write is not sent again, since ${(cause as Error).message}. An earlier try may have passed, or may still.`
+    return new ParliamentError('OUTCOME_UNKNOWN', message, outcome, { cause })
+  }
+}
+
 export const overloadedError = (): ParliamentError =>
   new ParliamentError('OVERLOADED', `${CALLS_MAX} calls wait already: call again when some of them are settled.`)
 

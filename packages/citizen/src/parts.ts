@@ -21,7 +21,7 @@ import type { SearchOptions } from './connection/priest-search.js'
 import { closedError } from './errors.js'
 import { PlainReads } from './keys/plain-reads.js'
 import { Turns } from './keys/turns.js'
-import { HandedLeases } from './locks/handed-leases.js'
+import { HandedLeases, type Writing, writingThrough } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
 import { OnceQueues } from './locks/once-queues.js'
@@ -120,8 +120,11 @@ export const webLocksOf = (
     clientId: randomHex(16),
   })
 
-export const handedLeasesOf = ({ calls, clock, watches }: Parts): HandedLeases =>
-  new HandedLeases(calls, clock, (leases) => new LockTaker(calls, clock, leases, watches), calls.list)
+export function handedLeasesOf({ calls: all, clock, watches }: Parts, writing?: Writing): HandedLeases {
+  const calls = writing === undefined ? all : writingThrough(all, writing)
+  const locksOver = (leases: LeaseRenewer) => new LockTaker(calls, clock, leases, watches)
+  return new HandedLeases(calls, clock, locksOver, all.list, all.pending.limit)
+}
 
 /** One timer serves many calls, so it must not keep the async context of the call that has set it. */
 const withTimersInBackground = (clock: Clock): Clock => ({

@@ -149,7 +149,7 @@ describe('what a citizen sends', () => {
     expect(most).toBeLessThan(3 * VALUE_BYTES_MAX)
   })
 
-  test('at most 1,024 petitions are unacknowledged, and at most 11,024 calls wait', async () => {
+  test('at most 1,000 petitions are unacknowledged, and at most 11,024 calls wait', async () => {
     const { world, alpha, citizen } = onePriest()
     await world.until(citizen.put('a', '0'))
     alpha.script = (request) => (request.type === 'petition' ? null : alpha.answer(request))
@@ -158,11 +158,11 @@ describe('what a citizen sends', () => {
     for (let i = 0; i < 11_025; i++) citizen.put('a', '1').catch(note)
     await world.pass(100)
     expect(outcomes).toEqual(['OVERLOADED none'])
-    expect(alpha.asked('petition')).toHaveLength(1 + 1_024)
+    expect(alpha.asked('petition')).toHaveLength(1 + 1_000)
     citizen.close()
     await world.pass(0)
-    expect(outcomes.filter((outcome) => outcome === 'CLOSED unknown')).toHaveLength(1_024)
-    expect(outcomes.filter((outcome) => outcome === 'CLOSED none')).toHaveLength(10_000)
+    expect(outcomes.filter((outcome) => outcome === 'CLOSED unknown')).toHaveLength(1_000)
+    expect(outcomes.filter((outcome) => outcome === 'CLOSED none')).toHaveLength(10_024)
   })
 
   test('at most 1,024 inquiries are in progress; the others follow', async () => {

@@ -24,9 +24,9 @@ describe('OwnSession', () => {
     expect(session.acked).toBe(4)
   })
 
-  test('has room while at most 1,024 petitions are above acked', () => {
+  test('has room while at most 1,000 petitions are above acked', () => {
     const session = new OwnSession(7)
-    for (let i = 1; i <= 1024; i++) {
+    for (let i = 1; i <= 1000; i++) {
       expect(session.hasRoom).toBe(true)
       expect(session.takeSeq()).toBe(i)
     }
@@ -35,6 +35,17 @@ describe('OwnSession', () => {
     expect(session.hasRoom).toBe(false)
     session.settle(1)
     expect(session.hasRoom).toBe(true)
+  })
+
+  test('has room for releases up to the 1,024 answers of the law, of which a number that is given back takes none', () => {
+    const session = new OwnSession(7)
+    let last = 0
+    while (session.hasRoomForRelease) last = session.takeSeq()
+    expect(last).toBe(1024)
+    session.giveBack(2)
+    expect([session.hasRoomForRelease, session.takeSeq(), session.hasRoomForRelease]).toEqual([true, 1025, false])
+    session.settle(1)
+    expect([session.acked, session.takeSeq(), session.hasRoomForRelease]).toEqual([2, 1026, false])
   })
 
   test('in whatever order petitions are settled, acked is what a naive count gives', () => {

@@ -1,6 +1,6 @@
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
-import { ParliamentError } from '@paxon/wire'
+import { DoorFull } from './error-statuses.js'
 import { type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
 /** A connection, as the door knows it. */
@@ -99,7 +99,7 @@ export class Callers {
     for (const caller of this.kept)
       if (caller.request === null && caller.connection.bufferedBytes === 0) return this.close(caller)
     const { connectionsMax } = this.limits
-    throw new ParliamentError('OVERLOADED', `${connectionsMax} requests are open: try again, or ask another priest.`)
+    throw new DoorFull(`${connectionsMax} requests are open: try again, or ask another priest.`)
   }
 
   private forget(caller: Caller): void {

@@ -4,7 +4,7 @@ import type { Caller } from './callers.js'
 // Tells the priest's list of clients what the callers of the door do.
 
 /** The ids of the routes that become decrees. */
-const WRITES: ReadonlySet<string> = new Set(
+export const WRITES: ReadonlySet<string> = new Set(
   'putValue deleteValue put delete cas increment transact lock lease end unlock'.split(' '),
 )
 

@@ -4,7 +4,8 @@ import type { Bearer, HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { countRequest, identify } from './counting.js'
-import { ERROR_STATUSES, HttpError } from './error-statuses.js'
+import { DoorFull, ERROR_STATUSES, HttpError } from './error-statuses.js'
+import { AccountWrites, LimitedWrites } from './limited-writes.js'
 import { HTTP_LIMITS, type HttpLimits, LASTING_RESERVE, LASTING_SHARES } from './limits.js'
 import { JSON_TYPE, OpenRequest, type RequestContext, TEXT_TYPE } from './open-request.js'
 import { OPENAPI_PATH, openApiText } from './openapi.js'
@@ -29,6 +30,12 @@ const PREFLIGHT_HEADERS = Object.entries({
   'access-control-max-age': '600',
 }).flat()
 
+/** What the requests with the same rights share. Only an account has `writes`. */
+interface Client {
+  readonly citizen: Citizen
+  readonly writes: AccountWrites | null
+}
+
 /** Lets requests in, and gives each to its route, with a citizen that has the rights of its token. */
 export class Door implements HttpDoor {
   readonly prefix = '/v1/'
@@ -42,7 +49,8 @@ export class Door implements HttpDoor {
    * Requests with the same entry of the rights share a client. Otherwise each would open a session, and 10,000 would
    * evict all others. An account has one for each version, so that no write of an old token is repeated with a new one.
    */
-  private readonly citizens = new Map<string | number | null, Citizen>()
+  private readonly clients = new Map<string | number | null, Client>()
+  private readonly limited: LimitedWrites
   /** Also those whose callers have gone, while their calls go on. */
   private readonly open = new Set<OpenRequest>()
   /** Those of them that watch, or wait for a lock, each with its program; and how many each program has. */
@@ -74,6 +82,9 @@ export class Door implements HttpDoor {
       answers,
     }
     this.streams = new Streams(host, limits)
+    // Watches may have most connections, and what they leave is all that other requests can share.
+    const whole = () => ({ count: limits.connectionsMax - this.lasting.size, bytes: limits.bodiesBytesMax })
+    this.limited = new LimitedWrites(host, whole)
   }
 
   get counts(): HttpCounts {
@@ -110,7 +121,7 @@ export class Door implements HttpDoor {
   close(): void {
     this.onFinished ??= () => {}
     for (const request of this.open) request.stop(this.leavingError())
-    for (const citizen of this.citizens.values()) citizen.close()
+    for (const { citizen } of this.clients.values()) citizen.close()
   }
 
   private async serve(request: OpenRequest): Promise<void> {
@@ -149,7 +160,8 @@ export class Door implements HttpDoor {
     const share = LASTING_SHARES[route.path]
     if (share !== undefined) this.admitLasting(request, share)
     const query = mark < 0 ? '' : target.slice(mark + 1)
-    const citizen = this.citizenOf(bearer)
+    const { citizen, writes } = this.clientOf(bearer)
+    request.writes = writes
     await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
   }
 
@@ -160,7 +172,7 @@ export class Door implements HttpDoor {
     const own = this.lastingByProgram.get(program) ?? 0
     const reserve = own < LASTING_RESERVE.each ? Math.floor(LASTING_RESERVE.share * connectionsMax) : 0
     if (size >= share * connectionsMax + reserve)
-      throw new ParliamentError('OVERLOADED', `${size} watches and waits for locks are open: ask another priest.`)
+      throw new DoorFull(`${size} watches and waits for locks are open: ask another priest.`)
     this.lasting.set(request, program)
     this.lastingByProgram.set(program, own + 1)
   }
@@ -185,20 +197,25 @@ export class Door implements HttpDoor {
     return this.turn
   }
 
-  private citizenOf({ entry, secret }: Bearer): Citizen {
+  private clientOf({ entry, secret }: Bearer): Client {
     const key = secret?.version ?? entry
-    const known = this.citizens.get(key)
+    const known = this.clients.get(key)
     if (known !== undefined) return known
     const { clock, roundTripMs } = this.host
     const here = this.host.hereAs(entry, secret?.version)
     if (here.ended?.aborted) throw new ParliamentError('ABORTED', 'The account was changed meanwhile.', 'none')
     const citizen = new Citizen({ at: { here }, clock, roundTripMs })
-    this.citizens.set(key, citizen)
+    const isAccount = entry !== null && secret?.version !== undefined
+    const client = {
+      citizen,
+      writes: isAccount ? new AccountWrites(entry, Citizen.handed(citizen).limit, this.limited) : null,
+    }
+    this.clients.set(key, client)
     here.ended?.addEventListener('abort', () => {
-      this.citizens.delete(key)
+      this.clients.delete(key)
       citizen.close()
     })
-    return citizen
+    return client
   }
 
   /** A mistake of the door must not end the priest, whose own state it cannot have touched. */
@@ -206,6 +223,7 @@ export class Door implements HttpDoor {
     const { host } = this
     if (error instanceof HttpError && (error.status === 401 || error.status === 403))
       host.onTurnedAway(request.exchange.connection.remote, error.message)
+    if (error instanceof DoorFull) host.onRefused?.(error)
     if (error instanceof ParliamentError) return request.refuse(error)
     host.onBroken(error)
     request.refuse(new HttpError(500, 'INVARIANT_BROKEN', `The request has met a bug: see the log of ${host.name}.`))

@@ -45,6 +45,22 @@ export class HttpError extends ParliamentError {
   }
 }
 
+/** The door itself has no room. The priest counts this with what it refuses for load. */
+export class DoorFull extends ParliamentError {
+  constructor(message: string) {
+    super('OVERLOADED', message)
+  }
+}
+
+/** The bucket of an account holds the writes of one second. */
+const RETRY_AFTER = ['retry-after', '1']
+
+/** Names and values in turn. */
+export function headersOf(error: ParliamentError): readonly string[] {
+  if (error instanceof HttpError) return error.headers
+  return error.reason === 'account-limit' && statusOf(error) === 503 ? RETRY_AFTER : []
+}
+
 /** The outcome comes before the code: proxies and clients repeat a request after a 503 without reading its body. */
 export function statusOf(error: ParliamentError): ErrorStatus {
   if (error instanceof HttpError) return error.status

@@ -1,6 +1,7 @@
 import type { Citizen, HistoryOptions, KeyHistory, PastOptions, Watched } from '@paxon/citizen'
 import type { HttpHost } from '@paxon/priest'
 import { countedPlaceOf, ParliamentError } from '@paxon/wire'
+import { DoorFull } from './error-statuses.js'
 import { type HttpLimits, RESERVED_READINGS } from './limits.js'
 import type { OpenRequest } from './open-request.js'
 import type { Relays } from './relays.js'
@@ -73,10 +74,7 @@ export class Readings {
   ): Promise<void> {
     const programs = this.programs[limit]
     if (programs.length >= this.limits[limit] * (programs.includes(program) ? 1 : 1 + RESERVED_READINGS))
-      throw new ParliamentError(
-        'OVERLOADED',
-        `${programs.length} such readings are under way: try again, or ask another priest.`,
-      )
+      throw new DoorFull(`${programs.length} such readings are under way: try again, or ask another priest.`)
     programs.push(program)
     try {
       await read()

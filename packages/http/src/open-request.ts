@@ -2,7 +2,8 @@ import { jsonLine } from '@paxon/law'
 import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
-import { errorJson, HttpError, statusOf } from './error-statuses.js'
+import { DoorFull, errorJson, HttpError, headersOf, statusOf } from './error-statuses.js'
+import { AccountWrite, type AccountWrites } from './limited-writes.js'
 import { LARGE_BYTES, LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
 import type { Shares } from './shares.js'
 
@@ -37,6 +38,9 @@ export class OpenRequest {
   readonly caller: Caller
   /** It was sent before the answer to the request before it. */
   readonly isEarly: boolean
+  /** Those of its account, once it is let in; null for other tokens, which have no limit. */
+  writes: AccountWrites | null = null
+  private write: AccountWrite | null = null
   private readonly context: RequestContext
   private isBodyUnread: boolean
   private bodyBytes = 0
@@ -71,6 +75,18 @@ export class OpenRequest {
   }
 
   /**
+   * Makes a call that counts towards the limit of an account.
+   * @param work gets a signal that ends the call if the limit holds it up, and it has no room or its caller has left
+   */
+  asWrite<T>(work: (signal: AbortSignal | undefined) => Promise<T>, isRelease = false): Promise<T> {
+    if (this.writes === null) return work(undefined)
+    const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
+    const write = new AccountWrite({ bytes: this.bodyBytes, isRelease, isGone, stop }, this.writes)
+    this.write = write
+    return this.writes.run(write, () => work(write.signal))
+  }
+
+  /**
    * Makes a call and writes its answer. A large one first waits for room in the share of its program.
    * @param work gets these options, with the deadline that is left
    */
@@ -82,7 +98,10 @@ export class OpenRequest {
     const bytes = kind === 'page' ? kind : this.bodyBytes + this.caller.answerBytes
     if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
     const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
-    const step = { program: this.program, bytes, deadlineMs, atLeast } as const
+    const { write } = this
+    // The writes of an account may wait for its limit, so they have a share apart from its reads.
+    const program = write === null ? this.program : `${this.program} writes`
+    const step = { program, bytes, deadlineMs, atLeast, heldBy: () => write?.heldBy ?? null } as const
     return this.context.shares.run(
       { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
       (leftMs) => work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs }),
@@ -112,6 +131,7 @@ export class OpenRequest {
     const why = callerGoneError()
     this.stopReading(why)
     this.stopping?.abort(why)
+    this.write?.callerGone()
   }
 
   /** Its bytes count among those of all bodies until {@link release}. @throws ParliamentError, also in its promise */
@@ -166,9 +186,9 @@ export class OpenRequest {
   /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
   refuse(given: ParliamentError): void {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
-    if (!this.isGone) this.caller.record?.refused(error.code, error.message)
+    if (!this.isGone) this.caller.record?.refused(error.code, causeOf(error).message)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
-    this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), error instanceof HttpError ? error.headers : [])
+    this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error))
   }
 
   /** @param headers names and values in turn */
@@ -292,11 +312,14 @@ export class OpenRequest {
   }
 }
 
+/** The priest knows a limit by the text of its own refusal, which the errors of the door only quote. */
+const causeOf = (error: ParliamentError): Error =>
+  error.reason === 'account-limit' && error.cause instanceof ParliamentError ? causeOf(error.cause) : error
+
 const lineOf = (value: object): string => `${jsonLine(value)}\n`
 
 const bytesIfLong = (text: string): Buffer | string => (text.length > TEXT_CHARS_MAX ? Buffer.from(text) : text)
 
 const callerGoneError = () => new ParliamentError('ABORTED', 'The caller has closed its connection.', 'none')
 
-const noRoomError = () =>
-  new ParliamentError('OVERLOADED', 'The bodies of other requests take all the room: try again after a pause.')
+const noRoomError = () => new DoorFull('The bodies of other requests take all the room: try again after a pause.')

@@ -2,7 +2,7 @@ import type { Citizen } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
-import { noteKey } from './counting.js'
+import { noteKey, WRITES } from './counting.js'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import { JSON_BYTES_MAX } from './limits.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
@@ -40,6 +40,9 @@ export interface RouteCall {
   readonly body: Buffer
 }
 
+/** A route passes this signal on to each of its writes. */
+type Withdrawable = { readonly signal?: AbortSignal | undefined }
+
 export const bodyBytesMax = ({ bodyType }: Route): number =>
   bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
 
@@ -50,7 +53,7 @@ export const bodyBytesMax = ({ bodyType }: Route): number =>
 export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>(
   id: string,
   { summary, takes, gives }: { readonly summary: string; readonly takes: Takes; readonly gives: Gives },
-  run: (citizen: Citizen, given: z.output<Takes>, request: OpenRequest) => Promise<z.output<Gives>>,
+  run: (citizen: Citizen, given: z.output<Takes> & Withdrawable, request: OpenRequest) => Promise<z.output<Gives>>,
   kind: 'page' | 'call' | null = 'call',
 ): Route {
   const serve = async ({ citizen, request, query, body }: RouteCall) => {
@@ -58,7 +61,8 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
     const given = checked('The body', takes, bodyJson(body))
     noteKey(request.caller, given, body)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
-    await (kind === null ? answer(given) : request.inTurn(kind, given, answer))
+    const call = (options: typeof given) => (kind === null ? answer(options) : request.inTurn(kind, options, answer))
+    await withinLimit(id, request, given, call)
   }
   const path = `/v1/${id}`
   return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
@@ -70,7 +74,11 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
  */
 export function byUrl<Takes extends z.ZodObject>(
   route: Omit<Route, 'serve' | 'bodyType'> & { readonly takes: Takes },
-  run: (call: RouteCall, given: z.output<Takes> | undefined, texts: { key: string; value: string }) => Promise<void>,
+  run: (
+    call: RouteCall,
+    given: (z.output<Takes> & Withdrawable) | undefined,
+    texts: { key: string; value: string },
+  ) => Promise<void>,
 ): Route {
   const { takes, method } = route
   const serve = (call: RouteCall) => {
@@ -78,7 +86,21 @@ export function byUrl<Takes extends z.ZodObject>(
     const given = call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes))
     noteKey(call.request.caller, route.path === KEY_PATH ? texts : (given ?? {}), call.body)
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
-    return call.request.inTurn('call', given, (options) => run(call, options, texts))
+    const answer = (options: typeof given) => run(call, options, texts)
+    return withinLimit(route.id, call.request, given, (options) => call.request.inTurn('call', options, answer))
   }
   return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
+}
+
+/** Makes a call, and adds a signal to its options if it counts towards the limit of an account. */
+function withinLimit<Options extends Record<string, unknown> | undefined>(
+  id: string,
+  request: OpenRequest,
+  options: Options,
+  call: (options: Options) => Promise<void>,
+): Promise<void> {
+  // A lock tells its writes itself, since it also waits for other holders.
+  const counts = (WRITES.has(id) && id !== 'lock') || options?.level === 'decree'
+  if (!counts || request.writes === null) return call(options)
+  return request.asWrite((signal) => call({ ...options, signal }), id === 'end')
 }

@@ -69,10 +69,10 @@ const OF_KEYS: readonly Route[] = [
       answerType: JSON_TYPE,
     },
     async ({ citizen, request, condition }, options, { key, value }) => {
-      const { deadlineMs, ...end } = withOneEnd(options ?? {})
+      const { deadlineMs, signal, ...end } = withOneEnd(options ?? {})
       const put = await (condition === null
         ? citizen.put(key, value, options)
-        : writeIf(citizen, condition, key, { put: key, value, ...end }, { deadlineMs }))
+        : writeIf(citizen, condition, key, { put: key, value, ...end }, { deadlineMs, signal }))
       request.json(put, etagOf(put.version))
     },
   ),
@@ -127,8 +127,8 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ decree, ok: z.boolean(), ...s.stored }),
     },
-    (citizen, { key, deadlineMs, ...change }) =>
-      citizen.cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs }),
+    (citizen, { key, deadlineMs, signal, ...change }) =>
+      citizen.cas(key, definedOf(withOneEnd(change)) as CasChange, { deadlineMs, signal }),
   ),
   post(
     'increment',
@@ -151,7 +151,7 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ ok: z.boolean(), decree, results: s.listOf(s.stepResult) }),
     },
-    (citizen, { deadlineMs, ...transaction }) => citizen.transact(transaction, { deadlineMs }),
+    (citizen, { deadlineMs, signal, ...transaction }) => citizen.transact(transaction, { deadlineMs, signal }),
   ),
   post(
     'list',
@@ -263,8 +263,11 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ token, lease, validMs: s.validMs }),
     },
-    (citizen, { name, ...options }, { signal, caller }) =>
-      Citizen.handed(citizen).lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease)),
+    (citizen, { name, ...options }, request) => {
+      const { signal, caller } = request
+      const handed = Citizen.handed(citizen, (write) => request.asWrite(write))
+      return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease))
+    },
     null,
   ),
   post(
@@ -353,7 +356,7 @@ const OF_LOCKS: readonly Route[] = [
       }),
       gives: z.object({ decree, freed: s.count.describe('From how many holders the lock was taken.') }),
     },
-    (citizen, { name, deadlineMs, ...whose }) => citizen.freeLock(name, whose, { deadlineMs }),
+    (citizen, { name, deadlineMs, signal, ...whose }) => citizen.freeLock(name, whose, { deadlineMs, signal }),
   ),
 ]
 

@@ -1,5 +1,6 @@
 import type { HttpHost } from '@paxon/priest'
 import { ParliamentError } from '@paxon/wire'
+import { DoorFull } from './error-statuses.js'
 import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.js'
 
 /** A step of a request that may take many bytes. */
@@ -13,6 +14,8 @@ export interface LargeStep {
   readonly signal: () => AbortSignal
   /** How many bytes of the answer were written so far. */
   readonly writtenBytes: () => number
+  /** The refusal, if the limit of its account has held up the writes ahead of it. */
+  readonly heldBy?: () => ParliamentError | null
 }
 
 /** What one program has under way. It is kept only while there is something. */
@@ -110,15 +113,19 @@ export class Shares {
         resolve(Math.max(1, Math.ceil(deadlineAt - clock.now())))
       }
       const [next, aborted] = [() => end(), () => end(signal.reason)]
-      const cancelTimer = clock.after(deadlineMs - Math.min(ATTEMPT_MS, deadlineMs / 2), () => end(tooLate()))
+      const cancelTimer = clock.after(deadlineMs - Math.min(ATTEMPT_MS, deadlineMs / 2), () => end(tooLate(step)))
       signal.addEventListener('abort', aborted)
       waiting.add(next)
     })
   }
 }
 
-const tooLate = () =>
-  new ParliamentError(
-    'OVERLOADED',
-    'This request has waited too long behind other large requests from the same address and user agent: send fewer at once.',
-  )
+function tooLate({ heldBy }: LargeStep): ParliamentError {
+  const cause = heldBy?.()
+  if (!cause)
+    return new DoorFull(
+      'This request has waited too long behind other large requests from the same address and user agent: send fewer at once.',
+    )
+  const message = `This write has waited too long behind others, since ${cause.message}. Nothing was decreed.`
+  return new ParliamentError('OVERLOADED', message, 'none', { cause })
+}

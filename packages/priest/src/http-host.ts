@@ -1,4 +1,5 @@
 import type { Clock, HttpService, Network, ProvedSecret } from '@paxon/messenger'
+import type { ParliamentError } from '@paxon/wire'
 import type { ClientRecord } from './requests/client-record.js'
 import type { Here } from './requests/in-process.js'
 
@@ -50,6 +51,8 @@ export interface HttpHost {
   isInTouch(): boolean
   /** A request was refused for its token, its origin or its host. */
   onTurnedAway(remote: string, reason: string): void
+  /** The door has refused a request by itself, for want of room. @param account whose limit is the cause */
+  onRefused?(error: ParliamentError, account?: string): void
   /** A request has caused an exception, which is a bug. */
   onBroken(error: unknown): void
 }

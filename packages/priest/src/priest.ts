@@ -457,6 +457,7 @@ export class Priest {
         this.present && this.member?.lawKeeper.verdict.mayRead === true && this.member.core.presidentName !== null,
       applied: () => this.member?.lawKeeper.number ?? 0,
       peersFor: (after) => this.peersFor(after),
+      onRefused: (error, account) => this.counts.refusedAtDoor(error, account),
       ...httpLog(this.log, clock),
     }
   }

@@ -333,7 +333,11 @@ export class FairQueue<Item> {
     if (items.size === 0) this.lines.delete(client)
     this.length -= 1
     this.bytes -= this.of.bytes(item)
+    this.onLeft?.(item)
   }
+
+  /** Hears of each item that leaves, in whatever way. */
+  onLeft?(item: Item): void
 
   /** Removes the first item of a client that has one. */
   shift(client: Client): Item {

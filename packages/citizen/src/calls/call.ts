@@ -13,6 +13,8 @@ import {
 } from '@paxon/wire'
 import type { Welcome } from '../connection/abilities.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
+import { RELEASES_ROOM } from '../defaults-and-limits.js'
+import type { Withdrawal } from '../errors.js'
 import type { Moment } from '../moment.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { CallEvent } from './call-events.js'
@@ -158,6 +160,8 @@ export class Call {
   isVital = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
+  /** Why it is not to be sent again; see {@link ending}. */
+  withdrawal: Withdrawal | null = null
   /** What was published of its start; null if nobody listened. */
   event: CallEvent | null = null
   /** The deadline that the program has given, if this is only a step of its call. */
@@ -183,6 +187,12 @@ export class Call {
   /** The outcome if the call ends now: `none` if it is no write, was never sent, or was refused each time. */
   get outcome(): Outcome {
     return this.isWrite && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
+  }
+
+  /** The error with which a withdrawn call ends now. A release goes on until the limit has refused it too. */
+  get ending(): ParliamentError | null {
+    if (this.withdrawal === null || this.state.at === 'priest') return null
+    return this.isVital && this.lastError?.reason !== 'account-limit' ? null : this.withdrawal.errorWith(this.outcome)
   }
 
   /** Whether it asks for a decree that changes something for the caller. */
@@ -327,6 +337,8 @@ export class OwnSession {
   #acked = 0
   /** The settled ones above `acked`. */
   readonly #settled = new Set<number>()
+  /** Those of them that were given back, for which the law keeps no answer. */
+  readonly #unused = new Set<number>()
 
   constructor(number: number) {
     this.number = number
@@ -337,9 +349,24 @@ export class OwnSession {
     return this.#acked
   }
 
-  /** Whether the law would keep the answer of one more petition. */
+  /** Whether the law would keep the answer of one more petition, and then still those of some releases. */
   get hasRoom(): boolean {
-    return this.#lastSeq - this.#acked < UNACKED_ANSWERS_MAX
+    return this.#answers < UNACKED_ANSWERS_MAX - RELEASES_ROOM
+  }
+
+  get hasRoomForRelease(): boolean {
+    return this.#answers < UNACKED_ANSWERS_MAX
+  }
+
+  /** How many answers the law may have to keep. */
+  get #answers(): number {
+    return this.#lastSeq - this.#acked - this.#unused.size
+  }
+
+  /** Each try with this number was refused before it was proposed, and it is never sent again. */
+  giveBack(seq: number): void {
+    this.#unused.add(seq)
+    this.settle(seq)
   }
 
   /** The number of a new petition, from 1. */
@@ -354,9 +381,9 @@ export class OwnSession {
    * execute that copy any more. Whether it was executed before stays unknown.
    */
   settle(seq: number): void {
-    if (seq === this.#acked + 1) this.#acked = seq
+    if (seq === this.#acked + 1 && this.#settled.size + this.#unused.size === 0) this.#acked = seq
     else this.#settled.add(seq)
     if (this.#settled.size === 0) return
-    while (this.#settled.delete(this.#acked + 1)) this.#acked += 1
+    while (this.#settled.delete(this.#acked + 1)) this.#unused.delete(++this.#acked)
   }
 }

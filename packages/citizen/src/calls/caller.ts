@@ -3,7 +3,7 @@ import { badRequest, type ClientsQuestion, nameValue, ParliamentError, type Prie
 import { type BackupCalls, readBackup } from '../backup.js'
 import type { Touch } from '../connection/touch.js'
 import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
-import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
+import { BODY_BYTES_MAX, UNCHAINED_MS } from '../defaults-and-limits.js'
 import { refuseFence } from '../keys/fence.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { Inquired, Proposed } from '../keys/results.js'
@@ -54,8 +54,11 @@ export class Caller implements LawCalls {
 
   /** A limit breaks a chain at each write that it refuses, and counts the later ones, which then change nothing. */
   takesChains(): boolean {
-    return !this.pending.isLimited && this.pending.link.current?.can('take chained writes') === true
+    const isLimited = this.limitSince(this.clock.now() - UNCHAINED_MS) !== null
+    return !isLimited && this.pending.link.current?.can('take chained writes') === true
   }
+
+  readonly limitSince = (time: number): ParliamentError | null => this.pending.limit.since(time)
 
   readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
 

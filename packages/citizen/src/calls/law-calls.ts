@@ -44,6 +44,8 @@ export interface LawCalls {
   /** The deadline of a call that was given this one, for calls that ask several times. */
   deadlineMs(given: number | undefined): number
   times(): Times
+  /** The last refusal by the limit of the account, if that has held up writes after this time of the clock. */
+  limitSince(time: number): ParliamentError | null
   /** Aborts when the citizen leaves its present parliament for another one, as `followRestore` allows. */
   parliamentSignal(): AbortSignal
 }

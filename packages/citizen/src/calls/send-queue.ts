@@ -1,5 +1,6 @@
+import type { Clock } from '@paxon/messenger'
 import { NumberMap } from '@paxon/synod'
-import { type CitizenRequest, isAccountLimit, MESSAGES_MAX, type ParliamentError } from '@paxon/wire'
+import { type CitizenRequest, MESSAGES_MAX, type ParliamentError } from '@paxon/wire'
 import type { Link } from '../connection/link.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import {
@@ -13,6 +14,7 @@ import {
 import type { Times } from '../scaled-timeouts.js'
 import { detach } from './body-forms.js'
 import type { Call, OwnSession } from './call.js'
+import { LimitPace } from './limit-pace.js'
 
 /**
  * A write gets time to cross the slowest supported link between priests twice, forwarded and proposed, and so do
@@ -55,6 +57,7 @@ export class SendQueue {
   session: OwnSession | null = null
   /** The calls about the roll that are not settled. */
   readonly rollCalls = new Set<Call>()
+  readonly limit = new LimitPace()
   /** Petitions that have no number in a session yet. */
   readonly #petitions = new Line()
   /** The petitions that give back what the program holds, and are not settled. */
@@ -68,7 +71,8 @@ export class SendQueue {
   readonly #vital: Queue = { unsent: new Line(), sent: 0 }
   /** Calls to be sent again. */
   readonly #retries = new Set<Call>()
-  /** Bytes of the petitions that are at a priest. */
+  /** How many petitions are at a priest, and their bytes. */
+  #petitionsSent = 0
   #petitionBytes = 0
   /** New petitions up to this id had to wait because PETITION_BYTES_MAX was reached. */
   #waitedForRoom = 0
@@ -117,12 +121,16 @@ export class SendQueue {
 
   /** The petition's session has ended before the petition was executed: it gets a number in the next session. */
   moveToNextSession(call: Call): void {
-    this.#leaveState(call)
-    call.state = { at: 'queue' }
-    call.petitionId = null
+    this.#dropNumber(call)
     call.attempts = 0
     call.attemptsNotSlow = 0
     call.hasChangedSession = true
+  }
+
+  #dropNumber(call: Call): void {
+    this.#leaveState(call)
+    call.state = { at: 'queue' }
+    call.petitionId = null
     this.#petitions.add(call)
   }
 
@@ -134,18 +142,22 @@ export class SendQueue {
     if (call.operation.kind === 'petition') this.lastRefusal = call.lastError ?? this.lastRefusal
   }
 
-  refused(call: Call): void {
-    if (call.operation.kind === 'petition' && call.id <= (this.#refused ?? call).id) this.#refused = call
+  refused(call: Call, why: ParliamentError): void {
+    if (call.operation.kind !== 'petition') return
+    if (call.id <= (this.#refused ?? call).id) this.#refused = call
+    if (why.reason === 'account-limit') this.limit.refuse(call, why)
   }
 
   /** A call that needed a decree has its answer. */
-  decreed({ state }: Call, now: number): void {
+  decreed(call: Call, now: number): void {
+    const { state } = call
+    if (this.limit.refusal !== null && !call.isVital) this.limit.pass(call === this.#refused)
     this.lastRefusal = null
     if (state.at === 'priest') this.#lastDecreeMs = now - state.sentAt
   }
 
   /** The call is settled and is never sent again. */
-  remove(call: Call): void {
+  remove(call: Call, clock: Pick<Clock, 'now'>): void {
     if (call === this.#refused) this.#refused = null
     if (call.isVital) this.#releases.delete(call)
     if (call.operation.kind === 'roll') this.rollCalls.delete(call)
@@ -153,6 +165,7 @@ export class SendQueue {
     if (call.petitionId !== null) call.petitionId.session.settle(call.petitionId.seq)
     const queue = this.#queueOf(call)
     if (queue !== null && call.attempts > 0) queue.sent -= 1
+    if (this.limit.refusal !== null) this.limit.settle(call, this.petitionCount > 0, clock.now())
   }
 
   /**
@@ -165,8 +178,8 @@ export class SendQueue {
     let bytes = 0
     const isFull = () => bytes >= FRAME_FILL_BYTES || requests.length >= MESSAGES_MAX
     const take = (call: Call) => {
-      const tooLarge = connection.can('take attached texts') ? null : detach(call)
-      if (tooLarge !== null) return this.#fail(call, tooLarge)
+      const error = call.ending ?? (connection.can('take attached texts') ? null : detach(call))
+      if (error !== null) return this.#fail(call, error)
       const request = this.#send(call, connection, now)
       if (request === null) return
       requests.push(request)
@@ -182,7 +195,8 @@ export class SendQueue {
       if (call.state.at !== 'pause') continue
       const isPetition = call.operation.kind === 'petition'
       if (isPetition && (call.id > lastId || this.#isTooLate(call, now))) continue
-      if (!isSwitching && call.state.until <= now && !(isPetition && this.#isFullOfPetitions)) take(call)
+      if (!isSwitching && call.state.until <= now && !(isPetition && (this.#isFullOfPetitions || this.#isPaced)))
+        take(call)
       else if (isPetition) lastId = call.id
     }
     for (const queue of [this.#forPriest, this.#vital, this.#forMajority]) {
@@ -199,7 +213,7 @@ export class SendQueue {
         this.#waitedForRoom = this.#lastId
         break
       }
-      if (call.id > lastId || this.#awaitsPresident(call, connection, now)) break
+      if (call.id > lastId || this.#isPaced || this.#awaitsPresident(call, connection, now)) break
       if (this.#isTooLate(call, now)) {
         this.retry(call, call.deadlineAt)
         continue
@@ -212,13 +226,37 @@ export class SendQueue {
 
   /** The limit of an account spares releases, so they do not wait behind the writes that it has refused. */
   #releasesPastLimit(now: number): readonly Call[] {
-    const refusal = this.#releases.size === 0 ? null : this.#refused?.lastError
-    if (!refusal || !isAccountLimit(refusal)) return []
+    if (this.#releases.size === 0 || this.limit.refusal === null) return []
     return [...this.#releases].filter((call) => {
-      if (call.state.at === 'queue' && this.session?.hasRoom) call.numberIn(this.session)
+      if (call.state.at === 'queue' && this.session !== null && this.#makeRoom(this.session))
+        call.numberIn(this.session)
       const isDue = call.state.at === 'queue' || (call.state.at === 'pause' && call.state.until <= now)
       return isDue && call.petitionId !== null && !this.#isTooLate(call, now)
     })
+  }
+
+  /**
+   * Takes the number from the newest write that has certainly not passed, if a release needs it. That write gets
+   * another one in its turn. @returns whether there is room
+   */
+  #makeRoom(session: OwnSession): boolean {
+    if (session.hasRoomForRelease) return true
+    // All others wait for the oldest, so it must not come to wait for the room that they hold.
+    const canGiveBack = (call: Call) =>
+      call.state.at === 'pause' &&
+      !call.isDoubtful &&
+      call !== this.#refused &&
+      call.petitionId?.session === session &&
+      !call.isVital
+    const call = [...this.limit.refused].findLast(canGiveBack)
+    if (!call?.petitionId) return false
+    session.giveBack(call.petitionId.seq)
+    this.#dropNumber(call)
+    return true
+  }
+
+  get #isPaced(): boolean {
+    return this.#petitionsSent >= this.limit.window
   }
 
   #awaitsPresident(call: Call, connection: PriestConnection, now: number): boolean {
@@ -239,9 +277,12 @@ export class SendQueue {
    */
   #isTooLate({ id, lastError, isDoubtful, startedAt, deadlineAt }: Call, now: number): boolean {
     const wasDelayed = lastError === null ? id <= this.#waitedForRoom : lastError.code === 'OVERLOADED'
-    return (
-      wasDelayed && !isDoubtful && deadlineAt - now < Math.min(this.#times.firstTimeoutMs, (deadlineAt - startedAt) / 2)
-    )
+    const [leftMs, wholeMs] = [deadlineAt - now, deadlineAt - startedAt]
+    if (isDoubtful) return false
+    if (wasDelayed) return leftMs < Math.min(this.#times.firstTimeoutMs, wholeMs / 2)
+    // One that has waited behind a limit is tried for as long as the priest would get any time for it.
+    const isHeldUp = lastError === null && this.limit.since(startedAt) !== null
+    return isHeldUp && leftMs < 2 * Math.min(this.#times.marginMs, wholeMs / 10)
   }
 
   /** Null for a call that has a session or opens one. */
@@ -265,6 +306,7 @@ export class SendQueue {
     if (queue !== null && call.attempts === 0) queue.sent += 1
     call.attempts += 1
     this.#petitionBytes += petitionBytes(call)
+    if (call.operation.kind === 'petition') this.#petitionsSent += 1
     // Nothing was heard after the last attempt. A large answer may be the reason, which takes longer to arrive than
     // other calls would wait.
     const wasUnheard = call.lastError?.code === 'UNREACHABLE'
@@ -293,6 +335,7 @@ export class SendQueue {
         break
       case 'priest':
         this.#petitionBytes -= petitionBytes(call)
+        if (call.operation.kind === 'petition') this.#petitionsSent -= 1
         call.state.connection.callEnded(call.state.extendsTimeouts, call.isWrite)
         // Without the extension other calls may be overdue already.
         if (call.state.extendsTimeouts) this.#wakeBy(Number.NEGATIVE_INFINITY)

@@ -27,15 +27,14 @@ import {
   noRoomError,
   olderReleaseError,
   overloadedError,
+  Withdrawal,
 } from '../errors.js'
 import { momentOf } from '../moment.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import { type Answer, Call, type Operation, OwnSession } from './call.js'
 import { callEnded, callStarted } from './call-events.js'
+import type { AccountLimit } from './limit-pace.js'
 import { SendQueue } from './send-queue.js'
-
-/** A client counts as limited for so long after a refusal, ms. */
-const LIMITED_MS = 60_000
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 
@@ -90,7 +89,6 @@ export class PendingCalls implements LinkOwner {
   #onSettled: (() => void) | null = null
   #parliament = new AbortController()
   #lastId = 0
-  #limitedAt = Number.NEGATIVE_INFINITY
   #isSendingDue = false
   #isClosed = false
 
@@ -151,6 +149,7 @@ export class PendingCalls implements LinkOwner {
     this.#sendSoon()
     call.failsFast = limits.failFast === true && call.needsMajority
     this.#failFast(call)
+    if (signal?.aborted && this.#byId.has(call.id)) this.#aborted(call, signal)
   }
 
   /** A call that was sent goes on until its deadline, since it may still get a certain outcome. */
@@ -159,9 +158,8 @@ export class PendingCalls implements LinkOwner {
     if (refusal !== null) this.#fail(call, refusal)
   }
 
-  /** Whether the limit of its account has refused a write of this client lately. */
-  get isLimited(): boolean {
-    return this.#options.clock.now() - this.#limitedAt < LIMITED_MS
+  get limit(): AccountLimit {
+    return this.#queue.limit
   }
 
   /** It is no call of the program, so it is neither published nor counted against a limit. */
@@ -208,7 +206,7 @@ export class PendingCalls implements LinkOwner {
 
   #refusalOfNewCall({ signal, isVital }: CallLimits): ParliamentError | null {
     if (this.#isClosed) return closedError('none')
-    if (signal?.aborted) return abortedError(signal, 'none')
+    if (signal?.aborted && !(signal.reason instanceof Withdrawal)) return abortedError(signal, 'none')
     return this.#byId.size >= CALLS_MAX && !isVital ? overloadedError() : null
   }
 
@@ -426,11 +424,11 @@ export class PendingCalls implements LinkOwner {
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
     if (endsCall(code)) return this.#failFinally(call, error)
-    if (outcome === 'none') this.#queue.refused(call)
-    if (error.reason === 'account-limit') this.#limitedAt = clock.now()
+    if (outcome === 'none') this.#queue.refused(call, error)
     if (isEarly || (isNew && code === 'BEHIND') || code === 'NO_PRESIDENT' || whereToRetry(code) === 'here')
       call.attemptsNotSlow += 1
     this.#retryLater(call, error)
+    if (error.reason === 'account-limit') this.limit.onRefused?.(error)
   }
 
   /**
@@ -465,10 +463,10 @@ export class PendingCalls implements LinkOwner {
     return true
   }
 
-  #failFinally(call: Call, { code, message }: ParliamentError): void {
+  #failFinally(call: Call, { code, message, reason }: ParliamentError): void {
     // The law refuses all attempts alike. Any other error says nothing about the earlier ones.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
-    this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none'))
+    this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none', { reason }))
   }
 
   /** Sends a call again at once. The priest will not answer it, and may have handed it on. */
@@ -486,12 +484,18 @@ export class PendingCalls implements LinkOwner {
     const now = clock.now()
     this.#queue.retry(call, now + retryPauseMs(call.attempts - 1, chance()))
     this.#alarm.setBy(call.nextCheckAt(now))
+    this.#endIfWithdrawn(call)
+  }
+
+  #endIfWithdrawn(call: Call): void {
+    const { ending } = call
+    if (ending !== null) this.#fail(call, ending)
   }
 
   /** Removes a call; its caller must then get the result. */
   #settle(call: Call): void {
     this.#byId.delete(call.id)
-    this.#queue.remove(call)
+    this.#queue.remove(call, this.#options.clock)
     call.stopListening?.()
     if (call === this.#connectCall) this.#connectCall = null
     this.#sendSoon()
@@ -504,6 +508,10 @@ export class PendingCalls implements LinkOwner {
   }
 
   #aborted(call: Call, signal: AbortSignal): void {
+    if (signal.reason instanceof Withdrawal) {
+      call.withdrawal = signal.reason
+      return this.#endIfWithdrawn(call)
+    }
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))
     if (!isTimeout(signal)) return fail()
     // A timer of the clock fires after the sockets were read, so an answer that has arrived wins over the timeout.
@@ -535,11 +543,12 @@ export class PendingCalls implements LinkOwner {
   }
 
   /** What keeps a call from being sent, if something does. */
-  #obstacleFor({ operation, attempts }: Call): ParliamentError | null {
+  #obstacleFor({ operation, attempts, startedAt }: Call): ParliamentError | null {
     const obstacle = this.link.lastError
     if (operation.kind !== 'petition') return obstacle
     const hasWaited = attempts === 0 && this.#queue.session !== null
-    return this.#sessionCall?.lastError ?? obstacle ?? this.#queue.lastRefusal ?? (hasWaited ? noRoomError() : null)
+    const refusal = this.#queue.lastRefusal ?? this.#queue.limit.since(startedAt)
+    return this.#sessionCall?.lastError ?? obstacle ?? refusal ?? (hasWaited ? noRoomError() : null)
   }
 
   #overdue(call: Call, connection: PriestConnection, now: number): void {

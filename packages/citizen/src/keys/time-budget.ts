@@ -24,19 +24,24 @@ export class TimeBudget {
   readonly #parts: BudgetParts
   readonly #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
+  /** A limit that has held up writes after this time has a part in a failure. */
+  readonly #slowedFrom: number
   readonly #endsAt: number
   readonly #waitsUntil: number
   /** How many writes have failed because of others, and one of the keys of the last. */
   #collisions = 0
   #key = ''
 
-  constructor(parts: BudgetParts, options: CallOptions = {}) {
+  /** @param slowedMs for how long the call is slower after the limit of the account has held up a write */
+  constructor(parts: BudgetParts, options: CallOptions = {}, slowedMs = 0) {
     const deadlineMs = parts.calls.deadlineMs(options.deadlineMs)
     this.#parts = parts
     this.#limits = { ...limitsIn(options), deadlineMs }
     this.#wholeMs = wholeMsOf(options) ?? deadlineMs
-    this.#endsAt = parts.clock.now() + deadlineMs
-    this.#waitsUntil = parts.clock.now() + WAITS_UNTIL * deadlineMs
+    const now = parts.clock.now()
+    this.#slowedFrom = now - slowedMs
+    this.#endsAt = now + deadlineMs
+    this.#waitsUntil = now + WAITS_UNTIL * deadlineMs
   }
 
   /** The limits of the next request. */
@@ -104,18 +109,21 @@ export class TimeBudget {
   }
 
   #queueError(key: string): ParliamentError {
-    return new ParliamentError(
-      'OVERLOADED',
-      `Earlier updates of ${quoted(key)} by this citizen have left no time for this one within ${this.#wholeMs} ms. Nothing was written: make fewer updates of one key, or give them a longer deadlineMs.`,
-    )
+    const what = `Earlier updates of ${quoted(key)} by this citizen have left no time for this one within ${this.#wholeMs} ms`
+    return this.#overloaded(what, 'make fewer updates of one key, or give them a longer deadlineMs')
   }
 
   #contentionError(): ParliamentError {
-    return new ParliamentError(
-      'OVERLOADED',
-      `Others have changed ${quoted(this.#key)} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms. Nothing was written: try again.`,
-      'none',
-      { reason: 'conflict' },
-    )
+    const what = `Others have changed ${quoted(this.#key)} during each of ${this.#collisions} attempts in ${this.#wholeMs} ms`
+    return this.#overloaded(what, 'try again', 'conflict')
+  }
+
+  /** While a write waits for the limit of its account, its condition gets old, and the updates behind it wait too. */
+  #overloaded(what: string, advice: string, reason?: 'conflict'): ParliamentError {
+    const cause = this.#parts.calls.limitSince(this.#slowedFrom)
+    if (cause === null)
+      return new ParliamentError('OVERLOADED', `${what}. Nothing was written: ${advice}.`, 'none', { reason })
+    const message = `${what}, since a limit that counts each attempt has slowed the writes of this citizen (${cause.message}). Nothing was written.`
+    return new ParliamentError('OVERLOADED', message, 'none', { cause })
   }
 }

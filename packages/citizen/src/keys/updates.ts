@@ -1,6 +1,7 @@
 import { warn } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, type ParliamentError, quoted } from '@paxon/wire'
 import { type LawCalls, type Stored, storedIn } from '../calls/law-calls.js'
+import { UNCHAINED_MS } from '../defaults-and-limits.js'
 import type { CallOptions } from '../options.js'
 import type { Ending } from './attempt.js'
 import { type Basis, SentWrite } from './chains.js'
@@ -66,7 +67,7 @@ class UpdateCall {
     if (keepLease !== undefined && typeof keepLease !== 'boolean')
       throw badRequest(`keepLease is ${nameValue(keepLease)}: it must be true or false.`)
     if (keepLease && lifetime.kind === 'lease') throw badRequest('update has both lease and keepLease: give one.')
-    this.#budget = new TimeBudget(parts, options)
+    this.#budget = new TimeBudget(parts, options, UNCHAINED_MS)
     checkChange(change)
     this.#calls = parts.calls
     this.#key = key

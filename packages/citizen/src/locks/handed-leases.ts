@@ -1,7 +1,8 @@
 import { endBody, readEndAnswer, readRenewAnswer, renewQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import { decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { vital } from '../deadline.js'
+import type { AccountLimit } from '../calls/limit-pace.js'
+import { isVital, vital } from '../deadline.js'
 import { closedError, leaseLostError, lockedError } from '../errors.js'
 import type { ListInquiry } from '../keys/list.js'
 import type { CallOptions } from '../options.js'
@@ -17,17 +18,38 @@ export interface HandedLease {
   readonly validMs: number
 }
 
+/** Runs one write of a request, and may give it a signal. */
+export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>) => Promise<T>
+
+/** Lets the door tell the writes of a lock from its wait in the queue. What gives the lock back is left alone. */
+export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
+  const { clock, inquiry, deadlineMs, times, limitSince, parliamentSignal } = calls
+  const petition: LawCalls['petition'] = (build, options = {}, read) =>
+    isVital(options)
+      ? calls.petition(build, options, read)
+      : writing((signal) => calls.petition(build, { ...options, signal: options.signal ?? signal }, read))
+  return { clock, petition, inquiry, deadlineMs, times, limitSince, parliamentSignal }
+}
+
 /** The part of a wait that the caller may count. The rest is for clocks that run at different speeds. */
 const WAIT_COUNTED = 9 / 10
 
 /** Leases and locks for somebody else, who renews them from then on: a caller over HTTP. */
 export class HandedLeases {
+  readonly limit: AccountLimit
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #locksOver: (leases: LeaseRenewer) => LockTaker
   readonly #list: ListInquiry
 
-  constructor(calls: LawCalls, clock: Clock, locksOver: (leases: LeaseRenewer) => LockTaker, list: ListInquiry) {
+  constructor(
+    calls: LawCalls,
+    clock: Clock,
+    locksOver: (leases: LeaseRenewer) => LockTaker,
+    list: ListInquiry,
+    limit: AccountLimit,
+  ) {
+    this.limit = limit
     this.#calls = calls
     this.#clock = clock
     this.#locksOver = locksOver
@@ -101,7 +123,7 @@ export class HandedLeases {
   end(lease: number, options: CallOptions) {
     return this.#calls.petition(
       () => encode(() => endBody(lease), {}),
-      options,
+      vital(options),
       ({ decree, body }) => ({ decree, ended: decode(readEndAnswer, body, 'unknown').ended }),
     )
   }

@@ -55,6 +55,13 @@ export class Counts {
     else this.refused[error.code] += 1
   }
 
+  /** @param account whose limit is the cause */
+  refusedAtDoor(error: ParliamentError, account: string | undefined): void {
+    this.sentError(error)
+    const team = account === undefined ? undefined : this.teams.byAccount.get(account)
+    if (team !== undefined) team.limited += 1
+  }
+
   /** A decree counts once, also if the law is rebuilt. A write that is repeated has the number of its first decree. */
   applied(number: number, outcome: DecreeOutcome): void {
     if (number <= this.decree) return

@@ -9,7 +9,7 @@ import {
   TERMS_LEVEL,
 } from '@paxon/law'
 import { ballotJson, type Name, type Tag } from '@paxon/synod'
-import { type CitizenReply, ParliamentError } from '@paxon/wire'
+import { type CitizenReply, isAccountLimit, ParliamentError } from '@paxon/wire'
 import { refusalBelow } from '../law/level-refusal.js'
 import {
   CITIZEN_BYTES_MAX,
@@ -265,6 +265,7 @@ export class RequestTable {
     if (request === undefined || request.forwardedTo !== from) return
     this.open.untag(request)
     if (reply.type === 'error' && reply.code === 'NO_PRESIDENT') return this.enqueue(request)
+    if (reply.type === 'error' && isAccountLimit(reply)) this.writes.limited.refused(request, reply)
     if (reply.type === 'answer' && this.reads.isOfMirror(request)) return this.reads.answer(request, reply.decree)
     if (reply.type === 'answer' && becomesDecree(request.message)) this.writes.passed(request)
     else if (reply.type === 'answer') {

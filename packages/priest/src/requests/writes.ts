@@ -6,6 +6,7 @@ import { diskFull, tooLate } from '../request-limits.js'
 import { AccountLimits } from '../rights/account-limits.js'
 import { uniqueNumbers } from './forwarding.js'
 import type { HeldReplies } from './held-replies.js'
+import { LimitedForwards } from './limited-forwards.js'
 import type { OpenRequests, RequestOptions, RequestQueue } from './open-requests.js'
 import { OverdueDecrees } from './overdue-decrees.js'
 import type { Reads } from './reads.js'
@@ -45,6 +46,7 @@ export class Writes {
   /** Ends the wait for the batch before. */
   readonly batchTimer: SharedTimer
   readonly overdue: OverdueDecrees
+  readonly limited: LimitedForwards
   private readonly options: RequestOptions
   private readonly open: OpenRequests
   private readonly held: HeldReplies
@@ -74,6 +76,7 @@ export class Writes {
       accounts: () => options.law.accounts,
       freedBy: (body, owner) => options.store?.freedBy(body, owner) ?? null,
     })
+    this.limited = new LimitedForwards(options, open)
     this.overdue = new OverdueDecrees(options.law)
     this.nextUnique = uniqueNumbers(options.life)
     this.batchTimer = new SharedTimer(options.clock, () => options.loop.schedule())
@@ -93,6 +96,7 @@ export class Writes {
       this.hasTtl ||= store.namesTtl(asked.body)
     }
     this.queue.push(request)
+    if (!this.options.core.presides) this.limited.queued(request)
   }
 
   /** Gives the core as many as it has room for. */

@@ -45,15 +45,19 @@ export const bodyRuleOf =
     return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, rights.name) ? null : objection
   }
 
+/** A release has short texts, and must not carry other bytes past the limit of an account. */
+export function mayBeRelease(body: Uint8Array): boolean {
+  const name = body.length <= RELEASE_BYTES_MAX ? nameOfOperation(body) : null
+  return name === 'end' || name === 'unlock'
+}
+
 /** Names the lease that a body ends, or the lock or the place in its queue that it gives back; null for neither. */
 export function freedBy(
   body: Uint8Array,
   owner: string,
   law: Pick<KeyValueLaw, 'hasLease' | 'hasPlace'>,
 ): string | null {
-  const name = nameOfOperation(body)
-  // A release has short texts, and must not carry other bytes past the limit.
-  const read = (name === 'end' || name === 'unlock') && body.length <= RELEASE_BYTES_MAX ? readOperation(body) : ''
+  const read = mayBeRelease(body) ? readOperation(body) : ''
   if (typeof read === 'string' || (read.op !== 'end' && read.op !== 'unlock') || !law.hasLease(read.lease, owner))
     return null
   if (read.op === 'end') return `${read.lease}`

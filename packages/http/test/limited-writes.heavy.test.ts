@@ -1,0 +1,259 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type AccountSettings, Citizen } from '@paxon/citizen'
+import { httpToken } from '@paxon/messenger'
+import { chanceOf } from '../../../testing/chance.js'
+import { eventually, soon } from '../../../testing/eventually.js'
+import { type Answer, HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.js'
+import { memoryInUse } from '../../../testing/memory.js'
+import { Callers } from '../src/callers.js'
+import type { HttpLimits } from '../src/limits.js'
+
+const MIB = 1024 * 1024
+const LIMITED = { status: 503, json: { error: { code: 'OVERLOADED', outcome: 'none', reason: 'account-limit' } } }
+
+let island: HttpIsland
+let admin: Citizen
+const clients: Citizen[] = []
+afterEach(async () => {
+  jest.restoreAllMocks()
+  for (const client of clients.splice(0)) client.close()
+  await island.stop()
+})
+
+const many = <T>(length: number, make: (i: number) => T) => Array.from({ length }, (_, i) => make(i))
+const stored = async (key: string) => (await admin.get(key)).value
+const limitedCount = async () => Number(await island.metric('paxon_account_limited_total'))
+const lift = (name: string) => admin.accounts.set(name, { rate: null, bandwidth: null })
+
+async function start(limits: Partial<HttpLimits> = {}, priests = 1): Promise<void> {
+  island = await HttpIsland.start({ secret: SECRET, limits, priests })
+  admin = new Citizen({ at: island.priest.address.citizens, secret: SECRET })
+  clients.push(admin)
+}
+
+async function team(name: string, limits: AccountSettings = {}) {
+  const { secret } = await admin.accounts.add(name, { write: [`${name}/`], ...limits })
+  const headers = { authorization: `Bearer ${httpToken(secret)}` }
+  const post = (route: string, given: object, init: RequestInit = {}) => {
+    const answer = island.post(route, given, { headers, ...init })
+    // A test that fails leaves its requests open.
+    answer.catch(() => {})
+    return answer
+  }
+  return {
+    headers,
+    post,
+    put: (value: string, more = {}) => post('put', { key: `${name}/a`, value, ...more }),
+    /** A request whose caller can leave. */
+    raw(route: string, given: object) {
+      const body = JSON.stringify(given)
+      const lines = [`authorization: ${headers.authorization}`, `content-length: ${body.length}`]
+      return island.raw(head(`POST /v1/${route}`, ...lines) + body)
+    },
+    client() {
+      const client = new Citizen({ at: island.priest.address.citizens, secret, learn: false })
+      clients.push(client)
+      return client
+    },
+  }
+}
+
+/** An account that has a lease, and cannot write for a minute. */
+async function inDebt(name = 'reports') {
+  const account = await team(name, { bandwidth: 1_000 })
+  const { lease } = (await account.post('lease', { ttlMs: 60_000 })).json
+  await account.put('x'.repeat(60_000))
+  return { ...account, lease }
+}
+
+/** Waits until all but so many have their answers. @returns those answers */
+async function allBut(count: number, requests: Promise<Answer>[]): Promise<Answer[]> {
+  const answers: Answer[] = []
+  for (const request of requests) request.then((answer) => answers.push(answer)).catch(() => {})
+  await eventually('the refusals', () => answers.length >= requests.length - count, 3_000)
+  return [...answers]
+}
+
+describe('limited writes', () => {
+  test('leave half of the room for bodies, and those that fit pass later', async () => {
+    await start({ bodiesBytesMax: 2 * MIB })
+    const [reports, shop] = [await inDebt(), await team('shop')]
+    const writes: Promise<Answer>[] = []
+    for (let i = 0; i < 30; i++) {
+      writes.push(reports.put('x'.repeat(100_000)))
+      expect(await shop.put('x'.repeat(100_000))).toMatchObject({ status: 200 })
+    }
+    for (const answer of await allBut(10, writes)) expect(answer).toMatchObject(LIMITED)
+    await lift('reports')
+    expect((await Promise.all(writes)).filter(({ status }) => status === 200)).toHaveLength(10)
+    expect(await island.metric('paxon_refused_total{code="OVERLOADED"}')).toBe(0)
+  })
+
+  test.each([
+    ['increment', { key: 'reports/n' }],
+    ['lock', { name: 'reports/lock' }],
+    ['get', { key: 'reports/n', level: 'decree' }],
+    ['end', { lease: 1 }],
+  ])('leave half of the connections, also as %s', async (route, given) => {
+    await start({ connectionsMax: 20 })
+    const [reports, shop] = [await inDebt(), await team('shop')]
+    const writes: Promise<Answer>[] = []
+    for (let i = 0; i < 30; i++) {
+      writes.push(reports.post(route, given))
+      expect(await shop.put('1')).toMatchObject({ status: 200 })
+    }
+    for (const answer of await allBut(10, writes)) expect(answer).toMatchObject(LIMITED)
+    expect(await soon('a release', reports.post('end', { lease: reports.lease }), 2_000)).toMatchObject({ status: 200 })
+    await admin.accounts.remove('reports')
+    await Promise.allSettled(writes)
+  })
+
+  test('of the account that holds most make room for those of another, and one of any size fits', async () => {
+    await start({ bodiesBytesMax: MIB })
+    const [most, less] = [await inDebt('most'), await inDebt('less')]
+    const mosts = many(6, () => most.put('x'.repeat(100_000)))
+    await allBut(5, mosts)
+    const lesses = many(2, () => less.put('x'.repeat(100_000)))
+    await allBut(3, mosts)
+    await Promise.all([lift('most'), lift('less')])
+    expect((await Promise.all(lesses)).map(({ status }) => status)).toEqual([200, 200])
+    await Promise.all(mosts)
+    const [large, before] = [await inDebt('large'), await limitedCount()]
+    const write = large.put('x'.repeat(0.9 * MIB))
+    await eventually('refusals', async () => (await limitedCount()) > before + 1)
+    await lift('large')
+    expect(await write).toMatchObject({ status: 200 })
+  })
+
+  test('are not sent again once their callers have left, but a release is', async () => {
+    await start()
+    const reports = await inDebt()
+    const key = 'reports/left'
+    const callers = await Promise.all([
+      reports.raw('increment', { key }),
+      reports.raw('cas', { key, ifAbsent: true, to: '1' }),
+      reports.raw('transact', { then: [{ increment: key }] }),
+      reports.raw('put', { key, value: 'x'.repeat(10_000) }),
+      reports.raw('lease', {}),
+      reports.raw('lock', { name: key }),
+    ])
+    await eventually('refusals', async () => (await limitedCount()) > 8)
+    callers.push(await reports.raw('end', { lease: reports.lease }))
+    for (const { socket } of callers) socket.end()
+    await Promise.all(callers.map((caller) => caller.closed()))
+    await eventually('the release', async () => (await reports.post('renew', { lease: reports.lease })).status === 410)
+    const { decree } = await lift('reports')
+    // Writes of one client pass in their order, so nothing is left behind this one.
+    expect((await reports.put('1')).json.decree).toBe(decree + 1)
+  })
+
+  test('get 503 with Retry-After at their deadline, also behind large ones, and hold up no list', async () => {
+    await start()
+    const reports = await inDebt()
+    const ahead = many(2, () => reports.put('x'.repeat(0.9 * MIB)))
+    await eventually('refusals', async () => (await limitedCount()) > 4)
+    for (const value of ['1', 'x'.repeat(10_000)]) {
+      const answer = await reports.put(value, { deadlineMs: 300 })
+      expect(answer).toMatchObject(LIMITED)
+      expect(answer).toMatchObject(refused(503, 'OVERLOADED', /reports is limited to 1000 bytes/))
+      expect(answer.headers.get('retry-after')).toBe('1')
+    }
+    expect(await reports.post('list', { prefix: 'reports/b', deadlineMs: 1_000 })).toMatchObject({ status: 200 })
+    await lift('reports')
+    await Promise.all(ahead)
+  })
+})
+
+test('the write of an account within its limit passes although its caller has left', async () => {
+  await start()
+  const shop = await team('shop', { rate: 100 })
+  let goOn = () => {}
+  island.disksGoOn = new Promise((resolve) => {
+    goOn = resolve
+  })
+  const caller = await shop.raw('increment', { key: 'shop/n' })
+  await island.metricBecomes('paxon_requests_total{kind="session"}', 1)
+  caller.socket.end()
+  await caller.closed()
+  goOn()
+  await eventually('the write', async () => (await stored('shop/n')) === '1')
+})
+
+test('what the door refuses for want of room counts as load', async () => {
+  await start({ bodiesBytesMax: 0 })
+  expect(await island.post('put', { key: 'k', value: 'x'.repeat(2_000) })).toMatchObject(refused(503, 'OVERLOADED'))
+  expect(await island.metric('paxon_refused_total{code="OVERLOADED"}')).toBe(1)
+})
+
+test.each([1, 2])('an account that floods by each way in harms nobody, with seed %d', async (seed) => {
+  const limits = { bodiesBytesMax: 8 * MIB, connectionsMax: 100 }
+  // This stops the process for so long that locks and streams could end, so it comes before and after them.
+  const before = memoryInUse()
+  await start(limits, 3)
+  // The first seed has its door at the president, and the second at a follower.
+  await admin.preside(island.priests[seed - 1]?.name ?? '')
+  const chance = chanceOf(seed)
+  const [flood, shop] = [await team('flood'), await team('shop')]
+  const [library, neighbour] = [flood.client(), shop.client()]
+  const held = await Promise.all([
+    ...many(3, (i) => library.acquire(`flood/lock-${i}`, { ttlMs: 3_000 })),
+    neighbour.acquire('shop/lock', { ttlMs: 3_000 }),
+  ])
+  const { lease, token } = (await flood.post('lock', { name: 'flood/http', ttlMs: 3_000 })).json
+  const watching = head('GET /v1/watch?key=flood/mark', `authorization: ${flood.headers.authorization}`)
+  const watches = await Promise.all(many(3, () => island.raw(watching)))
+  await Promise.all(watches.map((watch) => watch.gets('"state"')))
+  const mirror = await library.mirror({ prefix: 'flood/mark' })
+  await admin.accounts.set('flood', { rate: 10, bandwidth: 20_000 })
+
+  const large = 'x'.repeat(200_000)
+  const ways: ((value: string) => Promise<unknown>)[] = [
+    (value) => flood.put(value),
+    (value) => island.ask('/v1/keys/flood/a', { method: 'PUT', headers: flood.headers, body: value }),
+    (value) =>
+      island.ask('/v1/keys/flood/a', { method: 'PUT', headers: { ...flood.headers, 'if-match': '*' }, body: value }),
+    (to) => flood.post('cas', { key: 'flood/a', ifAbsent: true, to }),
+    (value) => flood.post('transact', { then: [{ put: 'flood/a', value }] }),
+    (value) => flood.post('put', { key: 'flood/a', value }, { signal: AbortSignal.timeout(200) }),
+    () => flood.post('lease', {}),
+    () => flood.post('lock', { name: 'flood/wanted', waitMs: 0 }),
+    () => flood.post('get', { key: 'flood/none', level: 'decree' }),
+    (value) => library.put('flood/a', value.slice(0, 20_000)),
+    () => library.increment('flood/n'),
+    () => library.update('flood/u', (old) => `${Number(old) + 1}`),
+    () => library.atomically(async (tx) => tx.put('flood/t', `${Number(await tx.get('flood/t')) + 1}`)),
+  ]
+  const bodies = { now: 0, most: 0 }
+  const { takeRoom } = Callers.prototype
+  jest.spyOn(Callers.prototype, 'takeRoom').mockImplementation(function (this: Callers, bytes, earlier) {
+    const hasRoom = takeRoom.call(this, bytes, earlier)
+    bodies.now += bytes
+    bodies.most = Math.max(bodies.most, bodies.now)
+    return hasRoom
+  })
+  const floods: Promise<unknown>[] = []
+  for (let round = 0; round < 50; round++) {
+    for (let i = 0; i < 8; i++)
+      floods.push(ways[Math.floor(chance() * ways.length)]?.(chance() < 0.5 ? large : '1').catch(() => {}) ?? sleep(0))
+    const value = chance() < 0.5 ? large : '1'
+    const [put, renewal] = await Promise.all([
+      shop.put(value),
+      flood.post('renew', { lease, token }),
+      neighbour.put('shop/b', value),
+    ])
+    expect([put.json.error, renewal.json.error]).toEqual([undefined, undefined])
+  }
+  const releases = [flood.post('end', { lease }).then(({ json }) => json.ended), ...held.map((lock) => lock.release())]
+  expect(await soon('the releases', Promise.all(releases), 2_000)).toEqual(many(5, () => true))
+  await admin.put('flood/mark', 'still watched')
+  await Promise.all(watches.map((watch) => watch.gets('still watched')))
+  await eventually('the mirror', () => mirror.get('flood/mark') !== undefined)
+  // BOUNDS gives 48 MiB of the heap to clients. Here three priests and all their callers have to share that.
+  expect(bodies.most).toBeLessThan(limits.bodiesBytesMax)
+  await eventually('room for others', () => bodies.now <= limits.bodiesBytesMax / 2, 2_000)
+  expect(memoryInUse().heapUsed - before.heapUsed).toBeLessThan(48 * MIB)
+  mirror.close()
+  library.close()
+  await admin.accounts.remove('flood')
+  await Promise.all(floods)
+})
