@@ -66,7 +66,8 @@ export function connectToHost(host: string, port: number, record: number, done: 
     tryNext()
   }
   const family = isIP(host)
-  if (family === 0) endLookup = lookUp(host, found)
+  // Deno's right to reach HOST:PORT does not cover a lookup of that host, except within a connection.
+  if (family === 0 && !('Deno' in globalThis)) endLookup = lookUp(host, found)
   else found(null, [{ address: host, family }])
   return end
 }
