@@ -17,6 +17,7 @@ import {
   decodeReplies,
   encodeRequests,
   PEER_FRAME_BYTES_MAX,
+  says,
 } from '@paxon/wire'
 import { pause } from './wait.js'
 
@@ -49,8 +50,11 @@ export interface PriestAnswer {
   readonly isAbsent: boolean
   /** Why the two sides could not prove the same secret to each other. */
   readonly secretError: string | null
+  /** With `secretError`: the priest has no law yet or lags, so it may accept the secret of an account later. */
+  readonly isUnsure?: true
   /** Why a certificate was not accepted, or that only one side speaks TLS. */
   readonly tlsError?: string
+  readonly tlsCause?: DialFailure['tlsCause']
   /** Why there was no connection otherwise, unless time ran out. */
   readonly failure?: DialFailure | null
 }
@@ -69,7 +73,9 @@ export function askPriest(url: string, access: NamedAccess, question: PriestQues
     const giveUp = network.dial(dial, (connection, failure) => {
       cancelTimeout()
       if (connection !== null) askAt(connection, url, access, question, resolve)
-      else if (failure?.kind === 'tls') resolve({ ...NO_ANSWER, tlsError: failure.message })
+      else if (failure?.kind === 'tls') resolve({ ...NO_ANSWER, tlsError: failure.message, tlsCause: failure.tlsCause })
+      else if (failure && says('secret-unknown', failure.message))
+        resolve({ ...NO_ANSWER, secretError: failure.message, isUnsure: true })
       else
         resolve(
           failure?.kind === 'unproved' ? { ...NO_ANSWER, secretError: failure.message } : { ...NO_ANSWER, failure },

@@ -47,7 +47,7 @@ export async function awaitBearer(token: string | undefined, host: HttpHost): Pr
   if (!isCaughtUp)
     throw new ParliamentError(
       'BEHIND',
-      `${host.name} does not know the token, and cannot find out now whether a new account has it: ask another priest.`,
+      `${host.name} does not know the token, which is wrong or of a new account that it has not learnt of yet: ask another priest.`,
     )
   const advice =
     token !== undefined && host.hasOtherLineEnds?.(token)

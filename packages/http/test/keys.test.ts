@@ -147,7 +147,9 @@ test('keys get a time to live or a lease, and counters count', async () => {
   expect((await island.ask('/v1/keys/leased')).headers.get('paxon-lease')).toBe(String(lease))
   expect(await island.call('increment', { key: 'count', by: -5, ttlMs: 600_000 })).toMatchObject({ value: -5 })
   expect(await island.call('transact', { then: [{ increment: 'count' }] })).toMatchObject({ results: [{ value: -4 }] })
-  expect(await island.post('increment', { key: 'brief' })).toMatchObject(refused(422, 'REFUSED_BY_LAW'))
+  const noCounter = await island.post('increment', { key: 'brief' })
+  expect(noCounter).toMatchObject(refused(422, 'REFUSED_BY_LAW'))
+  expect(JSON.stringify(noCounter)).toContain('"reason":"not-a-counter"')
 })
 
 test('list gives one page and its next, all as of one decree', async () => {

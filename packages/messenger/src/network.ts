@@ -77,6 +77,8 @@ export interface DialFailure {
   readonly message: string
   /** For `rejected`: the HTTP status, if the server has sent one. */
   readonly status?: number
+  /** For `tls`: the causes that callers tell apart. */
+  readonly tlsCause?: 'plain port' | 'unknown authority' | undefined
 }
 
 /** What a connection is for. Each kind has a door of its own, which is the path of the URL. */

@@ -310,7 +310,8 @@ export class Member implements LoopListener, MemberFacts {
       clock,
       law: this.lawKeeper,
       hearsPresident: () => core.presidentName !== null,
-      isBehind: () => this.isCatchingUp,
+      isBehind: () =>
+        core.knownTo > this.lawKeeper.number || (this.lawKeeper.number === 0 && core.learnerReason !== null),
       // The answer about the roll is a linearizable read that asks no law of the user's own.
       read: (requester, left) =>
         this.requestTable.submit(pendingRequest(requester, { type: 'roll', id: 1, left }, clock.now() + left)),

@@ -79,6 +79,7 @@ export type ErrorCode = keyof typeof ERROR_CODES
 export const ERROR_REASONS = [
   'store-full',
   'prefix-full',
+  'state-full',
   'lock-queue-full',
   'not-a-counter',
   'account-limit',
@@ -87,6 +88,7 @@ export const ERROR_REASONS = [
   'late-use',
   'function-threw',
   'too-many-steps',
+  'secret-unknown',
 ] as const
 
 export type ErrorReason = (typeof ERROR_REASONS)[number]

@@ -24,12 +24,17 @@ export const FROZEN_TEXTS = {
   /** A priest of an older release passes a call that it does not know on to its law. */
   'unknown-call':
     /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/,
+  /** A law of `defineLaw`, which may come from another release than its priest. */
+  'state-full': /the state is full, since its memory limit is \d+ bytes/,
   // A priest says these in an error, in its status, and when it closes or rejects a connection.
   'account-limit': /^the account \S+ is limited to \d+ \w+ a second/,
   /** `refound` must not take such a priest for one that has lost its vote. */
   'opening-ledger': /is still opening its ledger$/,
   /** Only one side has a secret. The advice names a flag, which a program does not have. */
   'secret-flag': /pass [^:]{0,40}--secret-file.*/,
+  /** It has no law yet, or lags. */
+  'secret-unknown': /this priest does not know the secret, /,
+  'other-line-ends': /since one file has CRLF as line ends/,
   'requires-tls': /^this port requires TLS, so /,
 } as const
 

@@ -11,7 +11,7 @@ import {
   RESERVED_NAMES,
   Refused,
 } from '@paxon/law'
-import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
+import { badRequest, type Outcome, ParliamentError, quoted, says } from '@paxon/wire'
 import { AddressBook } from '../connection/addresses.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { limitsIn, stepOf } from '../deadline.js'
@@ -163,7 +163,8 @@ function resultOf(kind: CallKind, name: string, { body }: Answer): unknown {
   if (error === 'refused') throw new ParliamentError('REFUSED_BY_LAW', why, 'none', { cause: new Refused(why) })
   const code = error === 'too large' ? 'TOO_LARGE' : error === 'bad call' ? 'BAD_REQUEST' : 'REFUSED_BY_LAW'
   const where = path.length === 0 ? '' : `, at ${pathText(path)}`
-  throw new ParliamentError(code, `The ${kind} ${quoted(name)} has failed and changed nothing: ${why}${where}.`, 'none')
+  const message = `The ${kind} ${quoted(name)} has failed and changed nothing: ${why}${where}.`
+  throw new ParliamentError(code, message, 'none', { reason: says('state-full', why) ? 'state-full' : undefined })
 }
 
 const otherLawError = (outcome: Outcome): ParliamentError =>

@@ -19,6 +19,7 @@ import {
   KEEP_STATE_MS,
   ParliamentError,
   PEER_FRAME_BYTES_MAX,
+  says,
 } from '@paxon/wire'
 import { FIRST_TIMEOUT_MS, LARGE_FRAME_BYTES, SLOW_BYTES_PER_MS } from '../defaults-and-limits.js'
 import { wrongParliamentError } from '../errors.js'
@@ -418,7 +419,9 @@ export class PriestConnection implements Probed {
     if (this.#isOver) return
     this.#stop()
     const text = code === 'WRONG_SECRET' ? withOption(message) : message
-    this.#owner.ended(this, new ParliamentError(code, text, 'none', failure?.kind === 'tls' ? { cause: failure } : {}))
+    const reason = says('secret-unknown', failure?.message) ? 'secret-unknown' : undefined
+    const cause = failure?.kind === 'tls' && { cause: failure }
+    this.#owner.ended(this, new ParliamentError(code, text, 'none', { ...cause, reason }))
   }
 }
 

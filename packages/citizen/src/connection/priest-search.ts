@@ -44,8 +44,11 @@ export class PriestSearch {
   #lastError: ParliamentError | null = null
   /** A priest has refused the citizen in each round since then, and none has let it in. */
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
-  /** The last address at which TLS has failed, until it fails in another way or a priest lets the citizen in. */
-  #tlsFailure: { readonly url: string; readonly why: ParliamentError } | null = null
+  /**
+   * The last address at which TLS has failed or the secret was not known, until it fails in another way or a priest
+   * lets the citizen in.
+   */
+  #obstacle: { readonly url: string; readonly why: ParliamentError } | null = null
   /**
    * The given address that has worked last, if no priest has it as its own, as with a load balancer. The learnt ones
    * are then often out of reach, and each costs a timeout. So this one gets a turn before each of them, once a
@@ -62,7 +65,7 @@ export class PriestSearch {
 
   /** Why no priest was found. A refusal says more than an address at which nobody answers. */
   get lastError(): ParliamentError | null {
-    return this.#refusal?.why ?? this.#tlsFailure?.why ?? this.#lastError
+    return this.#refusal?.why ?? this.#obstacle?.why ?? this.#lastError
   }
 
   /** Whether a priest has ever let the citizen in. */
@@ -151,7 +154,7 @@ export class PriestSearch {
     this.#found = { connection, earlierMs: this.#found?.connection.dialMs ?? 0 }
     this.#roundsSinceFound = 0
     this.#wasWelcome = true
-    this.#errors = this.#refusal = this.#tlsFailure = null
+    this.#errors = this.#refusal = this.#obstacle = null
   }
 
   /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
@@ -175,8 +178,8 @@ export class PriestSearch {
   failed({ url }: PriestConnection, why: ParliamentError): void {
     this.#isFrontDue ||= !this.#options.book.isGiven(url)
     this.#lastError = why
-    if (isOfTls(why)) this.#tlsFailure = { url, why }
-    else if (this.#tlsFailure?.url === url) this.#tlsFailure = null
+    if (isOfTls(why) || why.reason === 'secret-unknown') this.#obstacle = { url, why }
+    else if (this.#obstacle?.url === url) this.#obstacle = null
     this.#errors?.set(url, why)
   }
 

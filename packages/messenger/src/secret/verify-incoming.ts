@@ -58,7 +58,8 @@ const UNKNOWN_SECRET: CloseReason = {
 }
 const NOT_CAUGHT_UP: CloseReason = {
   code: CLOSE.LATE,
-  reason: 'this priest does not know the secret, and cannot find out now whether a new account has it',
+  reason:
+    'this priest does not know the secret, which is wrong or of a new account that the priest has not learnt of yet',
 }
 const OTHER_LINE_ENDS: CloseReason = {
   code: CLOSE.UNPROVED,

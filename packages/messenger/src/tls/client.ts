@@ -2,6 +2,7 @@ import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
 import { showInvisible } from '@paxon/wire'
+import type { DialFailure } from '../network.js'
 
 /** Making a context reads all of its authorities, which takes longer than a handshake. */
 const contexts = new WeakMap<readonly string[], SecureContext>()
@@ -36,19 +37,26 @@ const CAUSE_LENGTH_MAX = 300
  * Why a handshake has failed and what to do; null for an error that has nothing to do with TLS.
  * @param socket knows whether it has refused the certificate, for whichever of OpenSSL's many reasons
  */
-export function tlsFailureText({ code = '', reason, message }: TlsError, socket?: TLSSocket): string | null {
+export function tlsFailureText(error: TlsError, socket?: TLSSocket): string | null {
+  const { code = '', reason, message } = error
   // The other side chooses the names in it. The messages of OpenSSL have numbers that differ each time.
   const cause = showInvisible((reason ?? openSslReason(message) ?? message).slice(0, CAUSE_LENGTH_MAX))
-  if (/wrong version number|packet length too long/.test(cause))
+  if (tlsCauseOf(error) === 'plain port')
     return 'this port has no TLS: start its process with --tls-cert and --tls-key, or dial it with ws://'
   if (code === 'CERT_HAS_EXPIRED') return 'its certificate, or that of an authority, has expired: renew it'
   if (code === 'CERT_NOT_YET_VALID') return 'its certificate is not valid yet: compare the clocks of both machines'
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return `its certificate is for another name (${cause.trim()}): dial a name that it has, or give it another`
-  if (/SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_SIGNATURE_FAILURE/.test(code))
+  if (tlsCauseOf(error) === 'unknown authority')
     return `its certificate is from an unknown authority, or lacks an intermediate one (${cause}): ${NAME_THE_AUTHORITY}`
   if (socket?.authorizationError) return `its certificate is not accepted (${cause}): give it another`
   return /^(?:EPROTO|ERR_(?:SSL|TLS)_)/.test(code) ? `TLS has failed (${cause})` : null
+}
+
+export function tlsCauseOf({ code = '', reason, message }: TlsError): DialFailure['tlsCause'] {
+  if (/wrong version number|packet length too long/.test(reason ?? message)) return 'plain port'
+  const isOfAuthority = /SELF_SIGNED_CERT|UNABLE_TO_(?:VERIFY_LEAF|GET_ISSUER)|CERT_SIGNATURE_FAILURE/.test(code)
+  return isOfAuthority ? 'unknown authority' : undefined
 }
 
 const NAME_THE_AUTHORITY =

@@ -16,7 +16,7 @@ import {
   type ListenOptions,
   type Network,
 } from '../network.js'
-import { dialTls, tlsFailureText } from '../tls/client.js'
+import { dialTls, tlsCauseOf, tlsFailureText } from '../tls/client.js'
 import { connectToHost, type DialError } from './connect.js'
 import { WebSocketConnection } from './connection.js'
 import { dialInTurn } from './dial-queue.js'
@@ -89,7 +89,7 @@ function dialWebSocket(
     if (says('requires-tls', response.statusMessage))
       fail('tls', 'this port requires TLS, so write wss:// in the address, or give a command --charter')
     else if (status === FULL) fail('full', status)
-    else fail('rejected', status, response.statusCode)
+    else fail('rejected', status, definedOf({ status: response.statusCode }))
   })
   // terminate() causes an error too, and an error that nobody handles would end the process.
   webSocket.on('error', failWith)
@@ -117,7 +117,7 @@ function dialWebSocket(
   function failWith(error: DialError): void {
     const ofTls = tlsFailureText(error, secured)
     if (ofTls === null) fail(kindOf(error), error.errors?.map(({ message }) => message).join(', ') ?? error.message)
-    else fail('tls', ofTls)
+    else fail('tls', ofTls, { tlsCause: tlsCauseOf(error) })
   }
   function settle(): boolean {
     if (settled) return false
@@ -129,10 +129,10 @@ function dialWebSocket(
   function giveUp(): void {
     if (settle()) webSocket.terminate()
   }
-  function fail(kind: DialFailure['kind'], message: string, status?: number): void {
+  function fail(kind: DialFailure['kind'], message: string, more: Partial<DialFailure> = {}): void {
     if (!settle()) return
     webSocket.terminate()
-    done(null, { kind, message: `${url}: ${message}`, ...(status === undefined ? {} : { status }) })
+    done(null, { kind, message: `${url}: ${message}`, ...more })
   }
 }
 

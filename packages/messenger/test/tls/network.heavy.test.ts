@@ -91,7 +91,7 @@ describe('a port with a certificate', () => {
   test('makes its owner dial with TLS, whatever it is told', async () => {
     const [plain, both] = [await open(new Side()), await open(new Side({ ...good, allowPlain: true }))]
     expect((await reach(new Side(good), both.ws)).connection.remote).toBe(`${both.wss}/peer`)
-    expect(await dial(new Side(good), plain.ws)).toEqual(failedWith(/no TLS/))
+    expect(await dial(new Side(good), plain.ws)).toEqual({ ...failedWith(/no TLS/), tlsCause: 'plain port' })
     expect(plain.accepted.peer).toEqual([])
   })
 })
@@ -139,7 +139,7 @@ describe('a dial says what is wrong with', () => {
   ])('%s', async (_, listener, cause) => {
     const dialler = new Side({ ca })
     const { wss, accepted } = await open(listener())
-    for (const _ of [1, 2]) expect(await dial(dialler, wss)).toEqual(failedWith(cause))
+    for (const _ of [1, 2]) expect(await dial(dialler, wss)).toMatchObject(failedWith(cause))
     expect(dialler.logged).toMatchObject([{ event: 'tls failed', url: wss, why: expect.stringMatching(cause) }])
     expect(accepted.peer).toEqual([])
   })
@@ -203,7 +203,7 @@ describe('certificates that are exchanged', () => {
     const { wss, arrival } = await open(listener)
     const near = await reach(dialler, wss)
     listener.set({ ...next.issue(), ca: next.cert })
-    expect(await dial(dialler, wss)).toEqual(failedWith(/authority/))
+    expect(await dial(dialler, wss)).toEqual({ ...failedWith(/authority/), tlsCause: 'unknown authority' })
     dialler.set({ ca: next.cert })
     await reach(dialler, wss)
     near.send('still here')

@@ -183,6 +183,11 @@ export const isOver = (leftMs: () => number): boolean => leftMs() < 10
 export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
   reply?.type === 'status' ? reply.status : null
 
+const secretRefusal = (why: string, isUnsure = false): ParliamentError =>
+  isUnsure
+    ? new ParliamentError('UNREACHABLE', why, 'none', { reason: 'secret-unknown' })
+    : new ParliamentError('WRONG_SECRET', why)
+
 /**
  * A {@link survey} for a command.
  * @param ask gets the parliament of the user's folder, as {@link askStatus} takes it
@@ -192,7 +197,7 @@ export async function surveyPriests(
   addresses: PriestAddresses,
   ask: (url: string, parliament: string | null) => Promise<PriestAnswer>,
 ): Promise<StatusLine[]> {
-  const secretErrors = new Map<string, string>()
+  const secretErrors = new Map<string, ParliamentError>()
   // The island may be deleted and founded again while it is watched.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
@@ -201,13 +206,13 @@ export async function surveyPriests(
     slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer
     const status = statusIn(answer)
-    if (secretError !== null) secretErrors.set(url, secretError)
+    if (secretError !== null) secretErrors.set(url, secretRefusal(secretError, answer.isUnsure))
     if (status === null || welcome === null) return isAbsent ? 'absent' : null
     return { status, parliament: welcome.parliament, priests: welcome.priests }
   })
-  const [secretError] = secretErrors.values()
-  if (secretError !== undefined && lines.every(({ pid }) => pid === null))
-    throw new ParliamentError('WRONG_SECRET', secretError)
+  const errors = [...secretErrors.values()]
+  if (errors.length > 0 && lines.every(({ pid }) => pid === null))
+    throw errors.find(({ code }) => code === 'WRONG_SECRET') ?? errors[0]
   if (lines.length === 0) throw noPriestFound()
   return lines.map((line) => {
     const unresolved = slowLookups.get(line.url)

@@ -32,8 +32,8 @@ export class KnownPriests {
   async find(): Promise<void> {
     const answers = [...(await this.search()).values()]
     if (answers.some(({ welcome }) => welcome !== null)) return
-    for (const { secretError, tlsError } of answers) {
-      if (secretError !== null) throw new ParliamentError('WRONG_SECRET', secretError)
+    for (const { secretError, isUnsure, tlsError } of answers) {
+      if (secretError !== null && !isUnsure) throw new ParliamentError('WRONG_SECRET', secretError)
       if (tlsError !== undefined) throw new ParliamentError('UNREACHABLE', `cannot connect to ${tlsError}`)
     }
     if (this.given.guessed) throw noPriestFound()

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type Access, askPatiently, hasPriestOrCopy, type PriestAnswer } from '@paxon/god'
 import { NodeDisk } from '@paxon/ledger'
 import { withTls } from '@paxon/messenger'
-import { ParliamentError, ROUND_TRIP_MS, stretch } from '@paxon/wire'
+import { ParliamentError, ROUND_TRIP_MS, says, stretch } from '@paxon/wire'
 import type { Founder } from '../charter/hosts.js'
 import { statusIn } from '../commands/ask-all-priests.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
@@ -80,14 +80,14 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
 }
 
 /** @returns null unless the answer shows that the priest there was not started with this charter */
-export function charterError(url: string, { secretError, tlsError = '' }: PriestAnswer): ParliamentError | null {
-  if (tlsError.includes('has no TLS'))
+export function charterError(url: string, { secretError, tlsCause }: PriestAnswer): ParliamentError | null {
+  if (tlsCause === 'plain port')
     return usage(`the priest at ${url} has no TLS: change over to a charter with "parliament serve --allow-plain"`)
-  if (secretError?.includes('CRLF'))
+  if (says('other-line-ends', secretError))
     return usage(
       `the secret of the priest at ${url} differs only in its line ends, CRLF and LF: save the charter's file "secret" alike everywhere`,
     )
-  if (secretError === null && !tlsError.includes('unknown authority')) return null
+  if (secretError === null && tlsCause !== 'unknown authority') return null
   return usage(
     `the priest at ${url} has another ${secretError === null ? 'authority' : 'secret'}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,
   )

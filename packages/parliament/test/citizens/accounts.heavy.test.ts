@@ -251,6 +251,19 @@ describe('a rotation', () => {
     expect(JSON.stringify(island.president.lines)).not.toMatch(/[0-9a-f]{64}/)
   })
 
+  test('lets no write of the old secret travel with one of the new, through a priest that lags', async () => {
+    await found()
+    const lagging = island.follower
+    const old = clientOf(await add(), lagging)
+    const fresh = clientOf(await done(admin.accounts.rotate('billing')), lagging)
+    await done(Promise.all([old, fresh].map((client) => client.put('billing/a', ''))))
+    stall(lagging)
+    await done(admin.accounts.finishRotation('billing', { force: true }))
+    const writes = [fresh.put('billing/new', '1', SOON), old.put('billing/old', '1', SOON)]
+    await done(Promise.allSettled(writes))
+    expect([await stored('billing/new'), await stored('billing/old')]).toEqual(['1', null])
+  })
+
   test('is not finished blindly where only a minority of the priests can be asked', async () => {
     await found()
     await add()

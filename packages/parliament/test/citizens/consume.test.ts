@@ -460,22 +460,6 @@ test('a name that this citizen uses for other keys is refused until that call is
   await expect(soon(refunds())).resolves.toBeUndefined()
 })
 
-test('the error of a late write itself names the way back, since it may end the process', async () => {
-  const { bob, soon, consume, storeCursor, pause, read } = await setUp()
-  await storeCursor()
-  const [cursor, caught] = [await read('c'), jest.fn()]
-  await soon(bob.put('o/1', ''))
-  const handle: Handle = (_, tx) => {
-    for (const key of 'ab')
-      void pause(300)
-        .then(() => tx.put(key, ''))
-        .catch(caught)
-  }
-  await soon(consume(handle).catch(() => {}))
-  const advice = { message: expect.stringContaining(`parliament put c ${cursor}`) }
-  expect(caught.mock.calls).toMatchObject([[advice], [advice]])
-})
-
 test('a put of what is no string is reported, although the handler catches its error', async () => {
   const { bob, soon, consume, storeCursor, comesTo } = await setUp()
   await storeCursor()

@@ -10,7 +10,7 @@ import {
 } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
 import type { Birth, LegislatorCore } from '@paxon/synod'
-import { ParliamentError, type PeerHello } from '@paxon/wire'
+import { ParliamentError, type PeerHello, says } from '@paxon/wire'
 import type { OwnDecrees } from '../own-decrees.js'
 import type { AgreedPast } from './agreed-past.js'
 import type { LawKeeper } from './law-keeper.js'
@@ -113,7 +113,7 @@ export class Amendments {
 
   private refusalForObstacle(owner: string | null): ParliamentError {
     const thrown = owner === null ? this.failure?.message.slice(0, THROWN_CHARS_MAX) : undefined
-    const advice = thrown?.includes('memory limit') ? '. To raise that limit, first resume with the old law' : ''
+    const advice = says('state-full', thrown) ? '. To raise that limit, first resume with the old law' : ''
     return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}${advice}`)
   }
 

@@ -145,10 +145,10 @@ export class CitizensDoor implements Door {
     this.admitAs(connection, name, secret.version, secret)
   }
 
-  /** A priest that still opens its ledger does not know its accounts yet. */
+  /** A priest without a law knows no accounts, and cannot tell a new parliament from a lost disk. */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const member = this.options.member()
-    if (member === null) done(this.options.openingText() === null)
+    if (member === null) done(false)
     else member.accountCatchUp.catchUp(done)
   }
 

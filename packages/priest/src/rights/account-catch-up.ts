@@ -7,7 +7,7 @@ export interface AccountCatchUpOptions {
   readonly clock: Clock
   readonly law: Pick<LawKeeper, 'number' | 'level' | 'accounts'>
   readonly hearsPresident: () => boolean
-  /** Whether this priest knows that it lacks decrees. */
+  /** Whether this priest knows that its law lacks decrees, or has none on a new disk. */
   readonly isBehind: () => boolean
   /** Makes a linearizable read, whose reply names a decree. */
   readonly read: (requester: Requester, leftMs: number) => void
@@ -53,8 +53,9 @@ export class AccountCatchUp {
 
   /** @param done gets whether a refusal is right, as far as this priest can tell */
   catchUp(done: Waiter): void {
-    const { law, hearsPresident } = this.options
-    if (law.level < ACCOUNTS_LEVEL) return done(true)
+    const { law, hearsPresident, isBehind } = this.options
+    // The decree that has raised the level may be among those that this law lacks.
+    if (law.level < ACCOUNTS_LEVEL && !isBehind()) return done(true)
     if (!hearsPresident() || this.next.length >= WAITERS_MAX) return done(this.seemsWithoutAccounts)
     this.next.push(done)
     this.timer.setBy(this.round?.endsAt ?? this.begunAt + CATCH_UP_PAUSE_MS)
