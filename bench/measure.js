@@ -11,6 +11,8 @@ import { VALUE } from './values.js'
 /**
  * @typedef {object} CommonCalls what Paxon and etcd do in different ways
  * @property {(prefix: string) => Promise<number>} copy reads the first copy of a mirror, and gives its size
+ * @property {(pairs: [key: string, value: string][]) => Promise<unknown>} putAll writes them in one transaction
+ * @property {(file: string) => Promise<void>} [backUpTo] of etcd; Paxon has a command for that
  * @property {(name: string) => Promise<{ release(): unknown }>} queueFor waits for a lock
  * @property {() => Promise<number>} position gives the number of the last write
  * @property {(prefix: string, onPut: (key: string) => void, after: number) => Promise<() => unknown>} watchPuts gives
@@ -32,6 +34,8 @@ import { VALUE } from './values.js'
  *   instead of clients
  * @property {string[] | Map<string, string>} [urls] of its servers
  * @property {() => Promise<string>} [leader] gives one of `urls`
+ * @property {() => number | Promise<number>} [elections] a count that each election raises
+ * @property {(url: string) => Promise<void>} [restart] kills a member of etcd, and starts it again
  * @property {Cluster} [cluster] of Paxon
  * @property {{ at: string[], ca: string }} [secure] the ports of etcd that have TLS
  * @property {() => number} [bookBytes] the size of its messagebooks

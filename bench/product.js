@@ -117,6 +117,7 @@ const commonCallsOf = (citizen) => ({
     mirror.close()
     return size
   },
+  putAll: (pairs) => citizen.transact({ then: pairs.map(([put, value]) => ({ put, value })) }),
   queueFor: (name) => citizen.acquire(name),
   position: async () => (await citizen.get('-')).decree,
   async watchPuts(prefix, onPut, after) {

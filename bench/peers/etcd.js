@@ -1,6 +1,7 @@
 import { once } from 'node:events'
-import { mkdirSync } from 'node:fs'
+import { createWriteStream, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { makeCertificate } from '../../testing/certificate.js'
 import { freePorts } from '../../testing/processes/machine.js'
@@ -49,7 +50,7 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
       ['--log-level', 'fatal'],
     ].flat()
   const leader = () => leaderOf(clientUrls)
-  const { pids, stop, ready: url } = await startServers(program, MEMBERS.map(argsOf), leader)
+  const { pids, stop, restart, ready: url } = await startServers(program, MEMBERS.map(argsOf), leader)
   const client = library === 'bare' ? 'a bare gRPC client' : libraryVersion('etcd3')
   return {
     about: `etcd ${programVersion(program)} with ${client}`,
@@ -59,6 +60,8 @@ export async function startEtcd(program, folder, library = 'bare', withTls = fal
     leader,
     pids,
     stop,
+    restart: (at) => restart(clientUrls.indexOf(at)),
+    elections: async () => Number((await post(await leader(), 'maintenance/status')).raftTerm),
     async connect({ at = url, isBare = library === 'bare' } = {}) {
       const to = doors[clientUrls.indexOf(at)]
       return isBare ? new BareEtcdClient(to, { ca, servername: 'localhost' }) : await connectEtcd3(to, ca)
@@ -82,6 +85,14 @@ async function connectEtcd3(hosts, ca) {
   const etcd = await newEtcd3(hosts, ca, { 'grpc.use_local_subchannel_pool': 1 })
   return {
     put: (key, value) => etcd.put(key).value(value).exec(),
+    putAll: (pairs) =>
+      etcd.kv.txn({
+        success: pairs.map(([key, value]) => ({ request_put: { key: Buffer.from(key), value: Buffer.from(value) } })),
+      }),
+    async backUpTo(file) {
+      const blobs = (await etcd.maintenance.snapshot({})).map(({ blob }) => blob)
+      await pipeline(blobs, createWriteStream(file, { flush: true }))
+    },
     get: (key) => etcd.get(key).string(),
     /** The library has no mirror. Its first copy would be this read of a range. */
     copy: async (prefix) => Object.keys(await etcd.getAll().prefix(prefix).strings()).length,

@@ -39,16 +39,23 @@ export const programVersion = (program) =>
  * @param {string} program
  * @param {string[][]} argLists
  * @param {() => Promise<T>} whenReady
- * @returns {Promise<{ pids: number[], stop: () => Promise<void>, ready: T }>}
+ * @returns {Promise<{ pids: number[], stop: () => Promise<void>, restart: (i: number) => Promise<void>, ready: T }>}
  */
 export async function startServers(program, argLists, whenReady) {
-  const servers = argLists.map((args) => new Process([program, ...args], { stdio: ['ignore', 'ignore', 'inherit'] }))
+  const start = (args) => new Process([program, ...args], { stdio: ['ignore', 'ignore', 'inherit'] })
+  const servers = argLists.map(start)
+  const pids = servers.map((server) => server.pid)
+  const restart = async (i) => {
+    await servers[i].stop('SIGKILL')
+    servers[i] = start(argLists[i])
+    pids[i] = servers[i].pid
+  }
   const stop = async () => void (await Promise.all(servers.map((server) => server.stop('SIGKILL'))))
   const failed = Promise.race(servers.map(({ ended }) => ended)).then(({ code }) => {
     throw new Error(`${program} ended with exit code ${code} before it was ready`)
   })
   try {
-    return { pids: servers.map((server) => server.pid), stop, ready: await Promise.race([whenReady(), failed]) }
+    return { pids, stop, restart, ready: await Promise.race([whenReady(), failed]) }
   } catch (failure) {
     await stop()
     throw failure
