@@ -18,8 +18,12 @@ export interface Disk {
   keepOutOfGit?: ((folder: string, isOwn?: (name: string) => boolean) => void) | undefined
   /** The names in the folder, sorted. Null where there is no such folder. */
   list(folder: string): string[] | null
-  /** Reads from an offset on. Gives fewer bytes where the file ends. @throws ENOENT */
-  read(path: string, offset: number, length: number): Uint8Array
+  /**
+   * Reads from an offset on. Gives fewer bytes where the file ends.
+   * @param into a buffer of that length at least, which takes the bytes in place of a new one
+   * @throws ENOENT
+   */
+  read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array
   size(path: string): number
   /**
    * Makes a file and opens it for writing. A file of that name is removed before, so that the new file is always
@@ -40,12 +44,13 @@ export interface Disk {
    * for locks that are held as long as a process lives.
    */
   lock(path: string, signed?: 'signed'): (() => void) | null
-  /** Reads without blocking the event loop. Gives fewer bytes where the file ends. */
+  /** As {@link read}, without blocking the event loop. Nobody may use `into` until it calls back. */
   readLater(
     path: string,
     offset: number,
     length: number,
     done: (error: NodeJS.ErrnoException | null, bytes: Uint8Array) => void,
+    into?: Uint8Array,
   ): void
   /** Another text after each boot of the machine; null where the system has none. */
   readonly bootId: string | null
@@ -95,9 +100,9 @@ export const asErrno = (error: unknown): NodeJS.ErrnoException =>
     : new Error(String(error))
 
 /** Null where the disk cannot read some of the bytes (EIO). */
-export function readOrNull(disk: Disk, path: string, offset: number, length: number): Buffer | null {
+export function readOrNull(disk: Disk, path: string, offset: number, length: number, into?: Uint8Array): Buffer | null {
   try {
-    return asBuffer(disk.read(path, offset, length))
+    return asBuffer(disk.read(path, offset, length, into))
   } catch (error) {
     if (errorCode(error) === 'EIO') return null
     throw error

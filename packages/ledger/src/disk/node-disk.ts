@@ -65,10 +65,11 @@ export class NodeDisk implements Disk {
     }
   }
 
-  read(path: string, offset: number, length: number): Uint8Array {
+  read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array {
     const fd = fs.openSync(this.absolute(path), 'r')
     try {
-      const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset)))
+      const wanted = Math.max(0, Math.min(length, fs.fstatSync(fd).size - offset))
+      const bytes = into?.subarray(0, wanted) ?? Buffer.allocUnsafe(wanted)
       let done = 0
       while (done < bytes.length) {
         const count = fs.readSync(fd, bytes, done, bytes.length - done, offset + done)
@@ -170,10 +171,11 @@ export class NodeDisk implements Disk {
     offset: number,
     length: number,
     done: (error: Failure | null, bytes: Uint8Array) => void,
+    into?: Uint8Array,
   ): void {
     openLater(this.absolute(path), (refused, fd) => {
       if (refused !== null) return done(refused, NO_BYTES)
-      fs.read(fd, Buffer.allocUnsafe(length), 0, length, offset, (error, count, bytes) => {
+      fs.read(fd, into ?? Buffer.allocUnsafe(length), 0, length, offset, (error, count, bytes) => {
         closeDescriptor(fd)
         done(error, bytes.subarray(0, count))
       })

@@ -189,8 +189,8 @@ export class SimulatedDisk implements Disk {
     return names.map((path) => path.slice(folder.length + 1)).sort()
   }
 
-  read(path: string, offset: number, length: number): Uint8Array {
-    return this.file(path).read(offset, length)
+  read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array {
+    return placed(this.file(path).read(offset, length), into)
   }
 
   size(path: string): number {
@@ -255,13 +255,16 @@ export class SimulatedDisk implements Disk {
     offset: number,
     length: number,
     done: (error: Failure | null, bytes: Uint8Array) => void,
+    into?: Uint8Array,
   ): void {
+    // A real thread may write into the buffer at any moment from now on. So whoever still holds it finds rubbish.
+    into?.fill(0xa5, 0, length)
     const { life } = this
     this.later(() => {
       if (life !== this.life) return
       const file = this.files.get(path)
       if (file === undefined) done(failure('ENOENT', path), new Uint8Array(0))
-      else done(null, file.read(offset, length))
+      else done(null, placed(file.read(offset, length), into))
     }, length)
   }
 
@@ -384,6 +387,11 @@ export class SimulatedDisk implements Disk {
 }
 
 const all = (): boolean => true
+
+function placed(bytes: Uint8Array, into: Uint8Array | undefined): Uint8Array {
+  into?.set(bytes)
+  return into?.subarray(0, bytes.length) ?? bytes
+}
 
 function apply(change: NameChange, files: Map<string, SimulatedFile>): void {
   if ('remove' in change) {

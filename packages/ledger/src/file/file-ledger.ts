@@ -145,6 +145,7 @@ export class FileLedger implements Ledger {
     this.snapshots = new FileSnapshots({
       disk,
       folder: snapshotsFolder,
+      now: options.now,
       later,
       fileOperations: this.fileOperations,
       birth: options.opened.me.birth,

@@ -9,6 +9,7 @@ import { DISK_RESERVE_BYTES } from '../ledger.js'
 import {
   encodePiece,
   encodeSnapshotHeader,
+  frameBuffer,
   frameOffset,
   PIECE_BYTES,
   PIECE_FRAME_BYTES,
@@ -22,16 +23,19 @@ import {
 } from './snapshot-file.js'
 import {
   type KeptHistory,
+  type PieceRead,
   type SnapshotInfo,
   SnapshotList,
   type SnapshotStore,
   type SnapshotWriter,
 } from './snapshot-store.js'
+import { SyncPace } from './sync-pace.js'
 
 export interface FileSnapshotsOptions {
   readonly disk: Disk
   /** The folder of the snapshots. It is made when the first one is written. */
   readonly folder: string
+  readonly now: () => number
   readonly later: (call: () => void) => void
   /** Shared with the ledger, so that the two never have more than one operation beside the batch under way. */
   readonly fileOperations: FileOperationQueue
@@ -53,6 +57,8 @@ export class FileSnapshots implements SnapshotStore {
   private readonly options: FileSnapshotsOptions
   private readonly list: SnapshotList
   private readonly writers: { own: FileWriter | null; received: FileWriter | null } = { own: null, received: null }
+  /** A buffer that no read uses, and that is lent to nobody. */
+  private spare: Buffer | null = null
   private isClosed = false
 
   constructor(options: FileSnapshotsOptions) {
@@ -92,12 +98,11 @@ export class FileSnapshots implements SnapshotStore {
     return Math.min(receivedBytes(sizeOf(this.options.disk, path)), bytes)
   }
 
-  read(
-    number: number,
-    offset: number,
-    maxBytes: number,
-    done: (bytes: Uint8Array | null, error: ParliamentError | null) => void,
-  ): void {
+  read(number: number, offset: number, maxBytes: number, done: PieceRead): void {
+    this.lend(number, offset, maxBytes, (bytes, error) => done(bytes && new Uint8Array(bytes), error))
+  }
+
+  lend(number: number, offset: number, maxBytes: number, done: PieceRead): void {
     const { disk, later } = this.options
     const info = this.list.find(number)
     const answer = (bytes: Uint8Array | null, why = '', cause: Error | null = null): void => {
@@ -112,13 +117,18 @@ export class FileSnapshots implements SnapshotStore {
     if (offset >= info.bytes) return later(() => answer(new Uint8Array(0)))
     const pieceAt = offset - (offset % PIECE_BYTES)
     this.run((finished) => {
-      // The name is looked up here, since it changes when the snapshot is agreed.
-      disk.readLater(this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, (error, bytes) => {
+      const buffer = this.spare ?? frameBuffer()
+      this.spare = null
+      const arrived = (error: Error | null, bytes: Uint8Array): void => {
+        // The next read may begin here, and must find this buffer taken.
         finished()
         const piece = error === null ? readPiece(asBuffer(bytes), pieceAt, info.bytes) : null
         if (piece === null) answer(null, error?.message ?? 'its bytes are damaged there', error)
         else answer(piece.subarray(offset - pieceAt, offset - pieceAt + maxBytes))
-      })
+        this.spare = buffer
+      }
+      // The name is looked up here, since it changes when the snapshot is agreed.
+      disk.readLater(this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
     })
   }
 
@@ -165,10 +175,11 @@ export class FileSnapshots implements SnapshotStore {
   }
 
   private writing(file: SnapshotFile): WritingOptions {
-    const { disk, folder, later, birth, parliament } = this.options
+    const { disk, folder, now, later, birth, parliament } = this.options
     return {
       disk,
       folder,
+      now,
       later,
       path: this.path(file),
       number: file.number,
@@ -266,6 +277,7 @@ interface WritingOptions {
   readonly folder: string
   readonly path: string
   readonly number: number
+  readonly now: () => number
   readonly later: (call: () => void) => void
   /** Does an operation when it is its turn. */
   readonly run: (operation: (finished: () => void) => void) => void
@@ -275,7 +287,10 @@ interface WritingOptions {
   readonly removeFile: () => void
 }
 
-/** Writes one file, a frame at a time: each is synced before the next one is written. */
+/**
+ * Writes one file, a frame at a time. A received frame is synced before the next one is written, since a transfer goes
+ * on after a crash. An unfinished snapshot of this priest's own is removed then, so its frames may share a sync.
+ */
 class FileWriter implements SnapshotWriter {
   readonly offset: number
   /** Finished, abandoned or failed: nothing more is written. */
@@ -291,6 +306,7 @@ class FileWriter implements SnapshotWriter {
   /** The next frame's bytes, of which the first `gathered` are there. */
   private readonly piece = Buffer.allocUnsafe(PIECE_BYTES)
   private gathered = 0
+  private readonly pace = new SyncPace()
   /** Where in the snapshot the next frame begins. */
   private writtenTo: number
   private file: DiskFile | null = null
@@ -305,7 +321,7 @@ class FileWriter implements SnapshotWriter {
   }
 
   write(piece: Uint8Array, done: Done): void {
-    const { later } = this.options
+    const { now, later } = this.options
     const taken = Math.min(piece.length, PIECE_BYTES - this.gathered)
     this.piece.set(piece.subarray(0, taken), this.gathered)
     this.gathered += taken
@@ -316,7 +332,12 @@ class FileWriter implements SnapshotWriter {
     }
     this.step((file, end) => {
       this.writeFrame(file)
-      file.sync(end)
+      if (this.promised === null && !this.pace.wrote()) return later(() => end(null))
+      const begun = now()
+      file.sync((error) => {
+        this.pace.synced(now() - begun)
+        end(error)
+      })
     }, written)
   }
 
@@ -373,6 +394,7 @@ class FileWriter implements SnapshotWriter {
   private readBack(done: (info: SnapshotInfo | null, error: Error | null) => void): void {
     const info = this.infoOfWritten()
     const hash = createHash('sha256')
+    const buffer = frameBuffer()
     const publish = (): void => {
       this.close()
       this.options.publish(
@@ -384,7 +406,7 @@ class FileWriter implements SnapshotWriter {
     const readFrom = (offset: number): void => {
       if (offset >= info.bytes) return publish()
       this.step(
-        (_, end) => this.readPiece(info, offset, hash, end),
+        (_, end) => this.readPiece(info, offset, hash, buffer, end),
         (error) => (error === null ? readFrom(offset + PIECE_BYTES) : done(null, error)),
       )
     }
@@ -402,16 +424,17 @@ class FileWriter implements SnapshotWriter {
     })
   }
 
-  private readPiece(info: SnapshotInfo, offset: number, hash: Hash, end: Done): void {
+  private readPiece(info: SnapshotInfo, offset: number, hash: Hash, buffer: Buffer, end: Done): void {
     const { disk, path } = this.options
-    disk.readLater(path, frameOffset(offset), PIECE_FRAME_BYTES, (error, bytes) => {
+    const arrived = (error: Error | null, bytes: Uint8Array): void => {
       if (error !== null) return end(error)
       const piece = readPiece(asBuffer(bytes), offset, info.bytes)
       if (piece === null) return end(new Error(`${path} was written, and is damaged at ${offset} when it is read back`))
       hash.update(piece)
       const isRight = offset + PIECE_BYTES < info.bytes || digestOf(hash) === info.digest
       end(isRight ? null : new Error(`${path} was read back, and has another digest than ${info.digest}`))
-    })
+    }
+    disk.readLater(path, frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
   }
 
   private step(act: (file: DiskFile, end: Done) => void, done: Done): void {

@@ -21,7 +21,7 @@ import type { SnapshotInfo } from './snapshot-store.js'
  * its offset. Only the last frame may be shorter. The header is written last.
  */
 const MAGIC = Buffer.from('PAXONSNP', 'latin1')
-/** A frame is written and synced at a time. Between two of them a batch has its turn at the disk. */
+/** A frame is written at a time. Between two of them a batch has its turn at the disk. */
 const STEP_BYTES = 256 * 1024
 /** The head of a frame says where its bytes belong, so that no frame can take another's place. */
 const PLACE_CHARACTERS = 16
@@ -114,6 +114,12 @@ const placeOf = (offset: number): string => String(offset).padEnd(PLACE_CHARACTE
 export const PIECE_FRAME_BYTES = STEP_BYTES
 
 /**
+ * Room for one frame. Whoever reads many frames uses it for all of them: after each 64 MiB of new buffers V8 marks the
+ * whole heap, which takes seconds with a large store.
+ */
+export const frameBuffer = (): Buffer => Buffer.allocUnsafe(STEP_BYTES)
+
+/**
  * How much of a snapshot that was being received can be gone on with. Each frame was written after the one before it
  * was synced. So only the last one may be torn, or its sync may have failed: it is written again.
  */
@@ -123,8 +129,9 @@ export const receivedBytes = (fileSize: number): number =>
 /** All bytes of a snapshot of this length; null where it is damaged. */
 export function readWhole(disk: Disk, path: string, length: number): Uint8Array | null {
   const bytes = new Uint8Array(length)
+  const buffer = frameBuffer()
   for (let offset = 0; offset < length; offset += PIECE_BYTES) {
-    const frame = readOrNull(disk, path, frameOffset(offset), STEP_BYTES)
+    const frame = readOrNull(disk, path, frameOffset(offset), STEP_BYTES, buffer)
     const piece = frame && readPiece(frame, offset, length)
     if (piece === null) return null
     bytes.set(piece, offset)
@@ -134,8 +141,9 @@ export function readWhole(disk: Disk, path: string, length: number): Uint8Array 
 
 /** Reads all of a snapshot, and yields after each piece. @returns whether all of it is intact */
 export function* isIntact(disk: Disk, path: string, { bytes }: SnapshotInfo): Generator<void, boolean> {
+  const buffer = frameBuffer()
   for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {
-    const frame = readOrNull(disk, path, frameOffset(offset), STEP_BYTES)
+    const frame = readOrNull(disk, path, frameOffset(offset), STEP_BYTES, buffer)
     if (frame === null || readPiece(frame, offset, bytes) === null) return false
     yield
   }

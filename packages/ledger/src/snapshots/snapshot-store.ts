@@ -17,6 +17,8 @@ export interface SnapshotInfo {
   readonly agreed: boolean
 }
 
+export type PieceRead = (bytes: Uint8Array | null, error: ParliamentError | null) => void
+
 export interface SnapshotStore {
   /** All that are complete on the disk, in the order of their numbers. */
   readonly all: readonly SnapshotInfo[]
@@ -33,12 +35,9 @@ export interface SnapshotStore {
    * Reads from an offset on, `maxBytes` at most, and fewer where the snapshot ends or where that is easier to read.
    * Gives no bytes at the end. What it gives was verified against checksums. Never calls back in the same turn.
    */
-  read(
-    number: number,
-    offset: number,
-    maxBytes: number,
-    done: (bytes: Uint8Array | null, error: ParliamentError | null) => void,
-  ): void
+  read(number: number, offset: number, maxBytes: number, done: PieceRead): void
+  /** As {@link read}, but the bytes are valid only until `done` returns, since their buffer is used again. */
+  lend(number: number, offset: number, maxBytes: number, done: PieceRead): void
   /**
    * A majority has the same snapshot. `all` tells it once that is durable. The last two agreed ones are kept, and those
    * that the history needs. Does nothing where there is no such snapshot.

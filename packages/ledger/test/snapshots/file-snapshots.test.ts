@@ -1,5 +1,7 @@
 import { temporaryFolder } from '../../../../testing/folder.js'
 import { NodeDisk } from '../../src/index.js'
+import { PIECE_BYTES } from '../../src/snapshots/snapshot-file.js'
+import { SyncPace } from '../../src/snapshots/sync-pace.js'
 import {
   digestOf,
   FOUNDING,
@@ -259,4 +261,103 @@ test('a snapshot that is removed while a majority agrees on it is not there afte
     stepsAndThen(machine, steps, () => ledger.snapshots.remove(1))()
     expect([steps, ledger.snapshots.all, machine.disk.list(SNAPSHOTS)]).toEqual([steps, [], []])
   }
+})
+
+describe('a snapshot of many frames', () => {
+  const FRAMES = 12
+  const BYTES = Uint8Array.from({ length: FRAMES * PIECE_BYTES }, (_, at) => at % 251)
+  const INFO = { number: 7, digest: digestOf(BYTES), bytes: BYTES.length }
+
+  /** Counts the syncs of the files that are made from now on. */
+  function countSyncs({ disk }: Machine): { count: number } {
+    const syncs = { count: 0 }
+    const create = disk.create.bind(disk)
+    disk.create = (path) => {
+      const file = create(path)
+      const sync: typeof file.sync = (done) => {
+        syncs.count += 1
+        file.sync(done)
+      }
+      return { ...file, sync }
+    }
+    return syncs
+  }
+
+  test('shares syncs among them, unless it is received', () => {
+    const machine = new Machine()
+    const { snapshots } = founded(machine)
+    const syncs = countSyncs(machine)
+    finishSnapshot(machine, snapshots.write(6), BYTES)
+    // After 1, 3 and 7 frames, and at the end.
+    expect(syncs.count).toBe(4)
+    finishSnapshot(machine, snapshots.receive(INFO), BYTES)
+    expect(syncs.count).toBe(4 + FRAMES + 1)
+  })
+
+  test.each([
+    { fixedMs: 0, frameMs: 0.1, frames: 16 },
+    { fixedMs: 2, frameMs: 1, frames: 5 },
+    { fixedMs: 0, frameMs: 25, frames: 1 },
+    { fixedMs: 20, frameMs: 0.1, frames: 1 },
+  ])('has no more frames in a sync than the disk takes in a short time: %j', ({ fixedMs, frameMs, frames }) => {
+    const pace = new SyncPace()
+    const counts = Array.from({ length: 10 }, () => {
+      let count = 1
+      while (!pace.wrote()) count += 1
+      pace.synced(fixedMs + count * frameMs)
+      return count
+    })
+    expect([counts[0], Math.max(...counts)]).toEqual([1, frames])
+  })
+
+  test('is whole or gone after a loss of power at any step', () => {
+    const found = new Set<string | null>()
+    for (let operations = 1; !found.has(INFO.digest) || operations < 25; operations++) {
+      const machine = new Machine(operations)
+      const { snapshots } = founded(machine)
+      machine.disk.operationsLeft = operations
+      const saved = finishSnapshot(machine, snapshots.write(7), BYTES)
+      machine.crash()
+      const again = machine.open()
+      const isThere = again.snapshots.all.length > 0
+      if (saved !== null) expect(isThere).toBe(true)
+      if (isThere) expect(readDigest(machine, again, 7)).toBe(INFO.digest)
+      else expect(machine.disk.list(SNAPSHOTS) ?? []).toEqual([])
+      found.add(isThere ? INFO.digest : null)
+    }
+    expect(found.size).toBe(2)
+  })
+
+  test('is read back, checked and lent through one buffer each', () => {
+    const machine = new Machine()
+    const ledger = founded(machine)
+    const spies = [jest.spyOn(machine.disk, 'readLater'), jest.spyOn(machine.disk, 'read')]
+    const buffersOf = (work: () => void) => {
+      for (const spy of spies) spy.mockClear()
+      work()
+      const calls = spies.flatMap(({ mock }): unknown[][] => mock.calls)
+      const ofFrames = calls.filter(([path, offset]) => `${path}`.startsWith(SNAPSHOTS) && offset !== 0)
+      expect(ofFrames.length).toBeGreaterThanOrEqual(FRAMES)
+      return new Set(ofFrames.map((call) => call.find(ArrayBuffer.isView) ?? {})).size
+    }
+    expect(buffersOf(() => finishSnapshot(machine, ledger.snapshots.write(7), BYTES))).toBe(1)
+    ledger.snapshots.agree(7)
+    // The next read begins while the last piece is still lent.
+    expect(buffersOf(() => readDigest(machine, ledger, 7))).toBeLessThanOrEqual(2)
+    machine.crash()
+    expect(buffersOf(() => machine.open())).toBe(1)
+  })
+
+  test('keeps a piece that was read, and a lent one until its reader returns, whatever else is read', () => {
+    const machine = new Machine()
+    const { snapshots } = founded(machine)
+    finishSnapshot(machine, snapshots.write(7), BYTES)
+    const pieces: (Uint8Array | null)[] = []
+    const offsets = Array.from({ length: FRAMES }, (_, frame) => frame * PIECE_BYTES)
+    for (const [frame, offset] of offsets.entries())
+      if (frame % 2 === 0) snapshots.read(7, offset, 100, (piece) => pieces.push(piece))
+      else snapshots.lend(7, offset, 100, (piece) => pieces.push(piece && new Uint8Array(piece)))
+    machine.queue.run()
+    expect(pieces).toEqual(offsets.map((offset) => BYTES.slice(offset, offset + 100)))
+  })
 })
