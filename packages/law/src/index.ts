@@ -95,13 +95,13 @@ export {
 } from './feature-level.js'
 export { changesByNote, noteOf, operationIn } from './key-value/change-notes.js'
 export { ChangedKeys, type SavedKey } from './key-value/changed-keys.js'
-export { memoryOf } from './key-value/entries.js'
+export { ENTRY_BYTES, memoryOf } from './key-value/entries.js'
 export { isBefore } from './key-value/key-order.js'
 export * from './key-value/key-value-law.js'
 export { type Effect, effectOf, type Life } from './key-value/lifetimes.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
 export { PAGE_BYTES_MAX } from './key-value/pages.js'
-export type { Law } from './law.js'
+export type { Law, Restoring } from './law.js'
 export {
   DELETED_MAX,
   KEY_BYTES_MAX,

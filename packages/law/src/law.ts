@@ -51,3 +51,14 @@ export interface Law {
    */
   restore(snapshot: Uint8Array): void
 }
+
+/**
+ * @internal A state that is read in pieces of any size, beside the present one. If it is dropped, or if a call throws,
+ * nothing has changed.
+ */
+export interface Restoring {
+  /** Keeps none of these bytes, so their buffer may be used again. */
+  add(piece: Uint8Array): void
+  /** Replaces the present state. */
+  finish(): void
+}

@@ -16,7 +16,7 @@ import {
   TERMS_LEVEL,
 } from '../feature-level.js'
 import { KeyValueLaw } from '../key-value/key-value-law.js'
-import type { Law } from '../law.js'
+import type { Law, Restoring } from '../law.js'
 import type { AccountEnvelope, Accounts } from './accounts.js'
 import { envelopeAt } from './date.js'
 import { Digest } from './digest.js'
@@ -148,6 +148,17 @@ export class NewerLevelError extends Error {
       `the parliament was raised to feature level ${level}, and this program supports levels up to ${latest}: start a newer release of it`,
     )
   }
+}
+
+/** What a snapshot has before the state of the law. */
+interface Head {
+  readonly level: number
+  readonly number: number
+  readonly time: number
+  readonly outcomes: readonly [number, number]
+  readonly decrees: readonly [number, number]
+  readonly sessions: Sessions
+  readonly rollHistory: RollHistory
 }
 
 /** The first byte of a snapshot. From feature level 2 on the level follows it. */
@@ -387,6 +398,45 @@ export class LawExecutor {
    */
   restore(snapshot: Uint8Array): void {
     const reader = new ByteReader(snapshot)
+    const head = this.readHead(reader)
+    const restored: unknown = this.law.restore(this.copied(reader.bytes(reader.left)))
+    if (isPromise(restored)) throw this.breakAt(head.number, 'gave a promise to restore itself')
+    this.goOnFrom(head)
+  }
+
+  /**
+   * @internal As {@link restore}, for a snapshot of this length. The built-in law reads each piece as it comes, and any
+   * other gets the whole at the end. Either call may throw what `restore` throws.
+   */
+  restoreInPieces(length: number): Restoring {
+    // The system gives memory only to the part that is written, which for the built-in law is about the head.
+    let gathered = new Uint8Array(length)
+    let [size, nextTry] = [0, 0]
+    let begun: { readonly head: Head; readonly store: Restoring } | null = null
+    return {
+      add: (piece) => {
+        if (begun !== null) return begun.store.add(piece)
+        gathered.set(piece, size)
+        size += piece.length
+        if (this.builtIn === null || size < nextTry) return
+        // Only reading the head tells where it ends. With the answers of sessions it may have many pieces.
+        nextTry = 2 * size
+        const reader = new ByteReader(gathered.subarray(0, size))
+        const head = nullIfRangeError(() => this.readHead(reader))
+        if (head === null) return
+        begun = { head, store: this.builtIn.restoreInPieces() }
+        gathered = new Uint8Array(0)
+        begun.store.add(reader.bytes(reader.left))
+      },
+      finish: () => {
+        if (begun === null) return this.restore(gathered.subarray(0, size))
+        begun.store.finish()
+        this.goOnFrom(begun.head)
+      },
+    }
+  }
+
+  private readHead(reader: ByteReader): Head {
     const version = reader.byte()
     if (version !== SNAPSHOT_VERSION && version !== SNAPSHOT_VERSION_WITH_LEVEL)
       throw new RangeError('this is no snapshot of a law')
@@ -398,8 +448,10 @@ export class LawExecutor {
     const decrees = readWords(reader)
     const sessions = Sessions.read(reader)
     const rollHistory = RollHistory.read(reader, this.first.alpha)
-    const restored: unknown = this.law.restore(this.copied(reader.bytes(reader.left)))
-    if (isPromise(restored)) throw this.breakAt(number, 'gave a promise to restore itself')
+    return { level, number, time, outcomes, decrees, sessions, rollHistory }
+  }
+
+  private goOnFrom({ level, number, time, outcomes, decrees, sessions, rollHistory }: Head): void {
     this.featureLevel = level
     this.lastNumber = number
     this.lastTime = time
@@ -702,6 +754,15 @@ const isIterable = (given: unknown): given is Iterable<unknown> =>
 
 function* inTurn(parts: readonly Iterable<Uint8Array>[]): Generator<Uint8Array, undefined> {
   for (const part of parts) yield* part
+}
+
+function nullIfRangeError<T>(read: () => T): T | null {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof RangeError) return null
+    throw error
+  }
 }
 
 const readWords = (reader: ByteReader): readonly [number, number] => [

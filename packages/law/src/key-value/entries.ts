@@ -9,6 +9,11 @@ const RECENT_COUNT = 4_096
 /** What a copy takes for itself from the start: its list of recent entries. */
 const COPY_BYTES = 8 * RECENT_COUNT
 
+/** What V8 needs for an entry beside the characters of its key and value (bench/scenarios/state-memory.js). */
+export const ENTRY_BYTES = 200
+/** The same for the end of a key that has a time to live. */
+export const EXPIRY_BYTES = 70
+
 export interface Entry {
   /** As the tree has it; see {@link sortKeyOf}. */
   readonly sortKey: string
@@ -35,7 +40,7 @@ const byEnd = (a: Expiry, b: Expiry): number => a.endsAt - b.endsAt || compare(a
 /** When the key of an entry ends; 0 for never. */
 export const endOf = (entry: Pick<Entry, 'expiry'> | undefined): number => entry?.expiry?.endsAt ?? 0
 
-/** An entry for {@link Entries.of}. @param endsAt as {@link endOf} gives it */
+/** An entry for {@link Entries.loading}. @param endsAt as {@link endOf} gives it */
 export function entryOf(
   key: string,
   value: string,
@@ -71,16 +76,26 @@ export class Entries {
   /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
 
-  /** Is fastest for entries in the order of their keys. If a key stands twice, the result must not be used. */
-  static of(all: Entry[]): Entries {
+  /**
+   * Is fastest for entries in the order of their keys. `finish` gives null if a key stands twice. It does little for
+   * each entry, since it cannot be divided.
+   */
+  static loading(): { add(entry: Entry): void; finish(): Entries | null } {
     const entries = new Entries()
-    const sortKeys = all.map(({ sortKey, version, expiry }) => {
-      if (version > entries.newest) entries.newest = version
-      if (expiry !== null) entries.ending.set(expiry, undefined)
-      return sortKey
-    })
-    entries.tree.load(sortKeys, all)
-    return entries
+    const sortKeys: string[] = []
+    const all: Entry[] = []
+    return {
+      add(entry) {
+        if (entry.version > entries.newest) entries.newest = entry.version
+        if (entry.expiry !== null) entries.ending.set(entry.expiry, undefined)
+        sortKeys.push(entry.sortKey)
+        all.push(entry)
+      },
+      finish() {
+        entries.tree.load(sortKeys, all)
+        return entries.size === all.length ? entries : null
+      },
+    }
   }
 
   get size(): number {
@@ -198,6 +213,10 @@ export class Entries {
 const ANY_WIDE = /[\u0100-\uffff]/
 /** V8 keeps a text with one byte a character if all of them are Latin-1, and with two bytes otherwise. */
 export const memoryOf = (text: string): number => (ANY_WIDE.test(text) ? 2 * text.length : text.length)
+
+/** The memory that an entry takes. @param endsAt 0 without a time to live */
+export const bytesOf = (key: string, value: string, endsAt: number): number =>
+  memoryOf(key) + memoryOf(value) + ENTRY_BYTES + (endsAt === 0 ? 0 : EXPIRY_BYTES)
 
 /**
  * Keys often differ only in a number at their end. Up to {@link RECENT_COUNT} such keys with consecutive numbers of the

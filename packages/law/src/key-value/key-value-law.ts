@@ -1,8 +1,8 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
 import { joined } from '../encoding.js'
-import { ATTACHED_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import { ATTACHED_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
-import { KEY_VALUE, type Law } from '../law.js'
+import { KEY_VALUE, type Law, type Restoring } from '../law.js'
 import {
   DELETED_MAX,
   KEYS_MAX,
@@ -12,7 +12,7 @@ import {
   UNITS_MAX,
 } from '../limits.js'
 import type { Answer, GetAnswer } from '../operations/answers.js'
-import { isKey, isValue, isVersion, isWhole, type Reason } from '../operations/fields.js'
+import type { Reason } from '../operations/fields.js'
 import { leaseEnded } from '../operations/lease-operations.js'
 import { type Operation, type Put, readOperation, rowOfOperation } from '../operations/operations.js'
 import { type Question, readQuestion } from '../operations/questions.js'
@@ -27,19 +27,14 @@ import {
 } from '../operations/transactions.js'
 import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
 import { incremented } from './counters.js'
-import { Entries, type Entry, endOf, entryOf, memoryOf } from './entries.js'
+import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
-import { isBefore } from './key-order.js'
 import { Leases, leaseBytes } from './leases.js'
 import type { Moment } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
 import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
-import { linesOf, notASnapshot, piecesOf } from './snapshot-lines.js'
-
-/** What V8 needs for an entry beside the characters of its key and value (bench/scenarios/state-memory.js). */
-export const ENTRY_BYTES = 200
-/** The same for the end of a key that has a time to live. */
-const EXPIRY_BYTES = 70
+import { piecesOf } from './snapshot-lines.js'
+import { StoreReader } from './store-reader.js'
 
 /** What a decree has changed, for those who watch. `value` is null for a key that was deleted. */
 export interface KeyChange {
@@ -722,60 +717,30 @@ export class KeyValueLaw implements Law {
   }
 
   restore(snapshot: Uint8Array): void {
-    const all: Entry[] = []
-    const leases = new Leases()
-    let last = ''
-    let units = 0
-    let allBytes = 0
-    const lines = linesOf(snapshot)
-    const [name, lawVersion, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0, ...limits] =
-      lines.next().value ?? []
-    if (name !== this.name || lawVersion !== this.version) throw notASnapshot('its head is another')
-    if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
-      throw notASnapshot('its head has another form')
-    const prefixes = new PrefixLimits(limits.map(prefixLimitOf))
-    for (const json of lines) {
-      const [key, value, version, lease = 0, endsAt = 0] = json
-      if (all.length === 0 && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
-        if (!leases.read(json)) throw notASnapshot('a lease or a lock has another form')
-        continue
-      }
-      if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))
-        throw notASnapshot('an entry has another form')
-      // The first release wrote the keys in the order of code units.
-      if (key <= last && !isBefore(last, key)) throw notASnapshot('its keys are not in order')
-      const bytes = bytesOf(key, value, endsAt)
-      const entry = entryOf(key, value, version, bytes, lease, endsAt)
-      all.push(entry)
-      if (lease !== 0) leases.own(lease, entry.sortKey)
-      units += key.length + value.length
-      allBytes += bytes
-      prefixes.count(key, bytes)
-      last = key
+    const restoring = this.restoreInPieces()
+    restoring.add(snapshot)
+    restoring.finish()
+  }
+
+  /** @internal */
+  restoreInPieces(): Restoring {
+    const reader = new StoreReader(this)
+    return {
+      add: (piece) => reader.add(piece),
+      finish: () => {
+        const store = reader.finish()
+        this.prefixes = store.prefixes
+        this.leases = store.leases
+        this.entries = store.entries
+        this.clock = store.clock
+        this.units = store.units
+        this.bytes = store.bytes
+        this.level = store.level
+        this.bytesMax = store.bytesMax
+      },
     }
-    const entries = Entries.of(all)
-    if (entries.size !== all.length) throw notASnapshot('a key stands twice')
-    this.prefixes = prefixes
-    this.leases = leases
-    this.entries = entries
-    this.clock = { at, sweptAt }
-    this.units = units
-    this.bytes = allBytes
-    this.level = level
-    this.bytesMax = bytesMax
   }
 }
-
-/** Reads a limit from the head of a snapshot. Its keys are counted while they are read. */
-function prefixLimitOf(json: unknown): PrefixUse {
-  const [prefix, limitBytes]: readonly unknown[] = Array.isArray(json) ? json : []
-  if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix has another form')
-  return { prefix, limitBytes, usedBytes: 0 }
-}
-
-/** The memory that an entry takes. @param endsAt 0 without a time to live */
-const bytesOf = (key: string, value: string, endsAt: number): number =>
-  memoryOf(key) + memoryOf(value) + ENTRY_BYTES + (endsAt === 0 ? 0 : EXPIRY_BYTES)
 
 const percentOf = (used: number, max: number): number => (max > 0 ? Math.floor((100 * used) / max) : 100)
 

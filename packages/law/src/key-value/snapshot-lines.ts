@@ -1,29 +1,50 @@
-import { ByteWriter, decodeUtf8, PIECE_BYTES } from '../encoding.js'
+import { decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { KEY_VALUE } from '../law.js'
-import { encodeJson } from '../plain-json.js'
 
 /** A snapshot of the key-value law has one list of JSON in each line. `KeyValueLaw.snapshot` says which there are. */
 
 export const LINE_END = 0x0a
 
+/** The encoder takes longer to begin than to do a line, so it is called once for each piece */
 export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8Array, undefined> {
-  let writer = new ByteWriter()
+  let text = ''
   for (const line of lines) {
-    writer.bytes(encodeJson(line))
-    writer.byte(LINE_END)
-    if (writer.size < PIECE_BYTES) continue
-    yield writer.done()
-    writer = new ByteWriter()
+    text += `${JSON.stringify(line)}\n`
+    if (text.length < PIECE_BYTES) continue
+    yield encodeUtf8(text)
+    text = ''
   }
-  yield writer.done()
+  yield encodeUtf8(text)
 }
+
+/** Reads the lines of a snapshot that comes in pieces of any size. It keeps none of the bytes that it is given. */
+export class LineReader {
+  /** Copies of what has come of a line that has not ended yet. */
+  private begun: Uint8Array[] = []
+
+  /** @throws RangeError if the last line has not ended */
+  finish(): void {
+    if (this.begun.length > 0) throw notASnapshot(CUT_OFF)
+  }
+
+  /** The lines that end in this piece. */
+  *linesIn(piece: Uint8Array): Generator<readonly unknown[], undefined> {
+    const end = piece.lastIndexOf(LINE_END) + 1
+    const from = end > 0 && this.begun.length > 0 ? piece.indexOf(LINE_END) + 1 : 0
+    if (from > 0) yield* linesOf(joined([...this.begun.splice(0), piece.subarray(0, from)]))
+    yield* linesOf(piece.subarray(from, end))
+    if (end < piece.length) this.begun.push(new Uint8Array(piece.subarray(end)))
+  }
+}
+
+const CUT_OFF = 'a line is cut off or not UTF-8'
 
 /** Many lines are decoded at once, since the decoder takes longer to begin than to do a line. */
 export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<readonly unknown[], undefined> {
   for (let from = 0; from < snapshot.length; ) {
     const end = snapshot.indexOf(LINE_END, Math.min(from + PIECE_BYTES, snapshot.length - 1))
     const lines = end < 0 ? null : decodeUtf8(snapshot.subarray(from, end))
-    if (lines === null) throw wrong('a line is cut off or not UTF-8')
+    if (lines === null) throw wrong(CUT_OFF)
     for (const line of lines.split('\n')) yield parseLine(line)
     from = end + 1
   }

@@ -20,6 +20,7 @@ import {
   leaseBody,
   lockBody,
   putBody,
+  type Restoring,
   transactBody,
 } from '../../src/index.js'
 
@@ -119,6 +120,59 @@ test('pieces that are drawn between later decrees are the snapshot of the call, 
   )
 })
 
+/** Gives the bytes in pieces of these sizes in turn, all in one buffer, which is wiped after each. */
+function addInPieces(restoring: Restoring, bytes: Uint8Array, sizes: readonly number[]): void {
+  const buffer = new Uint8Array(Math.max(...sizes))
+  for (let [at, turn] = [0, 0]; at < bytes.length; turn++) {
+    const piece = bytes.subarray(at, at + (sizes[turn % sizes.length] ?? 1))
+    buffer.set(piece)
+    restoring.add(buffer.subarray(0, piece.length))
+    buffer.fill(0xff)
+    at += piece.length
+  }
+}
+
+test('a state that is restored in pieces of any size is the same, and nothing changes before the last', () => {
+  const anySizes = fc.array(fc.oneof(fc.integer({ min: 1, max: 9 }), fc.integer({ min: 10, max: 70_000 })), {
+    minLength: 1,
+  })
+  fc.assert(
+    fc.property(manyDecrees, manyDecrees, anySizes, (before, after, sizes) => {
+      const saved = new LawExecutor(new KeyValueLaw(), FIRST)
+      for (const decree of [opening(), opening(), opening(), ...before]) saved.apply(saved.number + 1, decree)
+      const snapshot = saved.snapshot()
+      const restored = new LawExecutor(new KeyValueLaw(), FIRST)
+      const first = restored.snapshot()
+      const restoring = restored.restoreInPieces(snapshot.length)
+      addInPieces(restoring, snapshot, sizes)
+      expect(Buffer.compare(restored.snapshot(), first)).toBe(0)
+      restoring.finish()
+      expect(Buffer.compare(restored.snapshot(), snapshot)).toBe(0)
+      for (const decree of after)
+        expect(restored.apply(restored.number + 1, decree)).toEqual(saved.apply(saved.number + 1, decree))
+      expect(Buffer.compare(restored.snapshot(), saved.snapshot())).toBe(0)
+    }),
+    { numRuns: 60 },
+  )
+})
+
+test('pieces that end within the head or within a line are refused, and change nothing', () => {
+  const parliament = new Parliament(new KeyValueLaw())
+  parliament.pass(opening())
+  parliament.pass(petition(1, 1, putBody('é', '😀')))
+  const snapshot = parliament.executor.snapshot()
+  for (let length = 0; length < snapshot.length; length++) {
+    // Only the digest of the file can tell that whole lines are missing.
+    if (textOf(snapshot.subarray(length - 2, length)) === ']\n') continue
+    const executor = new LawExecutor(new KeyValueLaw())
+    const first = executor.snapshot()
+    const restoring = executor.restoreInPieces(length)
+    addInPieces(restoring, snapshot.subarray(0, length), [3])
+    expect(() => restoring.finish()).toThrow(RangeError)
+    expect(executor.snapshot()).toEqual(first)
+  }
+})
+
 test('a large state comes in pieces of some 64 KiB', () => {
   const parliament = new Parliament(new KeyValueLaw())
   parliament.pass(opening())
@@ -172,6 +226,21 @@ describe('a law of a user', () => {
     const law = new DigitsLaw()
     new LawExecutor(law).restore(snapshot)
     expect(law.count).toBe(123)
+  })
+
+  test.each([DigitsLaw, class extends KeyValueLaw {}])('gets its state in one call, as a subclass does', (Own) => {
+    const saved = new Parliament(new Own())
+    saved.pass(opening())
+    for (let seq = 1; seq <= 12; seq++) saved.pass(petition(1, seq, putBody(`k${seq}`, 'v'), { acked: seq - 1 }))
+    const snapshot = saved.executor.snapshot()
+    const law = new Own()
+    const restore = jest.spyOn(law, 'restore')
+    const executor = new LawExecutor(law)
+    const restoring = executor.restoreInPieces(snapshot.length)
+    addInPieces(restoring, snapshot, [5])
+    restoring.finish()
+    expect(restore).toHaveBeenCalledTimes(1)
+    expect(executor.snapshot()).toEqual(snapshot)
   })
 
   test('may give a single buffer that it writes into later', () => {

@@ -1,0 +1,83 @@
+import { FIRST_LEVEL, LEASES_LEVEL } from '../feature-level.js'
+import type { Law } from '../law.js'
+import { isKey, isValue, isVersion, isWhole } from '../operations/fields.js'
+import { bytesOf, Entries, entryOf } from './entries.js'
+import { isBefore } from './key-order.js'
+import { Leases } from './leases.js'
+import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
+import { LineReader, notASnapshot } from './snapshot-lines.js'
+
+type Line = readonly unknown[]
+type Named = Pick<Law, 'name' | 'version'>
+
+/**
+ * Builds the state of the key-value law from the pieces of a snapshot. `KeyValueLaw.snapshot` says which lines there
+ * are. Each method throws a RangeError where the bytes are no such snapshot.
+ */
+export class StoreReader {
+  private readonly law: Named
+  private readonly lines = new LineReader()
+  private readonly entries = Entries.loading()
+  private readonly leases = new Leases()
+  private head: Head | null = null
+  /** Empty before the first key. */
+  private lastKey = ''
+  private units = 0
+  private bytes = 0
+
+  constructor(law: Named) {
+    this.law = law
+  }
+
+  add(piece: Uint8Array): void {
+    for (const line of this.lines.linesIn(piece))
+      if (this.head === null) this.head = headOf(line, this.law)
+      else this.addLine(line, this.head)
+  }
+
+  finish() {
+    this.lines.finish()
+    const { head, leases, units, bytes } = this
+    if (head === null) throw notASnapshot('its head is another')
+    const entries = this.entries.finish()
+    if (entries === null) throw notASnapshot('a key stands twice')
+    return { ...head, entries, leases, units, bytes }
+  }
+
+  private addLine(line: Line, { level, prefixes }: Head): void {
+    const [key, value, version, lease = 0, endsAt = 0] = line
+    if (this.lastKey === '' && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
+      if (!this.leases.read(line)) throw notASnapshot('a lease or a lock has another form')
+      return
+    }
+    if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))
+      throw notASnapshot('an entry has another form')
+    // The first release wrote the keys in the order of code units.
+    if (key <= this.lastKey && !isBefore(this.lastKey, key)) throw notASnapshot('its keys are not in order')
+    const bytes = bytesOf(key, value, endsAt)
+    const entry = entryOf(key, value, version, bytes, lease, endsAt)
+    this.entries.add(entry)
+    if (lease !== 0) this.leases.own(lease, entry.sortKey)
+    this.units += key.length + value.length
+    this.bytes += bytes
+    prefixes.count(key, bytes)
+    this.lastKey = key
+  }
+}
+
+type Head = ReturnType<typeof headOf>
+
+function headOf(line: Line, law: Named) {
+  const [name, version, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0, ...limits] = line
+  if (name !== law.name || version !== law.version) throw notASnapshot('its head is another')
+  if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
+    throw notASnapshot('its head has another form')
+  return { level, bytesMax, clock: { at, sweptAt }, prefixes: new PrefixLimits(limits.map(prefixLimitOf)) }
+}
+
+/** Its keys are counted while they are read. */
+function prefixLimitOf(json: unknown): PrefixUse {
+  const [prefix, limitBytes]: Line = Array.isArray(json) ? json : []
+  if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix has another form')
+  return { prefix, limitBytes, usedBytes: 0 }
+}
