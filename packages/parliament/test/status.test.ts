@@ -322,3 +322,8 @@ test('npm lets an older Node run the program, which then names the versions to i
   expect(isTooOld).toEqual([true, true, true, true])
   expect(['v20.19.0', 'v22.12.0', 'v23.1.0', 'v24.0.0'].some(isNodeTooOld)).toBe(false)
 })
+
+test('the table says how far a priest has got with its state', () => {
+  const [, row] = statusTable([{ ...PRESENT, progress: { step: 'loading', done: 30, of: 120 } }], false)
+  expect(row).toMatch(/loading.* 25 %/)
+})

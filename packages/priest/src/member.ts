@@ -387,7 +387,10 @@ export class Member implements LoopListener, MemberFacts {
       if (part[0] === DIGESTS) this.lawKeeper.receiveDigests(from.birth, decodeDigests(part))
       else if (part[0] === CONFIRMATIONS && this.ownLaw) this.ownLaw.confirmations.received(from, part)
       else if (part[0] === SNAPSHOTS) this.options.snapshots.received(from, part)
-      else this.options.door.receiveForwarded(from, part)
+      else {
+        this.options.snapshots.othersWork()
+        this.options.door.receiveForwarded(from, part)
+      }
     }
   }
 
@@ -567,6 +570,7 @@ export class Member implements LoopListener, MemberFacts {
     const { door, messenger } = this.options
     const haveLeft = door.flush()
     if (!this.scheduler.serve()) return
+    this.options.snapshots.othersWork()
     door.flushForwarded()
     messenger.flush()
     if (haveLeft) door.flush()
@@ -647,5 +651,8 @@ function lawOf(options: MemberOptions, state: DurableState): MemberLaw {
     history?.carriedOut(executor, decree, outcome)
     snapshots.applied(number, decree, outcome, executor, verdictAtStart)
   }
-  return { executor, firstState, ledger, log, past, guard, history, lastDecrees, faultLog, onCarriedOut }
+  const onProgress: LawParts['onProgress'] = (progress) => {
+    snapshots.lawProgress = progress
+  }
+  return { executor, firstState, ledger, log, past, guard, history, lastDecrees, faultLog, onCarriedOut, onProgress }
 }

@@ -328,6 +328,15 @@ const makeStatusSchema = () =>
       .nullable()
       .optional(),
     /**
+     * Only while the priest gets its state, and not up to 0.9. `done` and `of` are bytes of a snapshot, or decrees for
+     * `replaying`.
+     */
+    progress: object({
+      step: z.enum(['receiving', 'loading', 'replaying']),
+      done: numberSchema,
+      of: numberSchema,
+    }).optional(),
+    /**
      * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is
      * then of the limits for keys and characters. A priest with another law, or of an older release, names none.
      */

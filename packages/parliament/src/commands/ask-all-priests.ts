@@ -116,6 +116,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   historyFrom: null,
   historySince: null,
   snapshot: null,
+  progress: null,
   store: null,
   ownLaw: null,
   held: null,

@@ -136,7 +136,13 @@ function roleText(line: StatusLine, all: readonly StatusLine[]): string {
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
   const whose = areOfOne || parliament === null ? '' : ` of parliament ${parliament.slice(0, 8)}…`
   const trouble = lawTrouble(line)
-  return `${role}${whose}${trouble === null ? '' : `, law ${trouble}`}`
+  return `${role}${whose}${trouble === null ? '' : `, law ${trouble}`}${progressText(line)}`
+}
+
+function progressText({ progress }: StatusLine): string {
+  if (!progress) return ''
+  const { step, done, of } = progress
+  return `, ${step} ${step === 'replaying' ? 'decrees' : 'a snapshot'}: ${Math.floor((100 * done) / Math.max(1, of))} %`
 }
 
 /** Empty for a priest that has a seat and keeps it. */

@@ -1,16 +1,18 @@
 import type { DecreeOutcome } from '@paxon/law'
 import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { LawGuard } from './law-guard.js'
 import { errorOf, type RestoreOptions, restoreLaw } from './restore-law.js'
 
 /** A law, with all that it is built from. */
-export interface LawParts extends Omit<RestoreOptions, 'upTo'> {
+export interface LawParts extends Omit<RestoreOptions, 'upTo' | 'isWanted' | 'onRead'> {
   readonly ledger: Ledger
   readonly guard: LawGuard
   /** The law has carried out a decree, for the first time or again. */
   readonly onCarriedOut: (number: number, decree: Decree, outcome: DecreeOutcome) => void
+  /** How far a replay has got; null once it is over. */
+  readonly onProgress?: (progress: NonNullable<PriestStatus['progress']> | null) => void
 }
 
 export interface ReplayOptions {
@@ -50,6 +52,8 @@ export class Replay {
   private readonly options: ReplayOptions
   private recent: PassedDecree[] = []
   private recentBytes = 0
+  /** The decree of the state that it has begun with. */
+  private restoredTo = 0
   /** What `goOn` does; null while the disk is being read, and after the end. */
   private next: (() => void) | null
 
@@ -64,7 +68,13 @@ export class Replay {
   goOn(): void {
     const { next } = this
     this.next = null
-    if (this.options.isWanted()) next?.()
+    if (this.isWanted()) next?.()
+  }
+
+  private readonly isWanted = (): boolean => {
+    if (this.options.isWanted()) return true
+    this.law.onProgress?.(null)
+    return false
   }
 
   /** Another decree has passed; called in the order of the numbers. */
@@ -82,25 +92,30 @@ export class Replay {
   }
 
   private restore(upTo: number): void {
-    restoreLaw({ ...this.law, upTo }, (error) => {
-      if (!this.options.isWanted()) return
+    const { isWanted } = this
+    const onRead = (done: number, of: number) => this.law.onProgress?.({ step: 'loading', done, of })
+    restoreLaw({ ...this.law, upTo, isWanted, onRead }, (error) => {
+      if (!isWanted()) return
       if (error !== null && isTemporaryError(error.cause)) return this.stuck(error, () => this.restore(upTo))
-      if (error !== null) return this.options.onEnd(error)
+      if (error !== null) return this.end(error)
       this.law.guard.restored()
+      this.restoredTo = this.law.executor.number
       this.read()
     })
   }
 
   private read(): void {
     const { ledger, executor, guard } = this.law
-    const { upTo, readBytes, isWanted, onEnd } = this.options
+    const { upTo, readBytes } = this.options
+    const { isWanted, restoredTo } = this
     const before = executor.number
-    if (before >= upTo() || guard.halt !== null) return onEnd(null)
+    if (before >= upTo() || guard.halt !== null) return this.end(null)
+    this.law.onProgress?.({ step: 'replaying', done: before - restoredTo, of: upTo() - restoredTo })
     ledger.read(before, readBytes, ({ from, decrees }, unreadable) => {
       if (!isWanted()) return
-      if (unreadable !== null && !isTemporaryError(unreadable.cause)) return onEnd(unreadable)
+      if (unreadable !== null && !isTemporaryError(unreadable.cause)) return this.end(unreadable)
       const error = errorOf(() => this.carryOut(from, decrees))
-      if (error !== null) return onEnd(error)
+      if (error !== null) return this.end(error)
       if (!isWanted()) return
       if (executor.number > before || guard.halt !== null) this.read()
       else this.stuck(unreadable ?? missing(before + 1), () => this.read())
@@ -120,6 +135,11 @@ export class Replay {
       onApplied?.(number, outcome)
     }
     this.keep(this.recent.filter(({ number }) => number > executor.number))
+  }
+
+  private end(error: Error | null): void {
+    this.law.onProgress?.(null)
+    this.options.onEnd(error)
   }
 
   private stuck(error: Error, next: () => void): void {

@@ -1,5 +1,5 @@
 import { type LawExecutor, NewerLevelError } from '@paxon/law'
-import { isTemporaryError, type Ledger, type SnapshotInfo } from '@paxon/ledger'
+import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 
@@ -19,44 +19,55 @@ export interface RestoreOptions {
   /** The last decree that the law may have carried out afterwards. */
   readonly upTo: number
   readonly log: Log
+  /** Once it is false, what was read is dropped, and nobody is called back. */
+  readonly isWanted: () => boolean
+  /** So many bytes of the snapshot were read. */
+  readonly onRead: (bytes: number, of: number) => void
 }
-
-/** How much of a snapshot is read at once. */
-const READ_BYTES = 4 * 1024 * 1024
 
 /**
  * Puts the law to the state of the newest agreed snapshot, or to its first state where there is none. The decrees that
- * follow are in the ledger. Calls back in the same turn where no snapshot has to be read.
+ * follow are in the ledger. The event loop does its other work between two pieces, and the law stays as it is until
+ * the last one was read. Calls back in the same turn where no snapshot has to be read.
  */
 export function restoreLaw(options: RestoreOptions, done: (error: Error | null) => void): void {
-  const { ledger, executor, firstState, upTo, log } = options
+  const { ledger, executor, firstState, upTo, log, isWanted, onRead } = options
   const { snapshots, keptFrom } = ledger
-  const restore = (state: Uint8Array) =>
+  const end = (replaceState: () => void) =>
     errorOf(() => {
-      executor.restore(state)
+      replaceState()
       ledger.notes.goOnFrom(executor)
     })
   const newest = snapshots.all.filter(({ agreed, number }) => agreed && number <= upTo).at(-1)
-  if (newest === undefined) {
-    if (keptFrom > 1) return done(new NoSnapshotError())
-    return done(restore(firstState))
-  }
-  const { number } = newest
-  readSnapshot(ledger, newest, (bytes, unreadable) => {
-    if (bytes === null) {
-      if (isTemporaryError(unreadable?.cause)) return done(unreadable)
-      const why = unreadable?.message ?? 'it ends too early'
-      log.warn(
-        { event: 'snapshot unreadable', number, why },
-        `cannot read the snapshot of the law as of decree ${number}, and uses an older one: ${why}`,
-      )
-      snapshots.remove(number)
-      return restoreLaw(options, done)
-    }
-    const error = restore(bytes)
-    // A majority has these bytes, so it is not the disk that has made them unreadable.
+  if (newest === undefined) return done(keptFrom > 1 ? new NoSnapshotError() : end(() => executor.restore(firstState)))
+
+  const { number, bytes: length } = newest
+  const restoring = executor.restoreInPieces(length)
+  // A majority has these bytes, so it is not the disk that has made them unreadable.
+  const ended = (error: Error | null) =>
     done(error === null || error instanceof NewerLevelError ? error : cannotRestore(number, error))
-  })
+  const useOlder = (unreadable: ParliamentError | null): void => {
+    if (isTemporaryError(unreadable?.cause)) return done(unreadable)
+    const why = unreadable?.message ?? 'it ends too early'
+    log.warn(
+      { event: 'snapshot unreadable', number, why },
+      `cannot read the snapshot of the law as of decree ${number}, and uses an older one: ${why}`,
+    )
+    snapshots.remove(number)
+    restoreLaw(options, done)
+  }
+  const readOn = (at: number): void => {
+    onRead(at, length)
+    if (at === length) return ended(end(() => restoring.finish()))
+    snapshots.lend(number, at, length - at, (piece, unreadable) => {
+      if (!isWanted()) return
+      if (piece === null || piece.length === 0) return useOlder(unreadable)
+      const error = errorOf(() => restoring.add(piece))
+      if (error === null) readOn(at + piece.length)
+      else ended(error)
+    })
+  }
+  readOn(0)
 }
 
 const cannotRestore = (number: number, cause: Error): ParliamentError =>
@@ -66,23 +77,6 @@ const cannotRestore = (number: number, cause: Error): ParliamentError =>
     undefined,
     { cause },
   )
-
-function readSnapshot(
-  ledger: RestoreOptions['ledger'],
-  { number, bytes: length }: SnapshotInfo,
-  done: (bytes: Uint8Array | null, error: ParliamentError | null) => void,
-): void {
-  const all = new Uint8Array(length)
-  const readOn = (at: number): void => {
-    if (at === length) return done(all, null)
-    ledger.snapshots.read(number, at, READ_BYTES, (bytes, error) => {
-      if (bytes === null || bytes.length === 0 || at + bytes.length > length) return done(null, error)
-      all.set(bytes, at)
-      readOn(at + bytes.length)
-    })
-  }
-  readOn(0)
-}
 
 /** @returns what was thrown; null if nothing was */
 export function errorOf(act: () => void): Error | null {

@@ -26,6 +26,12 @@ export class SnapshotAgreement {
     ).kind
   }
 
+  /** Whether each seat has this snapshot of this priest, as far as it has told. */
+  isListedByAll({ number, digest }: SnapshotInfo, roll: readonly Seat[]): boolean {
+    const isSame = (info: SnapshotInfo) => info.number === number && info.digest === digest
+    return roll.every(({ birth }) => birth === this.me || this.received.get(birth)?.some(isSame) === true)
+  }
+
   /** Whether a peer has an agreed snapshot that includes this decree. */
   isGivenByOthers(decree: number): boolean {
     return [...this.received.values()].some((snapshots) => includes(snapshots, decree))

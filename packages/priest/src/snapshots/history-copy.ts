@@ -5,6 +5,13 @@ import { type Held, startsIn } from './snapshot-messages.js'
 /** For how long a priest without a vote replays old decrees, ms. */
 export const REPLAY_MS_MAX = 10_000
 
+/**
+ * A replay of more than so many bytes in more than so many decrees is not begun, if the state has that size too. Small
+ * keys are replayed at about 8 MiB a second, and the priest would then have to fetch and load a second large state. Few
+ * decrees have few keys, and take far less time for their bytes.
+ */
+export const FUTILE_REPLAY = { bytes: 128 * 1024 * 1024, decrees: 8_000 }
+
 /** A snapshot is needed that includes the decrees up to `to`. Without `preferred` the newest is best. */
 export interface Need {
   readonly to: number
@@ -72,9 +79,14 @@ export class HistoryCopy {
     const start = this.startFor(facts)
     if (start === null) this.stage.replaysSince ??= now
     const isLate = now - (this.stage.replaysSince ?? now) >= REPLAY_MS_MAX
-    if (start === newest || !(isLate || seats.some(({ absent }) => absent > 0)))
-      return start === null ? null : { to: next, preferred: start }
-    const why = isLate ? `the replay has taken over ${REPLAY_MS_MAX / 1_000} s` : 'another seat is absent'
+    const why = isLate
+      ? `the replay has taken over ${REPLAY_MS_MAX / 1_000} s`
+      : seats.some(({ absent }) => absent > 0)
+        ? 'another seat is absent'
+        : start !== null && isFutile(start, newest, lists)
+          ? `the replay would take over ${REPLAY_MS_MAX / 1_000} s`
+          : null
+    if (start === newest || why === null) return start === null ? null : { to: next, preferred: start }
     this.stage = { name: 'given up', to: newest, why }
     return { to: newest }
   }
@@ -100,4 +112,14 @@ export class HistoryCopy {
       `has taken the newest snapshot to get its vote sooner, since ${why}: its history begins at decree ${historyFrom}, and is shorter than that of the others`,
     )
   }
+}
+
+/** Whether a peer that has both snapshots shows too much to replay between them. */
+function isFutile(start: number, newest: number, lists: readonly Held[]): boolean {
+  if (newest - start <= FUTILE_REPLAY.decrees) return false
+  return lists.some(({ snapshots }) => {
+    const [from, to] = [start, newest].map((number) => snapshots.find((info) => info.number === number))
+    if (from?.bytesAfter === undefined || to?.bytesAfter === undefined) return false
+    return Math.min(from.bytesAfter - to.bytesAfter, to.bytes) > FUTILE_REPLAY.bytes
+  })
 }

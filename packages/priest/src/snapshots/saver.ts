@@ -24,15 +24,24 @@ export interface SnapshotSaverOptions {
   readonly log: Log
   /** About how many bytes of the ledger follow a decree. */
   readonly bytesAfter: (number: number) => number
+  /** Whether the ledger waits for the disk. */
+  readonly isSyncing: () => boolean
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
-/** After each piece the saver rests for this many times as long as the piece took, unless it has to hurry. */
+/** While others have work, the saver rests after each piece for this many times as long as the piece took. */
 const REST = 3
+/** A piece that takes longer than this has probably waited for a slow disk, ms. A write would notice such a wait. */
+const SLOW_MS = 10
+/**
+ * So after a slow piece, earlier work counts too, for this many times as long as the piece took. The saver then leaves
+ * most of that disk to a client that pauses between its writes.
+ */
+const WORK_COUNTS = 16
 /**
  * Nothing is cut until the snapshot is done, and under heavy writes the ledger grows ten times as fast as a snapshot
- * with rests. So the saver hurries once the ledger has gained more than this, and more than has been saved. It also
- * hurries while pieces wait in memory.
+ * with rests. So the saver hurries once the ledger has gained more than this. It also hurries while pieces wait in
+ * memory.
  */
 const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
@@ -47,6 +56,9 @@ export class SnapshotSaver {
   /** Begun once the current one is done. Of several only the last one is worth writing. */
   private next: (Snapshot & { readonly mayWrite: () => boolean }) | null = null
   private lastFailure: SaveFailure | null = null
+  /** Others have had work since the end of the last piece. */
+  private hadWork = false
+  private workSeenAt = Number.NEGATIVE_INFINITY
 
   constructor(options: SnapshotSaverOptions) {
     this.options = options
@@ -80,6 +92,11 @@ export class SnapshotSaver {
       return this.failed(number, error, true)
     }
     this.begin()
+  }
+
+  /** The priest has worked for somebody else, who may soon want more. */
+  othersWork(): void {
+    this.hadWork = true
   }
 
   /** Called after each decree. @param roomBytes how much of the heap earlier states may take */
@@ -127,11 +144,21 @@ export class SnapshotSaver {
     writer.write(piece, (error) => {
       if (this.current?.writer !== writer) return
       if (error !== null) return this.failed(number, error)
-      const hurries = pieces.isAhead || bytesAfter(number) > Math.max(LEDGER_LEAD_BYTES, writer.offset)
-      clock.after(hurries ? 0 : REST * (clock.now() - begun), () => {
+      const goOn = () => {
         if (this.current?.writer === writer) this.writeNext(writer, number, pieces)
-      })
+      }
+      const tookMs = clock.now() - begun
+      if (!this.hadWorkWithin(tookMs > SLOW_MS ? WORK_COUNTS * tookMs : 0)) return goOn()
+      const hurries = pieces.isAhead || bytesAfter(number) > LEDGER_LEAD_BYTES
+      clock.after(hurries ? 0 : REST * tookMs, goOn)
     })
+  }
+
+  private hadWorkWithin(ms: number): boolean {
+    const now = this.options.clock.now()
+    if (this.hadWork || this.options.isSyncing()) this.workSeenAt = now
+    this.hadWork = false
+    return now - this.workSeenAt <= ms
   }
 
   private finished(writer: SnapshotWriter, number: number, info: SnapshotInfo | null, error: Error | null): void {

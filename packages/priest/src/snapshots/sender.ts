@@ -6,6 +6,7 @@ import { PIECE_BYTES_MAX, type PieceWanted, type SnapshotPart } from './snapshot
 export interface SnapshotSenderOptions {
   readonly ledger: Pick<Ledger, 'snapshots'>
   readonly clock: Clock
+  /** It must not keep the bytes of a piece, which are only lent. */
   readonly send: (to: Name, part: SnapshotPart) => void
   /** Bytes that the peer has not taken yet. */
   readonly bufferedBytes: (to: Name) => number
@@ -103,7 +104,7 @@ export class SnapshotSender {
     taker.wanted = null
     if (sent?.offset === offset && isOnItsWay(transitOf(to), sent.at)) return
     taker.isReading = true
-    ledger.snapshots.read(number, offset, PIECE_BYTES_MAX, (bytes, error) => {
+    ledger.snapshots.lend(number, offset, PIECE_BYTES_MAX, (bytes, error) => {
       taker.isReading = false
       if (this.takers.get(to) !== taker) return
       if (bytes !== null) {

@@ -29,6 +29,9 @@ export const HISTORY_BYTES = 64 * 1024 * 1024
 /** A ledger keeps its last 2α decrees for a priest that was away for a short time, but only so many bytes of them. */
 export const RECENT_BYTES = 64 * 1024 * 1024
 
+/** The built-in store may save once the ledger has gained this share of its last snapshot. */
+const EARLY_SHARE = 1 / 2
+
 /** What a decree takes in the ledger beside its own bytes, about. */
 const RECORD_BYTES = 16
 
@@ -93,6 +96,8 @@ const SLOW_BYTES_PER_MS = 1_000
  * the ledger.
  */
 export class Snapshots {
+  /** How far the law has got, while it is built from a snapshot and the ledger. */
+  lawProgress: NonNullable<PriestStatus['progress']> | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
@@ -136,6 +141,7 @@ export class Snapshots {
       clock,
       log,
       bytesAfter: (number) => ledger.bytesAfter(number),
+      isSyncing: () => ledger.syncingSince !== null,
       onSaved: () => this.changed(),
     })
     this.sender = new SnapshotSender({
@@ -164,7 +170,7 @@ export class Snapshots {
   }
 
   /** For `parliament status`. */
-  get status(): Pick<PriestStatus, 'keptFrom' | 'snapshot'> {
+  get status(): Pick<PriestStatus, 'keptFrom' | 'snapshot' | 'progress'> {
     const { ledger } = this.options
     const last = ledger.snapshots.all.at(-1)
     const snapshot = last && {
@@ -176,18 +182,25 @@ export class Snapshots {
           ? ('disputed' as const)
           : ('new' as const),
     }
-    return { keptFrom: ledger.keptFrom, snapshot: snapshot ?? null }
+    const arrived = this.receiver.progress
+    const progress = arrived ? { step: 'receiving' as const, done: arrived.bytes, of: arrived.of } : this.lawProgress
+    return { keptFrom: ledger.keptFrom, snapshot: snapshot ?? null, ...(progress && { progress }) }
   }
 
   /**
    * Enough has passed since the last snapshot. Those of a large state are rarer: otherwise the disk would do more work
-   * for them than for the decrees.
+   * for them than for the decrees. The built-in store saves a byte several times as fast as it replays one, so it saves
+   * earlier, unless a seat is still busy with the last snapshot.
    */
   get isDue(): boolean {
-    const { intervals, ledger } = this.options
+    const { intervals, ledger, memory, member } = this.options
     const { decrees, bytes } = this.since
     if (decrees < intervals.decrees && bytes < intervals.bytes) return false
-    return !this.saver.isSaving && bytes >= (ledger.snapshots.all.at(-1)?.bytes ?? 0)
+    if (this.saver.isSaving) return false
+    const last = ledger.snapshots.all.at(-1)
+    if (last === undefined || bytes >= last.bytes) return true
+    const isEarlyDue = memory !== null && bytes >= EARLY_SHARE * last.bytes
+    return isEarlyDue && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
   }
 
   /** The law has carried out a decree; while it is rebuilt, once more. @param atStart counts until there is a member */
@@ -204,6 +217,7 @@ export class Snapshots {
       this.since.bytes += decree.length + RECORD_BYTES
       if (outcome.kind === 'save') this.since = { decrees: 0, bytes: 0 }
     }
+    this.othersWork()
     const { memory } = this.options
     if (outcome.kind === 'save') {
       const mayWrite = () => (this.options.member()?.lawKeeper.verdict ?? atStart()).maySave
@@ -211,6 +225,11 @@ export class Snapshots {
     }
     if (memory !== null && this.saver.isSaving)
       this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))
+  }
+
+  /** The priest has served a client, so a snapshot that is being saved leaves time for the next request. */
+  othersWork(): void {
+    this.saver.othersWork()
   }
 
   /** Whether a majority would start from a snapshot that includes this decree. */

@@ -7,22 +7,29 @@ import { SnapshotSaver } from '../../src/snapshots/saver.js'
 const WRITE_MS = 5
 
 /** A saver over a disk that takes its time, and what it has saved. */
-function slowSaver(bytesAfter = (_: number) => 0) {
+function slowSaver(bytesAfter = (_: number) => 0, isSyncing = () => true, writeMs = WRITE_MS) {
   const clock = new ManualClock()
   const info: SnapshotInfo = { number: 7, digest: '0'.repeat(32), bytes: 3, agreed: false }
   const writer = {
     offset: 0,
-    write: (_: Uint8Array, done: (error: null) => void) => clock.after(WRITE_MS, () => done(null)),
+    write: (_: Uint8Array, done: (error: null) => void) => clock.after(writeMs, () => done(null)),
     finish: (done: (info: SnapshotInfo, error: null) => void) => clock.after(0, () => done(info, null)),
     abandon: () => {},
   }
   const store = { all: [], write: () => writer } as unknown as SnapshotStore
   const saved: SnapshotInfo[] = []
-  const saver = new SnapshotSaver({ store, clock, log: silentLog, bytesAfter, onSaved: (one) => saved.push(one) })
-  return { clock, info, saver, saved, writer }
+  const saver = new SnapshotSaver({
+    store,
+    clock,
+    log: silentLog,
+    bytesAfter,
+    isSyncing,
+    onSaved: (one) => saved.push(one),
+  })
+  return { clock, info, saver, saved }
 }
 
-test('it rests after each piece, three times as long as the piece took', () => {
+test('while the ledger is busy it rests after each piece, three times as long as the piece took', () => {
   const { clock, info, saver, saved } = slowSaver()
   const drawnAt: number[] = []
   saver.save(7, function* () {
@@ -36,13 +43,31 @@ test('it rests after each piece, three times as long as the piece took', () => {
   expect(saved).toEqual([info])
 })
 
+/** When each of so many pieces is drawn, if others have work only during the first. */
+function drawnAfterWork(count: number, writeMs: number): number[] {
+  const { clock, saver } = slowSaver(undefined, () => false, writeMs)
+  const drawnAt: number[] = []
+  saver.save(7, function* () {
+    while (drawnAt.push(clock.now() / writeMs) < count) yield new Uint8Array(1)
+  })
+  saver.othersWork()
+  clock.advance(10_000)
+  return drawnAt
+}
+
+test('it rests only while others have work', () => {
+  expect(drawnAfterWork(5, WRITE_MS)).toEqual([0, 4, 5, 6, 7])
+})
+
+test('on a slow disk it expects more work for a while', () => {
+  expect(drawnAfterWork(8, 30)).toEqual([0, 4, 8, 12, 16, 20, 21, 22])
+})
+
 test.each([
-  { ledgerMiB: 30, writtenMiB: 1, pieceMs: 4 * WRITE_MS },
-  { ledgerMiB: 40, writtenMiB: 1, pieceMs: WRITE_MS },
-  { ledgerMiB: 40, writtenMiB: 50, pieceMs: 4 * WRITE_MS },
-])('it does not rest while the ledger outgrows it: %j', ({ ledgerMiB, writtenMiB, pieceMs }) => {
-  const { clock, saver, writer } = slowSaver((number) => (number === 7 ? ledgerMiB * 2 ** 20 : 0))
-  writer.offset = writtenMiB * 2 ** 20
+  { ledgerMiB: 30, pieceMs: 4 * WRITE_MS },
+  { ledgerMiB: 40, pieceMs: WRITE_MS },
+])('it does not rest while the ledger outgrows it: %j', ({ ledgerMiB, pieceMs }) => {
+  const { clock, saver } = slowSaver((number) => (number === 7 ? ledgerMiB * 2 ** 20 : 0))
   const drawnAt: number[] = []
   saver.save(7, function* () {
     while (drawnAt.push(clock.now()) < 3) yield new Uint8Array(1)
