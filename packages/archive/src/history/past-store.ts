@@ -1,6 +1,14 @@
 import { createHash } from 'node:crypto'
 import { resolve } from 'node:path'
-import { BrokenLawError, type Change, KeyValueLaw, LawExecutor, NewerLevelError, type StoredKey } from '@paxon/law'
+import {
+  BrokenLawError,
+  type Change,
+  KeyValueLaw,
+  LawExecutor,
+  NewerLevelError,
+  type Restoring,
+  type StoredKey,
+} from '@paxon/law'
 import {
   type BackupHead,
   type Cause,
@@ -46,9 +54,9 @@ export class PastStore {
   private readonly source: string
   private readonly reading: LedgerReading | null
   /** The first decree whose changes are known. The state before it is known too. */
-  readonly from: number
+  from: number
   /** The last decree that is known to have passed; `from - 1` if only one state is known. */
-  readonly to: number
+  to: number
 
   /**
    * Begins with the oldest state that a priest's folder has. The priest may be running.
@@ -83,14 +91,24 @@ export class PastStore {
   /** @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
   static async ofBackup(file: string, head: BackupHead, snapshot: AsyncIterable<Uint8Array>): Promise<PastStore> {
     requireKeys(file, head.law)
-    const pieces: Uint8Array[] = []
-    for await (const piece of snapshot) pieces.push(piece)
-    return new PastStore(
-      file,
-      { roll: [], alpha: head.alpha, format: head.level },
-      Buffer.concat(pieces.splice(0)),
-      null,
-    )
+    const store = new PastStore(file, { roll: [], alpha: head.alpha, format: head.level }, null, null)
+    let restoring: Restoring | undefined
+    const failures: unknown[] = []
+    const attempt = (step: (restoring: Restoring) => void) => {
+      try {
+        restoring ??= store.executor.restoreInPieces(head.bytes)
+        if (failures.length === 0) step(restoring)
+      } catch (error) {
+        failures.push(error)
+      }
+    }
+    // It reads on after a failure. Damage is the likely cause, and only the end of the backup tells.
+    for await (const piece of snapshot) attempt((restoring) => restoring.add(piece))
+    attempt((restoring) => restoring.finish())
+    if (failures.length > 0) throw store.explained(failures[0])
+    store.from = store.decree + 1
+    store.to = store.decree
+    return store
   }
 
   private constructor(

@@ -26,6 +26,11 @@ export interface UndoPlan extends Plan {
   readonly keepsValue: boolean
 }
 
+interface UndoOptions extends PlanOptions {
+  /** Another one of these was read. They come in this order. */
+  readonly onRead?: (what: 'changes' | 'earlier keys' | 'present keys') => void
+}
+
 /** A key that the given decrees have changed. */
 interface Touched {
   /** The first of them that has changed it. */
@@ -56,16 +61,17 @@ export async function planUndo(
   citizen: Pick<Citizen, 'get' | 'history' | 'past' | 'status'>,
   what: Watched,
   decrees: Span | readonly Span[],
-  { signal }: PlanOptions = {},
+  options: UndoOptions = {},
 ): Promise<UndoPlan> {
+  const { signal, onRead } = options
   const spans = joined([decrees].flat())
   const from = spans[0]?.from ?? 1
-  const { touched, moved, ends, hasGap } = await touchedBy(citizen, what, spans, signal).catch((cause: unknown) => {
+  const { touched, moved, ends, hasGap } = await touchedBy(citizen, what, spans, options).catch((cause: unknown) => {
     if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
     const message = `Decree ${from} is older than the history or the last restore, so it cannot be undone: take the keys from a backup.`
     throw new ParliamentError('STATE_GONE', message, 'none', { cause })
   })
-  await readEarlier(citizen, what, from, touched, signal)
+  await readEarlier(citizen, what, from, touched, options)
   const changes: PlannedChange[] = []
   const unchanged: SeenKey[] = []
   const leftOut: Plan['leftOut'][number][] = []
@@ -73,6 +79,7 @@ export async function planUndo(
   let keepsValue = false
   const lengths = [...touched].map(([key, { length }]) => [key, length] as const)
   for await (const [key, got] of readEach(citizen, lengths, { signal })) {
+    onRead?.('present keys')
     const own = touched.get(key)
     const { value: after = null, lifetime = 'permanent' } = own?.earlier ?? {}
     const { value: before, version } = got
@@ -102,7 +109,7 @@ async function touchedBy(
   citizen: Pick<Citizen, 'history'>,
   what: Watched,
   spans: readonly Span[],
-  signal?: AbortSignal,
+  { signal, onRead }: UndoOptions,
 ) {
   const touched = new Map<string, Touched>()
   /** The cursors and notes that the given decrees have written. Those writes count like those of other decrees. */
@@ -113,6 +120,7 @@ async function touchedBy(
   let at = 0
   const history = citizen.history(what, { after: (spans[0]?.from ?? 1) - 1, signal })
   for await (const change of history) {
+    onRead?.('changes')
     const { decree, key, value } = change
     while (decree > (spans[at]?.to ?? decree)) at += 1
     const isGiven = decree >= (spans[at]?.from ?? Number.POSITIVE_INFINITY)
@@ -146,10 +154,11 @@ async function readEarlier(
   what: Watched,
   from: number,
   touched: ReadonlyMap<string, Touched>,
-  signal?: AbortSignal,
+  { signal, onRead }: UndoOptions,
 ): Promise<void> {
   const read = async (topic: Watched, before: number) => {
     for await (const entry of citizen.past(topic, { before, signal })) {
+      onRead?.('earlier keys')
       const own = touched.get(entry.key)
       if (own !== undefined && own.since < before && before <= own.first) own.earlier = entry
     }

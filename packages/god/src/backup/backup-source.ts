@@ -35,9 +35,14 @@ export class BackupSource {
   }
 
   /** What follows the head. @throws ParliamentError USAGE, at the latest after the last piece, if it is not intact */
-  async *snapshot(): AsyncGenerator<Uint8Array, undefined> {
+  async *snapshot(onRead?: (bytes: number, of: number) => void): AsyncGenerator<Uint8Array, undefined> {
+    const tell = () => onRead?.(this.check.length, this.check.head?.bytes ?? 0)
+    tell()
     yield this.first
-    yield* this.pieces
+    for await (const piece of this.pieces) {
+      tell()
+      yield piece
+    }
   }
 
   /** For a snapshot that makes no sense. Damage is the likely cause, and only the end of the backup tells. */

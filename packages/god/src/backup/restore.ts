@@ -15,9 +15,11 @@ import {
 export interface RestoreOptions extends NewIslandOptions, Optional<IslandWriterOptions> {
   /** The backup: the path of its file, all of its bytes, or a stream of them. It may be compressed with gzip. */
   readonly file: BackupFile
+  /** @internal So many bytes of the state were read. */
+  readonly onRead?: ((bytes: number, of: number) => void) | undefined
 }
 
-const OPTIONS: OptionNames<RestoreOptions> = { file: true, ...ISLAND_OPTIONS }
+const OPTIONS: OptionNames<RestoreOptions> = { file: true, onRead: true, ...ISLAND_OPTIONS }
 
 export interface Restored extends WrittenIsland {
   /** What the backup was of: the old parliament, and the decree as of which it has the state. */
@@ -32,14 +34,14 @@ export interface Restored extends WrittenIsland {
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('restore', options, OPTIONS)
-  const { file, dir, priests, endLeases = false, ...given } = options
+  const { file, dir, priests, endLeases = false, onRead, ...given } = options
   if (typeof file !== 'string' && !(file instanceof Uint8Array) && !(Symbol.asyncIterator in Object(file)))
     throw badRequest(`file is ${nameValue(file)}: give the path of a backup as text, all of its bytes, or a stream.`)
   const source = new BackupSource(file)
   try {
     const { parliament, decree, law, alpha, bytes, priests: oldNames } = await source.head()
     const names = priests === undefined ? oldNames : priestNames(priests)
-    const old = { snapshot: source.snapshot(), bytes, law, alpha, lastNumber: decree, priests: oldNames }
+    const old = { snapshot: source.snapshot(onRead), bytes, law, alpha, lastNumber: decree, priests: oldNames }
     const island = await writeIslandWith(
       old,
       { dir: resolve(dir), names, endLeases },

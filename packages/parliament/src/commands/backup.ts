@@ -1,11 +1,12 @@
 import type { CallOptions, Citizen } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
-import { BackupCheck, type BackupHead, NewerBackupError } from '@paxon/ledger'
+import { BackupCheck, NewerBackupError } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
-import { EXIT, printNote, printPieces, progressLine } from '../output/print-and-exit-codes.js'
+import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.js'
+import { mibText, Progress } from '../output/progress.js'
 import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.js'
 import { orNull, type Settings, value } from '../settings/settings.js'
 import { keyTtl, path, wholeNumber } from '../settings/value-parsers.js'
@@ -64,7 +65,7 @@ export const backup = command({
         citizen,
         { signal, deadlineMs: savingDeadlineOf({ values, origins }) },
         check,
-        progressLine(json),
+        new Progress(json),
       )
       let added: string | undefined
       if (file === null) await printPieces(pieces)
@@ -93,12 +94,13 @@ async function* checkedPieces(
   citizen: Citizen,
   options: CallOptions,
   check: BackupCheck,
-  show: (progress: string) => void,
+  progress: Progress,
 ): AsyncGenerator<Uint8Array, undefined> {
   try {
+    progress.show('waiting for the priests to save the state')
     for await (const piece of citizen.backup(options)) {
       check.add(piece)
-      show(progressText(check.length, check.head))
+      if (check.head !== null) progress.show(`backing up ${mibText(check.head.bytes)}`, check.length, check.head.bytes)
       yield piece
     }
     check.finish()
@@ -108,11 +110,6 @@ async function* checkedPieces(
     const why = `the backup did not arrive as it was sent, so run it again (it ${error.message.split(':')[0]})`
     throw new ParliamentError('LEDGER_FAILED', why, 'none')
   } finally {
-    show('')
+    progress.clear()
   }
 }
-
-const progressText = (arrived: number, head: BackupHead | null): string =>
-  head === null
-    ? ''
-    : `backing up ${Math.ceil(head.bytes / 2 ** 20)} MiB: ${Math.floor((100 * arrived) / head.bytes)} %`

@@ -7,7 +7,8 @@ import { archivesIn, NodeDisk } from '@paxon/ledger'
 import { countedPlaceOf, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { advice } from '../output/advice.js'
-import { counted, EXIT, printLines, printNote, progressLine } from '../output/print-and-exit-codes.js'
+import { counted, EXIT, printLines, printNote } from '../output/print-and-exit-codes.js'
+import { mibText, Progress, withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { decreeOrCursor, keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
@@ -90,9 +91,10 @@ async function printFromFolder(
       'USAGE',
       `${folder} is a file: name the folder of a priest. A backup has no history, but "parliament export" prints its keys`,
     )
-  const store = openFolder(folder)
+  const progress = new Progress(json)
+  const store = openFolder(folder, progress)
   const remarks: string[] = []
-  for (const changes of withArchives(folder, store, isWanted)) {
+  for (const changes of withArchives(folder, store, isWanted, progress)) {
     await print(changes)
     if (!json && remarks.length <= REMARKS_MAX) remarks.push(...changes.flatMap(remarksOn))
   }
@@ -102,7 +104,7 @@ async function printFromFolder(
 }
 
 /** The changes in the archives of a folder, and then those in its ledger. Each gap between them is told. */
-function* withArchives(folder: string, latest: PastStore, isWanted: (key: string) => boolean) {
+function* withArchives(folder: string, latest: PastStore, isWanted: (key: string) => boolean, progress: Progress) {
   let readTo: number | null = null
   const tellGapBefore = ({ from }: PastStore) => {
     if (readTo !== null && from > readTo + 1)
@@ -110,15 +112,15 @@ function* withArchives(folder: string, latest: PastStore, isWanted: (key: string
   }
   for (const archive of archivesIn(new NodeDisk(), folder)) {
     try {
-      const store = openFolder(archive.folder, true)
+      const store = openFolder(archive.folder, progress, true)
       // A ledger that has begun anew may have got the same decrees again.
       const to = Math.min(store.to, archive.before - 1, latest.from - 1)
       const after: number = readTo ?? 0
       if (to < store.from || to <= after) continue
       tellGapBefore(store)
-      for (const _ of withProgress(store, after, null));
+      for (const _ of advance(store, after, null, progress));
       try {
-        yield* withProgress(store, to, isWanted)
+        yield* advance(store, to, isWanted, progress)
       } finally {
         readTo = store.decree
       }
@@ -129,15 +131,15 @@ function* withArchives(folder: string, latest: PastStore, isWanted: (key: string
     }
   }
   tellGapBefore(latest)
-  yield* withProgress(latest, latest.to, isWanted)
+  yield* advance(latest, latest.to, isWanted, progress)
 }
 
 /** The ledger of a folder, or its archive if the state before that decree is older. */
-function openBefore(folder: string, before: number | null): { readonly name: string; readonly store: PastStore } {
-  const store = openFolder(folder)
+function openBefore(folder: string, before: number | null, progress: Progress) {
+  const store = openFolder(folder, progress)
   const archive =
     before !== null && before < store.from && archivesIn(new NodeDisk(), folder).find((each) => before < each.before)
-  return archive ? { name: archive.folder, store: openFolder(archive.folder, true) } : { name: folder, store }
+  return archive ? { name: archive.folder, store: openFolder(archive.folder, progress, true) } : { name: folder, store }
 }
 
 const exportSettings = {
@@ -165,15 +167,18 @@ export const exportKeys = command({
     ['export island/alpha flags/ > keys.jsonl', "from a priest's folder, which needs no majority"],
     ['export paxon.backup flags/ > keys.jsonl', 'the keys of a backup'],
   ],
-  run: async ({ values, origins, all }) => {
+  run: async ({ values, origins, all, json }) => {
     const [first = '', second = ''] = all
     const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
     const isSure = all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
     // A word that is nothing on this machine may be a misspelt backup, which must not pass for an empty export.
     const asksPriest = !namesSource(all) && (isSure || hasAddress || first.endsWith('/') || values.before !== null)
     const prefix = utf8Argument('the prefix', asksPriest ? first : second, 'leave its last character out')
-    if (asksPriest) await exportFromPriest(values, prefix, isSure)
-    else await exportFromSource(values, first, prefix).catch(namesSource(all) ? undefined : mayBePrefix)
+    await withProgress(json, (progress) =>
+      asksPriest
+        ? exportFromPriest(values, prefix, isSure, progress)
+        : exportFromSource(values, first, prefix, progress).catch(namesSource(all) ? undefined : mayBePrefix),
+    )
     return EXIT.DONE
   },
 })
@@ -193,27 +198,28 @@ const namesSource = ([first = '', second]: readonly string[]): boolean =>
   second !== undefined || first === '-' || (existsSync(first) && (isFile(first) || existsSync(`${first}/ledger`)))
 
 /** It prints nothing before it has the whole state. @param isSure the user cannot have meant a file by the prefix */
-const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean): Promise<void> =>
+const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean, progress: Progress): Promise<void> =>
   asCitizen(values, async (citizen, signal, onServed) => {
     const before = values.before ?? (await citizen.page({ prefix }, { limit: 1, values: false, signal })).decree + 1
-    const lines: string[] = []
+    const lines = new KeptLines()
     const leftOut = new LeftOut()
+    progress.show('keys read', 0)
     for await (const { lifetime, ...entry } of citizen.past({ prefix }, { before, signal })) {
       onServed()
-      if (lifetime === 'permanent') lines.push(jsonLine(entry))
-      else if (values.expiring) lines.push(jsonLine({ ...entry, lifetime }))
+      if (lifetime === 'permanent') lines.add(jsonLine(entry))
+      else if (values.expiring) lines.add(jsonLine({ ...entry, lifetime }))
       else leftOut.add(entry.key)
+      progress.show('keys read', lines.count + leftOut.count)
     }
-    if (!isSure && lines.length + leftOut.count === 0)
+    if (!isSure && lines.count + leftOut.count === 0)
       throw new ParliamentError(
         'USAGE',
         `${quoted(prefix)} is neither a priest's folder nor a backup, and no key began with it before decree ${before}: check the spelling`,
       )
     const split = values.before === null ? null : await deletionAround(citizen, prefix, before, signal)
-    await printLines(lines)
-    printNote(
-      `exported ${counted(lines.length, 'key')}${soughtIfNone(lines.length, prefix)} as of decree ${before - 1}`,
-    )
+    progress.clear()
+    await printLines(lines.inPieces())
+    printNote(`exported ${counted(lines.count, 'key')}${soughtIfNone(lines.count, prefix)} as of decree ${before - 1}`)
     leftOut.note()
     if (split !== null)
       printNote(
@@ -239,19 +245,24 @@ async function deletionAround(citizen: Citizen, prefix: string, before: number, 
   return first
 }
 
-async function exportFromSource(values: ExportValues, source: string, prefix: string): Promise<void> {
+async function exportFromSource(
+  values: ExportValues,
+  source: string,
+  prefix: string,
+  progress: Progress,
+): Promise<void> {
   const file = source === '-' ? 'the backup' : source
   const { name, store } =
     source === '-' || isFile(source)
-      ? { name: file, store: await openBackup(source, file) }
-      : openBefore(source, values.before)
+      ? { name: file, store: await openBackup(source, file, progress) }
+      : openBefore(source, values.before, progress)
   const before = values.before ?? store.to + 1
   if (before < store.from || before > store.to + 1)
     throw new ParliamentError(
       'USAGE',
       `--before ${before} is out of reach, since ${knownIn(name, store)}: try another priest's folder or a backup from that time; priests with "--history all" keep every decree`,
     )
-  for (const _ of withProgress(store, before - 1, null));
+  for (const _ of advance(store, before - 1, null, progress));
   const leftOut = new LeftOut()
   let printed = 0
   function* lines(): Generator<string, undefined> {
@@ -259,11 +270,14 @@ async function exportFromSource(values: ExportValues, source: string, prefix: st
       if (!values.expiring && ('ttlMs' in entry || 'lease' in entry)) leftOut.add(entry.key)
       else {
         printed += 1
+        // A bar would stand among the keys.
+        if (!process.stdout.isTTY && printed % SHOWN_EVERY === 0) progress.show('keys printed', printed)
         yield jsonLine(entry)
       }
     }
   }
   await printLines(lines())
+  progress.clear()
   printNote(
     `${knownIn(name, store)}; exported ${counted(printed, 'key')}${soughtIfNone(printed, prefix)} as of decree ${store.decree}`,
   )
@@ -273,6 +287,31 @@ async function exportFromSource(values: ExportValues, source: string, prefix: st
     printNote(
       `warning: keys are missing, since the deletion of ${quoted(split.prefix)} took several decrees and began at ${split.first}: export with --before ${split.first} to get all of them`,
     )
+}
+
+/** A shorter export shows no count, which would get in the way of a pager. */
+const SHOWN_EVERY = 50_000
+const PIECE_CHARS = 64 * 1024
+
+/** Lines that wait as bytes outside of the heap, which may be far smaller than the store. */
+class KeptLines {
+  count = 0
+  private readonly pieces: Buffer[] = []
+  private text = ''
+
+  add(line: string): void {
+    this.count += 1
+    this.text += this.text === '' ? line : `\n${line}`
+    if (this.text.length < PIECE_CHARS) return
+    this.pieces.push(Buffer.from(this.text))
+    this.text = ''
+  }
+
+  /** Many lines at a time, without the last line end. */
+  *inPieces(): Generator<string, undefined> {
+    for (const piece of this.pieces) yield piece.toString()
+    if (this.text !== '') yield this.text
+  }
 }
 
 /** The keys with a TTL or a lease that an export lacks. */
@@ -303,44 +342,41 @@ function isFile(path: string): boolean {
   }
 }
 
-function openFolder(folder: string, isArchive = false): PastStore {
-  const show = progressLine(false)
-  show('reading the oldest state')
+function openFolder(folder: string, progress: Progress, isArchive = false): PastStore {
+  progress.show('reading the oldest state')
   try {
     return PastStore.ofFolder(new NodeDisk(), folder, isArchive)
   } finally {
-    show('')
+    progress.clear()
   }
 }
 
-async function openBackup(file: string, name: string): Promise<PastStore> {
+async function openBackup(file: string, name: string, progress: Progress): Promise<PastStore> {
   if (file === '-' && process.stdin.isTTY)
     throw new ParliamentError('USAGE', 'stdin is a terminal: name the file of the backup, or pipe it into the command')
   const backup = new BackupSource(file === '-' ? process.stdin : file)
-  const show = progressLine(false)
-  show('reading the backup')
+  const onRead = (bytes: number, of: number) => progress.show(`reading the backup of ${mibText(of)}`, bytes, of)
   try {
-    return await PastStore.ofBackup(name, await backup.head(), backup.snapshot())
+    return await PastStore.ofBackup(name, await backup.head(), backup.snapshot(onRead))
   } finally {
-    show('')
+    progress.clear()
     await backup.close()
   }
 }
 
 /** Yields only steps that have changes. The progress makes way for them if they go to the terminal too. */
-function* withProgress(store: PastStore, to: number, isWanted: ((key: string) => boolean) | null) {
-  const show = progressLine(false)
+function* advance(store: PastStore, to: number, isWanted: ((key: string) => boolean) | null, progress: Progress) {
   const first = store.decree
   try {
     for (const changes of store.advance(to, isWanted)) {
       if (changes.length > 0) {
-        if (process.stdout.isTTY) show('')
+        if (process.stdout.isTTY) progress.clear()
         yield changes
       }
-      show(`reading ${counted(to - first, 'decree')}: ${Math.floor((100 * (store.decree - first)) / (to - first))} %`)
+      progress.show(`reading ${counted(to - first, 'decree')}`, store.decree - first, to - first)
     }
   } finally {
-    show('')
+    progress.clear()
   }
 }
 

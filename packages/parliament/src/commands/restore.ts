@@ -8,6 +8,7 @@ import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
+import { mibText, withProgress } from '../output/progress.js'
 import { compose, restoredCharter } from '../settings/charter.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
@@ -45,12 +46,16 @@ export const restore = command({
         'stdin is a terminal: name the file of the backup, or pipe it into the command',
       )
     const latest = file === '-' ? null : await latestBackupIn(file)
-    const restored = await restoreIsland({
-      file: file === '-' ? process.stdin : (latest ?? file),
-      dir,
-      endLeases,
-      priests,
-    })
+    const restored = await withProgress(json, (progress) =>
+      restoreIsland({
+        file: file === '-' ? process.stdin : (latest ?? file),
+        dir,
+        endLeases,
+        priests,
+        onRead: (bytes, of) =>
+          bytes < of ? progress.show(`restoring ${mibText(of)}`, bytes, of) : progress.show('checking the new folders'),
+      }),
+    )
     const { parliament, decree, from, leases, keys, revision, accounts } = restored
     const date = readBackupName(latest ?? file)?.date
     const facts = [`decree ${from.decree}`, date && `dated ${date}`, keys !== null && counted(keys, 'key')]

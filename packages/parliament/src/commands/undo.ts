@@ -4,6 +4,7 @@ import { command } from '../define-command.js'
 import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
 import { advice } from '../output/advice.js'
 import { printNote } from '../output/print-and-exit-codes.js'
+import { withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { fileBytes, keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
@@ -37,7 +38,7 @@ export const undo = command({
     const topic = topicFrom(args.key, values)
     const decrees = decreesFrom(values, topic)
     return await asCitizen(values, async (citizen, signal, onServed) => {
-      const plan = await planUndo(citizen, topic, decrees, { signal }).catch((error: unknown) => {
+      const plan = await planShown(citizen, topic, decrees, signal, json).catch((error: unknown) => {
         if (!(topic.key === undefined && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
         // An import without --prefix prints a line for what all its keys begin with.
         const instead = 'If the keys have several of your prefixes, give each with --prefix, one after the other.'
@@ -56,6 +57,14 @@ export const undo = command({
     })
   },
 })
+
+const planShown = (citizen: Citizen, topic: Watched, decrees: readonly Span[], signal: AbortSignal, json: boolean) =>
+  withProgress(json, (progress) => {
+    const counts = { changes: 0, 'earlier keys': 0, 'present keys': 0 }
+    progress.show('planning, changes read', 0)
+    const onRead = (what: keyof typeof counts) => progress.show(`planning, ${what} read`, ++counts[what])
+    return planUndo(citizen, topic, decrees, { signal, onRead })
+  })
 
 function topicFrom(given: string | undefined, { prefix, all }: Values<typeof settings>): Watched {
   if (all && (given !== undefined || prefix)) throw usage('--all is for all keys: leave out the key and --prefix')

@@ -1,0 +1,54 @@
+import { Progress, withProgress } from '../src/output/progress.js'
+
+let written: string[]
+const { isTTY, columns } = process.stderr
+const onTerminal = (is: boolean, width = 80) => Object.assign(process.stderr, { isTTY: is, columns: width })
+
+beforeEach(() => {
+  jest.useFakeTimers()
+  written = []
+  jest.spyOn(process.stderr, 'write').mockImplementation((text) => written.push(`${text}`) > 0)
+})
+afterEach(() => {
+  jest.useRealTimers()
+  jest.restoreAllMocks()
+  Object.assign(process.stderr, { isTTY, columns })
+})
+
+test('without a terminal it prints a line every 10 s, also while nothing happens', () => {
+  onTerminal(false)
+  const progress = new Progress(false)
+  progress.show('waiting')
+  jest.advanceTimersByTime(9_900)
+  expect(written).toEqual([])
+  jest.advanceTimersByTime(5_000)
+  progress.show('copying', 1, 4)
+  jest.advanceTimersByTime(10_000)
+  progress.show('keys', 7)
+  jest.advanceTimersByTime(10_000)
+  progress.clear()
+  jest.advanceTimersByTime(60_000)
+  expect(written).toEqual(['parliament: waiting\n', 'parliament: copying: 25 %\n', 'parliament: keys: 7\n'])
+})
+
+test('on a terminal it draws a bar that fits, and removes it also after a failure', async () => {
+  onTerminal(true, 31)
+  const failing = withProgress(false, async (progress) => {
+    for (const done of [0, 1, 2]) progress.show('copying', done, 4)
+    jest.advanceTimersByTime(100)
+    throw new Error('lost')
+  })
+  await expect(failing).rejects.toThrow('lost')
+  expect(written).toEqual(
+    ['[....................] copying', '[##########..........] copying', ''].map((text) => `\r\x1b[K${text}`),
+  )
+})
+
+test.each([true, false])('with --json it shows nothing (terminal: %s)', (is) => {
+  onTerminal(is)
+  const progress = new Progress(true)
+  progress.show('copying', 1, 4)
+  jest.advanceTimersByTime(60_000)
+  progress.clear()
+  expect(written).toEqual([])
+})
