@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdtempSync, readdirSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
@@ -14,8 +14,8 @@ import { Random } from './random.js'
 
 /**
  * Three priests of `serve`, each on a real file system in an image file, lose power together: after the founding, under
- * load, after a backup, and while they start. Every acknowledged write must be stored, and a watch must get it once. At
- * the end their syncs are switched off, and the same check must find a loss.
+ * load, after a backup, while they start, and in the middle of saving and of loading a snapshot. Every acknowledged
+ * write must be stored, and a watch must get it once. At the end their syncs are switched off, and the same check must find a loss.
  *
  *     node chaos/test-power.js [--fs ext4|xfs] [--rounds 3] [--seed N]
  *
@@ -28,6 +28,8 @@ const DEADLINE_MS = 90_000
 const LANES = 16
 /** The increments before a cut. With their padding, those of one round always fit into the history. */
 const [INCREMENTS_MIN, INCREMENTS_MAX, SENT_MAX] = [500, 3_000, 8_000]
+/** A snapshot of 40 frames. */
+const [BALLAST_KEYS, BALLAST_VALUE_BYTES] = [40_000, 250]
 const FLAGS = ['--snapshot-every', '500', '--history', '48MiB']
 /** For LD_PRELOAD: syncs do nothing while the file $NO_SYNCS exists. */
 const SYNC_SWITCH = `
@@ -81,6 +83,8 @@ async function test(folder) {
     console.log(`round ${round + 1}: all ${count} acknowledged increments are stored and watched`)
   }
 
+  await cutWithinSnapshots(cluster, cut)
+
   // A ledger whose new page or snapshot is lost is given up. With neither, the loss shows in the answers.
   const cutWithoutSnapshots = () => cut([])
   await writeThrough(cluster, 'synced/', 100, cutWithoutSnapshots)
@@ -97,6 +101,50 @@ async function test(folder) {
       return error instanceof LostWrites
     },
   )
+}
+
+/** Cuts the power when a priest has written a part of a snapshot, and when it has loaded a part of one. */
+async function cutWithinSnapshots(cluster, cut) {
+  const ballast = Array.from({ length: BALLAST_KEYS }, (_, n) => [
+    `ballast/${n}`,
+    `${n}`.padEnd(BALLAST_VALUE_BYTES, '.'),
+  ])
+  await (await whenReady(cluster)).putAll(new Map(ballast))
+  const folder = join(cluster.folderOf('alpha'), 'snapshots')
+  const isPart = (file) =>
+    file.endsWith('.writing') && statSync(join(folder, file), { throwIfNoEntry: false })?.size > 1e6
+  const moments = {
+    saving: () => readdirSync(folder).some(isPart),
+    loading: async () => {
+      const progress = (await cluster.status('alpha'))?.progress
+      return progress?.step === 'loading' && progress.done > 0
+    },
+  }
+  for (const [name, hasCome] of Object.entries(moments)) {
+    // The moment is short, so there are several attempts.
+    for (let attempt = 1, isWithin = false; !isWithin; attempt++) {
+      assert(attempt <= 5, `No cut has met the ${name} of a snapshot.`)
+      if (name === 'loading') await cut()
+      const occasion =
+        name === 'saving'
+          ? cluster.citizen().backup().next()
+          : cluster.processOf('alpha').says(({ event }) => event === 'hears' || event === 'presides', DEADLINE_MS)
+      const over = Promise.allSettled([occasion]).then(() => true)
+      do isWithin = await hasCome()
+      while (!isWithin && !(await Promise.race([over, pause(2, false)])))
+      if (isWithin) await cut()
+    }
+    const reader = await whenReady(cluster)
+    const stored = new Map()
+    for await (const { key, value } of reader.list({ prefix: 'ballast/' })) stored.set(key, value)
+    assert(
+      ballast.every(([key, value]) => stored.get(key) === value),
+      `Keys are lost after a cut while ${name}.`,
+    )
+    await cluster.json('backup', '--to', join(cluster.folder, 'ballast.backup'))
+    await cluster.all('agree on a snapshot', ({ snapshot }) => snapshot?.state === 'agreed')
+    console.log(`a cut while ${name} a snapshot: all priests have the same state`)
+  }
 }
 
 /** Calls `cut` under load, after so many increments. @returns how many were acknowledged @throws if one is lost */
