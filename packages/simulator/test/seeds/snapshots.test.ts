@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { audit, auditProse } from '@paxon/archive'
 import { encodeEnvelope, LawExecutor, SNAPSHOTS_LEVEL } from '@paxon/law'
-import type { Disk, SimulatedDisk, SnapshotInfo } from '@paxon/ledger'
+import { type Disk, SimulatedDisk, type SnapshotInfo } from '@paxon/ledger'
 import { birthOf, type Founding, nameOf } from '@paxon/synod'
 import { SnapshotChecker } from '../../src/checkers/snapshots.js'
 import { drawPlan, failureText, type Plan, simulate } from '../../src/index.js'
@@ -47,6 +47,50 @@ test('a parliament whose ledgers are cut again and again is clean, also if snaps
     hasBoth = isReceived && (outcome.faults['snapshot damage'] ?? 0) > 0
   }
   expect(hasBoth).toBe(true)
+})
+
+test('so is one that loses power between the pieces of a restore, and between the syncs of a save', async () => {
+  const options = cutOften({
+    largeValues: { share: 1, bytes: [400_000, 600_000], bytesInAll: 3_000_000 },
+    faults: { 'power loss': 150 },
+  })
+  const seen = { unfinishedRestores: 0, unsyncedSaves: 0 }
+  const { restoreInPieces } = LawExecutor.prototype
+  const { crash } = SimulatedDisk.prototype
+  const spies = [
+    jest.spyOn(LawExecutor.prototype, 'restoreInPieces').mockImplementation(function (this: LawExecutor, length) {
+      const restoring = restoreInPieces.call(this, length)
+      let hasBegun = false
+      return {
+        add(piece) {
+          if (!hasBegun) seen.unfinishedRestores += 1
+          hasBegun = true
+          restoring.add(piece)
+        },
+        finish() {
+          seen.unfinishedRestores -= 1
+          restoring.finish()
+        },
+      }
+    }),
+    jest.spyOn(SimulatedDisk.prototype, 'crash').mockImplementation(function (this: SimulatedDisk) {
+      const folder = `island/${this.list('island')?.[0]}/snapshots`
+      const file = this.list(folder)?.find((name) => name.endsWith('.writing'))
+      // The first frame has a sync of its own, and the next two may share one.
+      if (file !== undefined && this.size(`${folder}/${file}`) > 2 * 2 ** 18) seen.unsyncedSaves += 1
+      crash.call(this)
+    }),
+  ]
+  const hasBoth = () => seen.unfinishedRestores > 0 && seen.unsyncedSaves > 0
+  try {
+    for (let seed = 1; seed <= 30 && !hasBoth(); seed++) {
+      const outcome = await simulate({ ...options, seed })
+      if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
+    }
+  } finally {
+    for (const spy of spies) spy.mockRestore()
+  }
+  expect(hasBoth()).toBe(true)
 })
 
 test('an audit of ledgers that were cut at different places raises no false alarm, and says what it checked', async () => {
