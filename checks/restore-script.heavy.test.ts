@@ -20,10 +20,10 @@ case "$*" in
   'get secret '*) cat secret.json ;;
   'get pvc '*) echo Bound ;;
   *'{.spec.replicas}') cat replicas ;;
-  *'{.spec.template.spec}') echo '{ "containers": [{ "name": "priest", "volumeMounts": [] }], "volumes": [] }' ;;
+  *'{.spec.template.spec}') echo '{ "containers": [{ "name": "priest", "volumeMounts": [], "startupProbe": {}, "lifecycle": {} }], "volumes": [] }' ;;
   scale*) [ "$FAULT" = 'scaled up' ] || echo "\${4#*=}" >replicas ;;
   wait*delete*) [ "$FAULT" != 'a priest runs' ] ;;
-  create*) cat >/dev/null ;;
+  create*) cat >pod.json ;;
   *adopt*) [ "$FAULT" = 'cut stream' ] || echo '{"hasSeat":true}' ;;
   exec*) tar -czf - replicas | head -c 40 ;;
 esac
@@ -83,6 +83,11 @@ function restore(args: readonly string[], env: NodeJS.ProcessEnv = {}, ours = pr
   expect(stdout + stderr).not.toMatch(/hush|PRIVATE|[\w+/]{64}/)
   return { status, stdout, stderr, changes, calls: calls.trim().split('\n'), cwd }
 }
+
+test('the pod that opens a volume has no probe and no hook, since no priest runs in it', () => {
+  const { spec } = JSON.parse(readFileSync(join(restore(['backup']).cwd, 'pod.json'), 'utf8'))
+  expect(Object.keys(spec.containers[0]).sort()).toEqual(['command', 'name', 'volumeMounts'])
+})
 
 test('a restore stops the priests, replaces their data, and starts them again', () => {
   expect(restore(['backup'])).toMatchObject({ status: 0, changes: ['replicas=0', 'adopt', 'replicas=1'] })

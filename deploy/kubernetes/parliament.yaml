@@ -1,4 +1,5 @@
-# Runs three priests, named after their pods, and a daily backup.
+# Runs three priests, named after their pods, and a daily backup. It needs three nodes, since no two priests share
+# one, and prefers different zones.
 #
 # Build the image from the Dockerfile and push it to a registry of your cluster. Replace paxon-parliament below, in two
 # places, with its name there and a tag that never moves, or a restart could be an upgrade.
@@ -76,6 +77,11 @@ spec:
           requiredDuringSchedulingIgnoredDuringExecution:
             - topologyKey: kubernetes.io/hostname
               labelSelector: { matchLabels: { app: parliament, part: priest } }
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: topology.kubernetes.io/zone
+                labelSelector: { matchLabels: { app: parliament, part: priest } }
       containers:
         - name: priest
           image: paxon-parliament

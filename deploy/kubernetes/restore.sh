@@ -48,7 +48,8 @@ open_volume() {
   field .spec.template.spec | node -e '
     const [, name, claimName] = process.argv
     const { containers, volumes, affinity, ...spec } = JSON.parse(fs.readFileSync(0))
-    const { args, env, ports, livenessProbe, readinessProbe, ...priest } = containers.find((each) => each.name === "priest")
+    const { args, env, ports, lifecycle, startupProbe, livenessProbe, readinessProbe, ...priest } =
+      containers.find((each) => each.name === "priest")
     priest.command = ["sleep", "infinity"]
     priest.volumeMounts.push({ name: "scratch", mountPath: "/scratch" })
     volumes.push({ name: "data", persistentVolumeClaim: { claimName } }, { name: "scratch", emptyDir: {} })
