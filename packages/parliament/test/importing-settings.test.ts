@@ -136,6 +136,31 @@ test.each([
   expect((await read(text, name, choosing(3))).notes).toEqual([expect.stringMatching(/1, 2 of 3.*--document 1,3 /)])
 })
 
+describe.each([
+  ['db: {url: test}', 'db.url: real', /"db\/url".*"db\.url"/],
+  ['db.pool: {size: 1}', 'db: {pool.size: ~}', /"db\.pool\/size".*"db\/pool\.size"/],
+  ['db.hosts: [a, b]', 'db: {hosts: [c]}', /"db\.hosts".*"db\/hosts"/],
+])('%s beneath %s, which spells that name otherwise,', (shared, layer, names) => {
+  test('is refused for a profile, since the shared value would stay', async () => {
+    const text = `${shared}\n---\n${layer}\n${PROFILE}: prod`
+    await expect(read(text, 'app.yaml', choosing(1, 2))).rejects.toThrow(new RegExp(`${names.source}.*line 3.*alike`))
+    expect((await read(text, 'app.yaml', { ...choosing(1, 2), separator: '.' })).notes.join()).not.toContain('alike')
+  })
+
+  test('is a warning without a profile, and nothing within one document', async () => {
+    const layers = await read(`${shared}\n---\n${layer}\n---\n${PROFILE}: dev`, 'app.yaml', choosing(1, 2))
+    expect(layers.notes).toContainEqual(expect.stringMatching(names))
+    expect((await read(`${shared}\n${layer}\n${PROFILE}: a`, 'app.yaml', choosing(1))).notes.join()).not.toContain(
+      'alike',
+    )
+  })
+})
+
+test('two profiles may name themselves in different ways', async () => {
+  const text = `${PROFILE}: prod\n---\nspring: {config: {activate: {on-profile: eu}}}`
+  expect((await read(text, 'app.yaml', choosing(1, 2))).notes).toEqual([])
+})
+
 test('a sync does not mix profiles unasked, and a plain import warns of it', async () => {
   await expect(read(SHARED + PROFILES, 'app.properties', { isSync: true })).rejects.toThrow(/2, 3.*--document 1,3$/)
   expect(await read(SHARED + PROFILES, 'app.properties')).toMatchObject({

@@ -13,6 +13,8 @@ const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp
 
 const MERGE_TAG = 'tag:yaml.org,2002:merge'
 
+/** A name as it is stored, and as Spring knows it. */
+type Path = { readonly key: string; readonly dotted: string }
 type Members = Map<string, { readonly at: number; readonly value: ParsedNode | null }>
 
 /**
@@ -29,11 +31,42 @@ export function readYaml(
   if (Buffer.byteLength(entries.text) > YAML_BYTES_MAX)
     throw new RangeError(`has more than ${YAML_BYTES_MAX / 2 ** 20} MiB of YAML: divide it, or convert it to JSON`)
   const size = { nodes: 0, chars: 0 }
-  for (const root of rootsOf(entries, chosen, onNote)) {
+  const roots = rootsOf(entries, chosen, onNote)
+  const spellings = roots.length > 1 ? new Spellings() : null
+  for (const root of roots) {
     if (chosen !== null) entries.beginLayer()
-    new YamlTree(entries, separator, root, size).addMembers(root, '', 1)
+    new YamlTree(entries, separator, root, size, spellings).addMembers(root, { key: '', dotted: '' }, 1)
+    spellings?.endLayer()
   }
   entries.endLayers()
+  if (spellings?.clash == null) return
+  const { earlier, later, at } = spellings.clash
+  const fault = entries.fault(
+    at,
+    `would keep ${quoted(earlier)} of an earlier document beside ${quoted(later)}, which Spring takes for the same setting,`,
+    'spell both alike, nested or with dots',
+  )
+  if (roots.some((root) => hasProfile(root, ''))) throw fault
+  onNote?.(`warning: the file ${fault.message}`)
+}
+
+/** Finds a setting that one layer nests and another writes with dots. Those are two keys, so neither replaces the other. */
+class Spellings {
+  clash: { readonly earlier: string; readonly later: string; readonly at: number } | null = null
+  /** The key of each setting by its name with dots, in the earlier layers and in this one. */
+  private readonly below = new Map<string, string>()
+  private readonly layer = new Map<string, string>()
+
+  add({ key, dotted }: Path, at: number): void {
+    const earlier = this.below.get(dotted) ?? key
+    if (earlier !== key && !namesProfile(dotted)) this.clash ??= { earlier, later: key, at }
+    this.layer.set(dotted, key)
+  }
+
+  endLayer(): void {
+    for (const [dotted, key] of this.layer) this.below.set(dotted, key)
+    this.layer.clear()
+  }
 }
 
 function rootsOf(entries: ImportEntries, chosen: ReadonlySet<number> | null, onNote?: (note: string) => void) {
@@ -100,8 +133,16 @@ class YamlTree {
   private readonly targets = new Map<unknown, ParsedNode | undefined>()
   /** Of all trees with their aliases written out, which a few lines can make enormous. */
   private readonly size: { nodes: number; chars: number }
+  private readonly spellings: Spellings | null
 
-  constructor(entries: ImportEntries, separator: string, root: ParsedNode, size: YamlTree['size']) {
+  constructor(
+    entries: ImportEntries,
+    separator: string,
+    root: ParsedNode,
+    size: YamlTree['size'],
+    spellings: Spellings | null,
+  ) {
+    this.spellings = spellings
     this.entries = entries
     this.size = size
     this.separator = separator
@@ -121,15 +162,17 @@ class YamlTree {
   }
 
   /** @param list the name of the outermost list around them. @returns how many members it has */
-  addMembers(collection: ParsedNode, path: string, depth: number, list?: string): number {
+  addMembers(collection: ParsedNode, path: Path, depth: number, list?: string): number {
     const members = this.membersOf(collection, depth)
     for (const [name, { at, value }] of members) {
-      const [key, node] = [path + name, this.resolved(value)]
+      const [key, dotted, node] = [path.key + name, path.dotted + name, this.resolved(value)]
       this.size.chars += key.length + (isScalar(node) ? node.source.length : 0)
       if (this.size.chars > IMPORT_BYTES_MAX) throw tooManyBytes(' once its aliases and keys are written out')
+      if (list === undefined && !(isMap(node) && node.items.length > 0)) this.spellings?.add({ key, dotted }, at)
+      const inner = { key: key + this.separator, dotted: `${dotted}.` }
       if (node === null || isNull(node)) this.entries.skip(key, list)
       else if (isScalar(node)) this.entries.add(key, node.source, at, 'refuse', list)
-      else if (this.addMembers(node, key + this.separator, depth + 1, list ?? (isSeq(node) ? key : undefined)) === 0)
+      else if (this.addMembers(node, inner, depth + 1, list ?? (isSeq(node) ? key : undefined)) === 0)
         this.entries.skip(key, list)
     }
     return members.size
