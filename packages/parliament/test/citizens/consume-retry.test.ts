@@ -56,6 +56,31 @@ test('each change gets the whole time', async () => {
   expect((tries.at(-1) ?? 0) - (tries[0] ?? 0)).toBeCloseTo(4_000, -2)
 })
 
+test('a change that another instance has got past leaves the whole time to the next one', async () => {
+  const { island, bob, soon, consuming, tries, bad, storeCursor } = await failing({ retryMs: 4_000 })
+  await island.pass(2_000)
+  bad.add('o/1')
+  await storeCursor()
+  tries.length = 0
+  await soon(bob.put('o/1', 'paid'))
+  await expect(soon(consuming)).rejects.toThrow('refused')
+  expect((tries.at(-1) ?? 0) - (tries[0] ?? 0)).toBeCloseTo(4_000, -2)
+})
+
+test('changes that arrive in a pause wait, so they have no effect twice', async () => {
+  const { island, bob, soon, sent, bad, mend, comesTo } = await failing({ retryMs: Infinity })
+  mend()
+  await comesTo('count', '1')
+  bad.add('o/bad')
+  await soon(bob.put('o/bad', 'paid'))
+  await island.pass(500)
+  await soon(bob.put('o/later', 'paid'))
+  await island.pass(5_000)
+  expect(sent).toEqual(['o/0'])
+  mend()
+  await comesTo('count', '3')
+})
+
 test.each([{}, { retryMs: 0 }])('with %j the first throw rejects the call', async (options) => {
   const { soon, consuming, tries, thrown } = await failing(options)
   await expect(soon(consuming)).rejects.toBe(thrown)

@@ -97,3 +97,19 @@ test.each([8, undefined])(
     }
   },
 )
+
+test.each([8, undefined])(
+  'a priest that knows that its law lags calls no account wrong in an outage (held: %p)',
+  async (holdLevel) => {
+    island = await RightsIsland.with({}, () => (holdLevel ? { holdLevel } : {}))
+    const [admin, lagging] = [island.as('shared', island.president), island.follower]
+    await settled(island, admin.put('early', ''))
+    await island.pass(1_000)
+    lagging.syncMs = () => 60_000
+    await settled(island, admin.put('late', ''))
+    await island.pass(500)
+    for (const name of island.names) if (name !== lagging.name) island.host(name).kill()
+    await island.pass(3_000)
+    await expect(settled(island, stranger(lagging.name))).rejects.toMatchObject({ reason: 'secret-unknown' })
+  },
+)
