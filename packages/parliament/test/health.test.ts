@@ -11,17 +11,20 @@ const NOTHING: PriestAnswer = { welcome: null, reply: null, isAbsent: false, sec
 const priests = Object.fromEntries(NAMES.map((name) => [name, `ws://${name}:1`]))
 
 /** How a priest takes its nth connection: after how many ms it answers, or hangs up. */
-let mockManner: (name: string, nth: number) => { readonly ms: number; readonly hangsUp?: boolean }
+let mockManner: (
+  name: string,
+  nth: number,
+) => { readonly ms: number; readonly hangsUp?: boolean; readonly refusal?: Partial<PriestAnswer> }
 let connections: string[]
 let decree: number
 
 async function mockAsk(url: string, { request, leftMs }: PriestQuestion): Promise<unknown> {
   const name = new URL(url).hostname
-  const { ms, hangsUp } = mockManner(name, connections.filter((each) => each === name).length)
+  const { ms, hangsUp, refusal } = mockManner(name, connections.filter((each) => each === name).length)
   connections.push(name)
   const isLate = ms > leftMs()
   await new Promise((resolve) => setTimeout(resolve, Math.min(ms, leftMs())))
-  if (hangsUp || isLate) return NOTHING
+  if (hangsUp || isLate || refusal) return { ...NOTHING, ...refusal }
   const seats = NAMES.map((name) => ({ name, present: true }))
   const votes = { role: 'legislator', state: 'legislator', president: 'alpha', law: null, seats }
   const reply =
@@ -96,4 +99,9 @@ test('slow lookups are named, and the line claims neither a minority nor a presi
   expect(report).toMatchObject({ health: 'degraded', president: 'alpha', present: 1 })
   expect(text).toMatch(/a majority works.*; alpha was not asked, since its lookup is slow; gamma/)
   expect(text).not.toMatch(/presides|seats present/)
+})
+
+test('priests that cannot know the secret yet, as while they open their ledgers, give a report and no error', async () => {
+  const report = await health(() => ({ ms: 1, refusal: { secretError: 'not known', isUnsure: true } }))
+  expect(report).toMatchObject({ health: 'unavailable', text: expect.stringMatching(/wrong.*account/) })
 })

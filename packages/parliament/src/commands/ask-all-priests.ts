@@ -11,7 +11,7 @@ import { secretFrom } from '../settings/shared-flags.js'
 /**
  * One line of `parliament status`. Of a priest that does not tell its status, only the address is known, and perhaps
  * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in
- * time. `refusesSecret`: it runs, and has refused the secret.
+ * time. `refusesSecret`: it runs, and has refused the secret. `doubtsSecret`: it cannot judge the secret yet.
  */
 export type StatusLine =
   | (PriestStatus & { readonly present: boolean; readonly absent: boolean; readonly parliament: string | null })
@@ -22,6 +22,7 @@ export type StatusLine =
       readonly absent: boolean
       readonly unresolved?: string
       readonly refusesSecret?: true
+      readonly doubtsSecret?: true
     } & {
       readonly [K in Exclude<keyof PriestStatus | 'parliament', 'name' | 'url' | 'present'>]: null
     })
@@ -184,11 +185,6 @@ export const isOver = (leftMs: () => number): boolean => leftMs() < 10
 export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
   reply?.type === 'status' ? reply.status : null
 
-const secretRefusal = (why: string, isUnsure = false): ParliamentError =>
-  isUnsure
-    ? new ParliamentError('UNREACHABLE', why, 'none', { reason: 'secret-unknown' })
-    : new ParliamentError('WRONG_SECRET', why)
-
 /**
  * A {@link survey} for a command.
  * @param ask gets the parliament of the user's folder, as {@link askStatus} takes it
@@ -198,7 +194,8 @@ export async function surveyPriests(
   addresses: PriestAddresses,
   ask: (url: string, parliament: string | null) => Promise<PriestAnswer>,
 ): Promise<StatusLine[]> {
-  const secretErrors = new Map<string, ParliamentError>()
+  const secretErrors = new Map<string, string>()
+  const unsure = new Set<string>()
   // The island may be deleted and founded again while it is watched.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
@@ -207,17 +204,19 @@ export async function surveyPriests(
     slowLookups.set(url, slowLookupText(url))
     const { welcome, isAbsent, secretError } = answer
     const status = statusIn(answer)
-    if (secretError !== null) secretErrors.set(url, secretRefusal(secretError, answer.isUnsure))
+    if (answer.isUnsure) unsure.add(url)
+    else if (secretError !== null) secretErrors.set(url, secretError)
     if (status === null || welcome === null) return isAbsent ? 'absent' : null
     return { status, parliament: welcome.parliament, priests: welcome.priests }
   })
-  const errors = [...secretErrors.values()]
-  if (errors.length > 0 && lines.every(({ pid }) => pid === null))
-    throw errors.find(({ code }) => code === 'WRONG_SECRET') ?? errors[0]
+  const [secretError] = secretErrors.values()
+  if (secretError !== undefined && lines.every(({ pid }) => pid === null))
+    throw new ParliamentError('WRONG_SECRET', secretError)
   if (lines.length === 0) throw noPriestFound()
   return lines.map((line) => {
     const unresolved = slowLookups.get(line.url)
     if (line.pid === null && secretErrors.has(line.url)) return { ...line, refusesSecret: true as const }
+    if (line.pid === null && unsure.has(line.url)) return { ...line, doubtsSecret: true as const }
     return line.pid === null && unresolved ? { ...line, unresolved } : line
   })
 }

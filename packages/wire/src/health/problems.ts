@@ -52,6 +52,12 @@ export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Pr
     return problem('absent', name, `${name ?? url} was not asked, since ${seat.unresolved}`)
   if (seat.pid === null && seat.refusesSecret)
     return problem('absent', name, `${name ?? url} runs, but does not accept this secret`)
+  if (seat.pid === null && seat.doubtsSecret)
+    return problem(
+      'absent',
+      name,
+      `${name ?? url} runs, but this secret is wrong or of an account that it has not learnt of yet`,
+    )
   if (seat.pid === null) return problem('absent', name, `${name ?? 'the priest'} does not answer${url && ` at ${url}`}`)
   if (seat.role !== 'legislator' || seat.state !== 'legislator')
     return problem('no vote', name, `${name} has no vote yet`)

@@ -16,6 +16,8 @@ export interface Untold {
   readonly unresolved?: string
   /** A priest there has refused the observer's secret. */
   readonly refusesSecret?: true
+  /** A priest there does not know that secret, and has no law yet or lags. */
+  readonly doubtsSecret?: true
 }
 
 /** What came of asking one priest for its status. */

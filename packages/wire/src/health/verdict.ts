@@ -133,7 +133,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
 
 /** What can be said without a verdict, which needs the answers of exactly one parliament. */
 export function problemsWithoutVerdict(all: readonly Sighting[]): Problem[] {
-  const unasked = all.filter((one) => one.pid === null && one.unresolved)
+  const unasked = all.filter((one) => one.pid === null && (one.unresolved || one.doubtsSecret))
   const told = toldIn(all)
   const stores = [...new Set(told.flatMap(({ parliament }) => parliament ?? []))].flatMap((id) =>
     storeProblems(told.find((one) => one.parliament === id && one.store)?.store).map(({ text }) =>
