@@ -35,7 +35,8 @@ export class AccountWrite {
   }
 
   withdraw(refusal: ParliamentError): void {
-    const why = this.limit.withdrawal(refusal)
+    if (this.signal.aborted) return
+    const why = this.limit.withdrawal(refusal, this.writer.isGone())
     this.withdrawal.abort(why)
     if (!this.writer.isRelease) this.writer.stop(why)
   }

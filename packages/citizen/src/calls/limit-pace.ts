@@ -21,6 +21,11 @@ export class LimitPace {
   onRefused: ((refusal: ParliamentError) => void) | null = null
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
+  /**
+   * The turns of writes whose callers have left. They go to the newest writes, since the callers of the oldest are about
+   * to leave too. No write waits longer for that than it would have behind those that are gone.
+   */
+  freeTurns = 0
   #latest: ParliamentError | null = null
   /** When writes stopped waiting for the limit, ms of the clock. */
   #endedAt = Number.NEGATIVE_INFINITY
@@ -39,7 +44,8 @@ export class LimitPace {
   }
 
   /** The reason with which to abort a write that is not to be sent again after this refusal. */
-  withdrawal(refusal: ParliamentError): ParliamentError {
+  withdrawal(refusal: ParliamentError, hasCallerLeft = false): ParliamentError {
+    if (hasCallerLeft && this.refusal !== null) this.freeTurns += 1
     return new Withdrawal(refusal)
   }
 
@@ -61,6 +67,7 @@ export class LimitPace {
     // After a whole session of writes without a refusal, those that wait do so for another reason.
     if (this.refused.size > 0 || (othersWait && this.#passed < UNACKED_ANSWERS_MAX)) return
     this.refusal = null
+    this.freeTurns = 0
     this.#endedAt = now
   }
 }

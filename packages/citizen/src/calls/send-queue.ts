@@ -38,6 +38,13 @@ class Line {
     while (!this.calls.has(this.#firstId)) this.#firstId += 1
     return this.calls.get(this.#firstId)
   }
+
+  /** @param id no call here has a higher one */
+  last(id: number): Call | undefined {
+    if (this.calls.size === 0) return undefined
+    while (!this.calls.has(id)) id -= 1
+    return this.calls.get(id)
+  }
 }
 
 type LinkState = Pick<Link, 'isSwitching' | 'isHandingOver' | 'bulkAhead'> & {
@@ -80,6 +87,8 @@ export class SendQueue {
   #lastDecreeMs = 0
   /** The oldest petition that was refused. Later ones wait until it is settled, or they would overtake it. */
   #refused: Call | null = null
+  /** The write that has the turn of one whose caller has left. */
+  #standIn: Call | null = null
   /** Why petitions have had to wait for an earlier one since the last decree. */
   lastRefusal: ParliamentError | null = null
   readonly #link: LinkState
@@ -159,6 +168,7 @@ export class SendQueue {
   /** The call is settled and is never sent again. */
   remove(call: Call, clock: Pick<Clock, 'now'>): void {
     if (call === this.#refused) this.#refused = null
+    if (call === this.#standIn) this.#standIn = null
     if (call.isVital) this.#releases.delete(call)
     if (call.operation.kind === 'roll') this.rollCalls.delete(call)
     this.#leaveState(call)
@@ -188,8 +198,11 @@ export class SendQueue {
     }
     if (this.#refused?.state.at === 'pause' && this.#isTooLate(this.#refused, now)) this.#refused = null
     if (!isSwitching && !isHandingOver) for (const call of this.#releasesPastLimit(now)) take(call)
+    const standIn = isSwitching || isHandingOver ? null : this.#dueStandIn(now)
+    if (standIn !== null) take(standIn)
     // Petitions leave in the order of their calls, so none after one that has to wait.
-    let lastId = isHandingOver ? 0 : (this.#refused?.id ?? Number.POSITIVE_INFINITY)
+    const allWait = isHandingOver || this.#standIn?.state.at === 'pause'
+    let lastId = allWait ? 0 : (this.#refused?.id ?? Number.POSITIVE_INFINITY)
     for (const call of this.#retries.size > 1 ? [...this.#retries].sort((a, b) => a.id - b.id) : this.#retries) {
       if (isFull()) return requests
       if (call.state.at !== 'pause') continue
@@ -233,6 +246,22 @@ export class SendQueue {
       const isDue = call.state.at === 'queue' || (call.state.at === 'pause' && call.state.until <= now)
       return isDue && call.petitionId !== null && !this.#isTooLate(call, now)
     })
+  }
+
+  /** The write that goes ahead of the others, if it is to be sent now. */
+  #dueStandIn(now: number): Call | null {
+    const { session, limit } = this
+    const known = this.#standIn
+    if (known?.state.at === 'priest') return null
+    if (known?.state.at === 'pause' && !this.#isTooLate(known, now)) return known.state.until <= now ? known : null
+    this.#standIn = null
+    if (limit.freeTurns === 0 || session?.hasRoom !== true || this.#isFullOfPetitions) return null
+    const newest = this.#petitions.last(this.#lastId)
+    if (newest === undefined || this.#isTooLate(newest, now)) return null
+    limit.freeTurns -= 1
+    newest.numberIn(session)
+    this.#standIn = newest
+    return newest
   }
 
   /**

@@ -73,6 +73,64 @@ describe('a release', () => {
   })
 })
 
+describe('a write that the door for HTTP withdraws', () => {
+  /** A write that the limit has refused, and that waits for its next try. */
+  async function refusedWrite() {
+    await found()
+    const billing = (await team('billing', { bandwidth: 1_000 })).client()
+    await done(billing.put('billing/large', 'x'.repeat(60_000)))
+    const [{ limit }, stop] = [Citizen.handed(billing), new AbortController()]
+    const write = billing.increment('billing/n', { signal: stop.signal })
+    await island.until(() => limit.refusal !== null)
+    return { write, withdraw: () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal)) }
+  }
+
+  test('ends for certain if each try was refused', async () => {
+    const { write, withdraw } = await refusedWrite()
+    withdraw()
+    expect(kindsOf(await errorsOf([write]))).toEqual(['OVERLOADED none account-limit'])
+  })
+
+  test('leaves its turn to a new one, so that few pass while their callers leave', async () => {
+    await found()
+    const visits = (await team('visits', { rate: 10 })).client()
+    const { limit } = Citizen.handed(visits)
+    island.delayMs = (from, to) => (from === island.follower.name && to === 'citizen' ? 40 : 0)
+    const counts = { heard: 0, unheard: 0 }
+    for (let i = 0; i < 300; i++) {
+      const stop = new AbortController()
+      const stay = island.clock.after(1_000, () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal, true)))
+      const passed = () => {
+        stay()
+        counts[stop.signal.aborted ? 'unheard' : 'heard'] += 1
+      }
+      visits.increment('visits/n', { signal: stop.signal }).then(passed, () => {})
+      await island.pass(50)
+    }
+    expect(counts.heard).toBeGreaterThan(130)
+    expect(counts.unheard).toBeLessThan(15)
+  })
+
+  test('gets the answer to a try that is under way', async () => {
+    const { write, withdraw } = await refusedWrite()
+    island.delayMs = (from, to) => (from === island.follower.name && to === 'citizen' ? 150 : 0)
+    await done(admin.accounts.set('billing', { bandwidth: null }))
+    while ((await done(admin.get('billing/n'))).value === null) await island.pass(10)
+    withdraw()
+    expect((await done(write)).value).toBe(1)
+  })
+
+  test('has an unknown outcome after a try in doubt, although later ones were refused', async () => {
+    const { write, withdraw } = await refusedWrite()
+    island.hub.cut('citizen', island.follower.name)
+    await island.pass(3_000)
+    island.hub.mend('citizen', island.follower.name)
+    await island.pass(2_000)
+    withdraw()
+    expect(kindsOf(await errorsOf([write]))).toEqual(['OUTCOME_UNKNOWN unknown undefined'])
+  })
+})
+
 test.each([0, 100])('a burst that fits passes with few refusals, at a distance of %d ms', async (delayMs) => {
   await found()
   const billing = (await team('billing', { rate: 150 })).client()
