@@ -1,3 +1,4 @@
+import { printNote } from '../src/output/print-and-exit-codes.js'
 import { Progress, withProgress } from '../src/output/progress.js'
 
 let written: string[]
@@ -36,12 +37,25 @@ test('on a terminal it draws a bar that fits, and removes it also after a failur
   const failing = withProgress(false, async (progress) => {
     for (const done of [0, 1, 2]) progress.show('copying', done, 4)
     jest.advanceTimersByTime(100)
+    progress.show('copying', 4, 4)
     throw new Error('lost')
   })
   await expect(failing).rejects.toThrow('lost')
   expect(written).toEqual(
-    ['[....................] copying', '[##########..........] copying', ''].map((text) => `\r\x1b[K${text}`),
+    [...[0, 10, 20].map((done) => `[${'#'.repeat(done).padEnd(20, '.')}] copying`), ''].map(
+      (text) => `\r\x1b[K${text}`,
+    ),
   )
+})
+
+test('a note takes the place of the bar, which comes back below it', () => {
+  onTerminal(true)
+  const progress = new Progress(false)
+  progress.show('waiting')
+  printNote('news')
+  jest.advanceTimersByTime(100)
+  progress.clear()
+  expect(written).toEqual(['\r\x1b[Kwaiting', '\r\x1b[K', 'parliament: news\n', '\r\x1b[Kwaiting', '\r\x1b[K'])
 })
 
 test.each([true, false])('with --json it shows nothing (terminal: %s)', (is) => {

@@ -97,7 +97,7 @@ async function* checkedPieces(
   progress: Progress,
 ): AsyncGenerator<Uint8Array, undefined> {
   try {
-    progress.show('waiting for the priests to save the state')
+    progress.show('asking the priests to save the state')
     for await (const piece of citizen.backup(options)) {
       check.add(piece)
       if (check.head !== null) progress.show(`backing up ${mibText(check.head.bytes)}`, check.length, check.head.bytes)

@@ -163,16 +163,19 @@ export function printAnswer(json: boolean, result: object, answer: Uint8Array): 
  * @returns replaces the text of that line; the empty text removes it
  */
 export function progressLine(json: boolean): (text: string) => void {
-  if (json || !process.stderr.isTTY) return () => {}
-  let last = ''
-  return (text) => {
-    if (text !== last) process.stderr.write(`\r\x1b[K${text}`)
-    last = text
-  }
+  return json || !process.stderr.isTTY ? () => {} : replaceProgress
+}
+
+let shownProgress = ''
+
+function replaceProgress(text: string): void {
+  if (text !== shownProgress) process.stderr.write(`\r\x1b[K${text}`)
+  shownProgress = text
 }
 
 /** Says something beside the result, on stderr, so that it stays out of a file or a pipe. */
 export function printNote(text: string): void {
+  replaceProgress('')
   process.stderr.write(`parliament: ${forReader(process.stderr, text)}\n`)
 }
 

@@ -2,7 +2,7 @@ import { printNote, progressLine } from './print-and-exit-codes.js'
 
 /** Without a terminal, a line is printed so often, ms. */
 const LINE_EVERY_MS = 10_000
-/** A terminal is redrawn no more often, unless another step begins, ms. */
+/** A terminal is redrawn no more often, unless a step begins or is complete, ms. */
 const REDRAW_MS = 100
 const BAR_CHARS = 20
 
@@ -26,10 +26,10 @@ export class Progress {
   /** @param done a count, or with `of` a share */
   show(what: string, done: number | null = null, of: number | null = null): void {
     if (!this.isShown) return
-    const isNew = what !== this.step?.what
+    const isNews = what !== this.step?.what || (of !== null && done === of)
     this.step = { what, done, of }
     this.timer ??= setInterval(() => this.print(false), REDRAW_MS).unref()
-    this.print(isNew)
+    this.print(isNews)
   }
 
   /** Removes the bar, until the next {@link show}. Call it before anything else is printed. */
@@ -40,10 +40,10 @@ export class Progress {
     this.redraw('')
   }
 
-  private print(isNew: boolean): void {
+  private print(isNews: boolean): void {
     const { isTTY, columns } = process.stderr
     const sinceMs = performance.now() - this.shownAt
-    if (this.step === null || !(isTTY ? isNew || sinceMs >= REDRAW_MS : sinceMs >= LINE_EVERY_MS)) return
+    if (this.step === null || !(isTTY ? isNews || sinceMs >= REDRAW_MS : sinceMs >= LINE_EVERY_MS)) return
     this.shownAt += sinceMs
     const { what, done, of } = this.step
     const share = done === null || of === null ? null : of > 0 ? Math.min(1, done / of) : 1

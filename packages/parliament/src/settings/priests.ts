@@ -5,6 +5,7 @@ import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { AuthenticatedNetwork, isOfTls, platformMac, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { commandLine, ParliamentError } from '@paxon/wire'
+import { printNote } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
 import { runningCommand } from '../running-command.js'
@@ -233,7 +234,7 @@ function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number 
     )
     asking.close()
     if (why !== null && !ended.signal.aborted)
-      process.stderr.write(`parliament: ${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)\n`)
+      printNote(`${why}, trying again (--deadline ${options.deadlineMs / 1_000} s)`)
   }, times.wonderMs)
   return () => {
     clearTimeout(timer)
