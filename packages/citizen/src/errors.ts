@@ -15,9 +15,12 @@ export const abortedError = (signal: AbortSignal, outcome: Outcome): ParliamentE
  * answer to a try that is under way, so the outcome stays certain.
  */
 export class Withdrawal extends ParliamentError {
-  constructor(refusal: ParliamentError) {
+  readonly hasCallerLeft: boolean
+
+  constructor(refusal: ParliamentError, hasCallerLeft: boolean) {
     const message = `Too many writes wait already, since ${refusal.message}. Nothing was decreed.`
     super('OVERLOADED', message, 'none', { cause: refusal })
+    this.hasCallerLeft = hasCallerLeft
   }
 
   /** The error of a call that ends for this reason. */

@@ -147,6 +147,30 @@ describe('limited writes', () => {
     expect((await reports.put('1')).json.decree).toBe(decree + 1)
   })
 
+  test('are not sent again if their callers have left before the first refusal', async () => {
+    await start()
+    const reports = await team('reports', { bandwidth: 1_000 })
+    let goOn = () => {}
+    const library = reports.client()
+    await library.put('reports/a', '1')
+    island.disksGoOn = new Promise((resolve) => {
+      goOn = resolve
+    })
+    // The door's session is opened only when the disk goes on, and the account is in debt by then.
+    const caller = await reports.raw('increment', { key: 'reports/left' })
+    await island.metricBecomes('paxon_requests_total{kind="session"}', 2)
+    const large = library.put('reports/a', 'x'.repeat(60_000))
+    await island.metricBecomes('paxon_requests_total{kind="petition"}', 2)
+    caller.socket.end()
+    await caller.closed()
+    goOn()
+    await large
+    await eventually('a refusal', async () => (await limitedCount()) > 0)
+    await lift('reports')
+    await reports.put('1')
+    expect(await stored('reports/left')).toBeNull()
+  })
+
   test('get 503 with Retry-After at their deadline, also behind large ones, and hold up no list', async () => {
     await start()
     const reports = await inDebt()

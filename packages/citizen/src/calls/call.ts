@@ -140,7 +140,7 @@ export class Call {
   state: State = { at: 'queue' }
   /** The connection on which it was sent last. */
   lastConnection: PriestConnection | null = null
-  /** How often it was sent; for a petition, in its present session. */
+  /** How often it was sent; for a petition, with its present number. */
   attempts = 0
   /** Attempts that failed although the parliament was not slow, as without a president. They double no timeout. */
   attemptsNotSlow = 0

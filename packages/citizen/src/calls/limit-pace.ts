@@ -45,8 +45,7 @@ export class LimitPace {
 
   /** The reason with which to abort a write that is not to be sent again after this refusal. */
   withdrawal(refusal: ParliamentError, hasCallerLeft = false): ParliamentError {
-    if (hasCallerLeft && this.refusal !== null) this.freeTurns += 1
-    return new Withdrawal(refusal)
+    return new Withdrawal(refusal, hasCallerLeft)
   }
 
   refuse(call: Call, refusal: ParliamentError): void {

@@ -131,15 +131,16 @@ export class SendQueue {
   /** The petition's session has ended before the petition was executed: it gets a number in the next session. */
   moveToNextSession(call: Call): void {
     this.#dropNumber(call)
-    call.attempts = 0
-    call.attemptsNotSlow = 0
     call.hasChangedSession = true
   }
 
+  /** Its next try counts as the first, which is sent however late it is. So no number is taken in vain. */
   #dropNumber(call: Call): void {
     this.#leaveState(call)
     call.state = { at: 'queue' }
     call.petitionId = null
+    call.attempts = 0
+    call.attemptsNotSlow = 0
     this.#petitions.add(call)
   }
 
@@ -155,6 +156,14 @@ export class SendQueue {
     if (call.operation.kind !== 'petition') return
     if (call.id <= (this.#refused ?? call).id) this.#refused = call
     if (why.reason === 'account-limit') this.limit.refuse(call, why)
+  }
+
+  /** Only the oldest write leaves its turn to the newest, or those that have waited longer would never get theirs. */
+  callerLeft({ id }: Call): void {
+    const { limit } = this
+    if (limit.refusal === null || (this.#petitions.first()?.id ?? id) < id) return
+    for (const refused of limit.refused) if (refused.id < id && refused.withdrawal === null) return
+    limit.freeTurns += 1
   }
 
   /** A call that needed a decree has its answer. */
@@ -201,7 +210,8 @@ export class SendQueue {
     const standIn = isSwitching || isHandingOver ? null : this.#dueStandIn(now)
     if (standIn !== null) take(standIn)
     // Petitions leave in the order of their calls, so none after one that has to wait.
-    const allWait = isHandingOver || this.#standIn?.state.at === 'pause'
+    const ahead = this.#standIn
+    const allWait = isHandingOver || (ahead?.state.at === 'pause' && ahead.lastError?.reason === 'account-limit')
     let lastId = allWait ? 0 : (this.#refused?.id ?? Number.POSITIVE_INFINITY)
     for (const call of this.#retries.size > 1 ? [...this.#retries].sort((a, b) => a.id - b.id) : this.#retries) {
       if (isFull()) return requests
@@ -241,10 +251,11 @@ export class SendQueue {
   #releasesPastLimit(now: number): readonly Call[] {
     if (this.#releases.size === 0 || this.limit.refusal === null) return []
     return [...this.#releases].filter((call) => {
+      if (this.#isTooLate(call, now)) return false
       if (call.state.at === 'queue' && this.session !== null && this.#makeRoom(this.session))
         call.numberIn(this.session)
       const isDue = call.state.at === 'queue' || (call.state.at === 'pause' && call.state.until <= now)
-      return isDue && call.petitionId !== null && !this.#isTooLate(call, now)
+      return isDue && call.petitionId !== null
     })
   }
 

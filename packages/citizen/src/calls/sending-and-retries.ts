@@ -510,6 +510,7 @@ export class PendingCalls implements LinkOwner {
   #aborted(call: Call, signal: AbortSignal): void {
     if (signal.reason instanceof Withdrawal) {
       call.withdrawal = signal.reason
+      if (signal.reason.hasCallerLeft) this.#queue.callerLeft(call)
       return this.#endIfWithdrawn(call)
     }
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))

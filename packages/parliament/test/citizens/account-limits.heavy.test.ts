@@ -111,6 +111,21 @@ describe('a write that the door for HTTP withdraws', () => {
     expect(counts.unheard).toBeLessThan(15)
   })
 
+  test('gives no new one the turn of an older write whose caller still waits', async () => {
+    await found()
+    const visits = (await team('visits', { rate: 2 })).client()
+    const { limit } = Citizen.handed(visits)
+    const burst = many(14, () => visits.increment('visits/n'))
+    void Promise.allSettled(burst)
+    for (let i = 0; i < 100; i++) {
+      const stop = new AbortController()
+      island.clock.after(500, () => stop.abort(limit.refusal && limit.withdrawal(limit.refusal, true)))
+      visits.increment('visits/other', { signal: stop.signal }).catch(() => {})
+      await island.pass(100)
+    }
+    expect(kindsOf(await errorsOf(burst))).toEqual([])
+  })
+
   test('gets the answer to a try that is under way', async () => {
     const { write, withdraw } = await refusedWrite()
     island.delayMs = (from, to) => (from === island.follower.name && to === 'citizen' ? 150 : 0)
