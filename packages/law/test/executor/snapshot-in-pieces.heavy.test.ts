@@ -122,7 +122,8 @@ test('pieces that are drawn between later decrees are the snapshot of the call, 
 
 /** Gives the bytes in pieces of these sizes in turn, all in one buffer, which is wiped after each. */
 function addInPieces(restoring: Restoring, bytes: Uint8Array, sizes: readonly number[]): void {
-  const buffer = new Uint8Array(Math.max(...sizes))
+  // Unlike that of other arrays, the `slice` of a Buffer makes no copy.
+  const buffer = Buffer.alloc(Math.max(...sizes))
   for (let [at, turn] = [0, 0]; at < bytes.length; turn++) {
     const piece = bytes.subarray(at, at + (sizes[turn % sizes.length] ?? 1))
     buffer.set(piece)

@@ -44,6 +44,18 @@ test('what a priest outside of the roll has does not count, nor what a peer had 
   expect(agreement.judge(snapshot('a', 8), rollOf(3))).toBe('agreed')
 })
 
+test('a snapshot is listed by all only once every other seat has told of the same', () => {
+  const agreement = new SnapshotAgreement(birth(0))
+  const isListedWith = (seat: number, info: SnapshotInfo) => {
+    agreement.receive(birth(seat), [info])
+    return agreement.isListedByAll(snapshot('a'), rollOf(3))
+  }
+  expect(isListedWith(1, snapshot('a'))).toBe(false)
+  expect(isListedWith(2, snapshot('a', 3))).toBe(false)
+  expect(isListedWith(2, snapshot('b'))).toBe(false)
+  expect(isListedWith(2, snapshot('a'))).toBe(true)
+})
+
 const digest = fc.uint8Array({ minLength: 16, maxLength: 16 }).map((bytes) => Buffer.from(bytes).toString('hex'))
 const number = fc.maxSafeNat()
 const anyPart: fc.Arbitrary<SnapshotPart> = fc.oneof(
