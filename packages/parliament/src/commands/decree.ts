@@ -318,7 +318,7 @@ function memoryArgument(given: string, or?: string): number {
     return size(MEMORY_MAX_LEAST, or)(given)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new ParliamentError('USAGE', `${shown(given)} is no size: ${error.message}`)
+    throw new ParliamentError('USAGE', `${shown(given)} cannot be the limit: ${error.message}`)
   }
 }
 
