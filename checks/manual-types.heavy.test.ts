@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import { programOf, THIS_BUILD } from '../testing/processes/releases.js'
 
-/** The lines of `docs/programs` use the types of Paxon as strict TypeScript allows, also those written as JavaScript. */
+/** The lines of `docs/programs` compile as strict TypeScript, also those that are written as JavaScript. */
 
 jest.setTimeout(120_000)
 

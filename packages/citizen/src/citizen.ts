@@ -407,8 +407,8 @@ export class Citizen {
    * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
    * more than 125 reads and writes, more than a decree, or three times in a row twice `deadlineMs`; others as
    * {@link lead}. It also rejects with what `onGap` throws, or `handle` for one change, except for a `ParliamentError`
-   * that may heal. With `retryMs` it repeats that change first. The cursor then stays before it, and `onError` or a warning
-   * says how to skip it.
+   * that may heal. With `retryMs` it repeats that change first. The cursor then stays before it, and `onError` or a
+   * warning says how to skip it.
    * @example const consuming = citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
    *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
    * })

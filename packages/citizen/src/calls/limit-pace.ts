@@ -22,8 +22,8 @@ export class LimitPace {
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
   /**
-   * The turns of writes whose callers have left. They go to the newest writes, since the callers of the oldest are about
-   * to leave too. No write waits longer for that than it would have behind those that are gone.
+   * The turns of writes whose callers have left. They go to the newest writes, since the callers of the oldest are
+   * about to leave too. No write waits longer for that than it would have behind those that are gone.
    */
   freeTurns = 0
   #latest: ParliamentError | null = null

@@ -50,7 +50,9 @@ export function readYaml(
   onNote?.(`warning: the file ${fault.message}`)
 }
 
-/** Finds a setting that one layer nests and another writes with dots. Those are two keys, so neither replaces the other. */
+/**
+ * Finds a setting that one layer nests and another writes with dots. Those are two keys, so neither replaces the other.
+ */
 class Spellings {
   clash: { readonly earlier: string; readonly later: string; readonly at: number } | null = null
   /** The key of each setting by its name with dots, in the earlier layers and in this one. */
