@@ -61,7 +61,7 @@ interface Target {
 /** @throws ParliamentError USAGE where a word is no command */
 async function findTarget(
   argv: readonly string[],
-  group = {
+  group: Pick<Target, 'path' | 'describe' | 'commands'> = {
     path: 'parliament',
     describe: 'a replicated data store: a parliament of priests (servers) that agree on decrees (writes)',
     commands: COMMANDS,
@@ -137,13 +137,14 @@ const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns 
 function commandSections(): string {
   const start = '  parliament '
   const indent = start.length + Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 2
-  const linesOf = (name: string) =>
-    COMMANDS.filter((entry) => commandName(entry) === name)
-      .flatMap(({ describe }) => wrap(describe, helpWidth() - indent))
-      .map((text, index) => `${(index === 0 ? start + name : '').padEnd(indent)}${text}\n`)
-  const sections = Object.entries(HELP_SECTIONS).map(
-    ([title, names]) => ` ${title}:\n${names.flatMap(linesOf).join('')}\n`,
-  )
+  const linesOf = (entry: Entry) =>
+    wrap(entry.describe, helpWidth() - indent).map(
+      (text, index) => `${(index === 0 ? start + commandName(entry) : '').padEnd(indent)}${text}\n`,
+    )
+  const sections = Object.entries(HELP_SECTIONS).map(([name, title]) => {
+    const lines = COMMANDS.filter(({ section }) => section === name).flatMap(linesOf)
+    return ` ${title}:\n${lines.join('')}\n`
+  })
   return `Commands:\n${sections.join('')}`
 }
 

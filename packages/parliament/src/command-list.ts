@@ -16,279 +16,355 @@ export interface Entry {
 /** The name of a command, which begins its usage. */
 export const commandName = ({ usage }: Pick<Entry, 'usage'>): string => usage.split(' ')[0] ?? ''
 
-export const COMMANDS: readonly Entry[] = [
+/** The headings of the help, in their order. */
+export const HELP_SECTIONS = {
+  everyday: 'Everyday commands',
+  operating: 'Deploy and operate',
+  keys: 'More about keys and locks',
+  repairs: 'Maintain and recover',
+  tools: 'Set up curl and your shell',
+  law: 'Use your own state machine (law)',
+  paxos: 'Study Paxos and failures',
+  parts: 'Run without a charter',
+} as const
+
+/** All that is known of a command before its module is loaded. */
+interface Row extends Entry {
+  readonly section: keyof typeof HELP_SECTIONS
+  /** What other stores and tools call it. They are suggestions for an unknown command, and run nothing. */
+  readonly otherNames?: readonly string[]
+}
+
+export const COMMANDS: readonly Row[] = [
   {
     usage: 'up',
     describe: 'start a parliament on this machine',
+    section: 'everyday',
+    otherNames: ['start', 'run'],
     load: async () => (await import('./commands/up.js')).up,
   },
   {
     usage: 'down',
     describe: 'stop the parliament that "up" started',
+    section: 'everyday',
+    otherNames: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
     load: async () => (await import('./commands/down.js')).down,
   },
   {
     usage: 'init <host...>',
     describe: 'write the charter of a parliament on several machines',
+    section: 'operating',
     load: async () => (await import('./commands/init.js')).init,
   },
   {
     usage: 'authority',
     describe: 'write a new certificate authority (CA) into a charter',
+    section: 'repairs',
     load: async () => (await import('./commands/authority.js')).authority,
   },
   {
     usage: 'serve',
     describe: 'run a priest of a charter',
+    section: 'operating',
     load: async () => (await import('./commands/serve.js')).serve,
   },
   {
     usage: 'found',
     describe: 'found the parliament of a charter, once',
+    section: 'operating',
     load: async () => (await import('./commands/found.js')).found,
   },
   {
     usage: 'god',
     describe: 'found a parliament of priests that are started elsewhere',
+    section: 'parts',
     load: async () => (await import('./commands/god.js')).god,
   },
   {
     usage: 'priest',
     describe: 'run one priest',
+    section: 'parts',
     load: async () => (await import('./commands/priest.js')).priest,
   },
   {
     usage: 'get <key>',
     describe: 'print the value of a key',
+    section: 'everyday',
+    otherNames: ['read', 'show', 'cat', 'fetch', 'value'],
     load: async () => (await import('./commands/get-and-put.js')).get,
   },
   {
     usage: 'put <key> <value>',
     describe: 'write a value',
+    section: 'everyday',
+    otherNames: ['set', 'write', 'store', 'save', 'add', 'create', 'insert'],
     load: async () => (await import('./commands/get-and-put.js')).put,
   },
   {
     usage: 'delete <key>',
     describe: 'delete a key, or all keys with a prefix',
+    section: 'everyday',
+    otherNames: ['del', 'rm', 'remove', 'unset', 'erase'],
     load: async () => (await import('./commands/get-and-put.js')).remove,
   },
   {
     usage: 'cas <key> <new>',
     describe: 'write a value if a condition holds',
+    section: 'keys',
+    otherNames: ['swap', 'update', 'compare-and-set', 'compare-and-swap', 'setnx'],
     load: async () => (await import('./commands/get-and-put.js')).cas,
   },
   {
     usage: 'increment <key>',
     describe: 'add to a whole number, and print the sum',
+    section: 'keys',
+    otherNames: ['incr', 'incrby', 'inc', 'decr', 'decrement', 'count'],
     load: async () => (await import('./commands/get-and-put.js')).increment,
   },
   {
     usage: 'decree',
     describe: 'run a transaction, set a memory limit, or make another write',
+    section: 'keys',
     load: async () => (await import('./commands/decree.js')).decrees,
   },
   {
     usage: 'inquire <key>',
     describe: 'read the value of a key, and say how recent it is',
+    section: 'keys',
     load: async () => (await import('./commands/inquire.js')).inquire,
   },
   {
     usage: 'call <command> [argument...]',
     describe: 'carry out a command of a law of your own',
+    section: 'law',
     load: async () => (await import('./commands/call-and-ask.js')).call,
   },
   {
     usage: 'ask <question> [argument...]',
     describe: 'ask a law of your own',
+    section: 'law',
     load: async () => (await import('./commands/call-and-ask.js')).ask,
   },
   {
     usage: 'law',
     describe: 'pause and resume a law of your own, in order to edit it',
+    section: 'law',
     load: async () => (await import('./commands/law.js')).lawCommands,
   },
   {
     usage: 'list [prefix]',
     describe: 'print keys and their values, all as of one decree',
+    section: 'everyday',
+    otherNames: ['ls', 'keys', 'scan', 'range'],
     load: async () => (await import('./commands/list.js')).list,
   },
   {
     usage: 'import [file]',
     describe: 'load keys from YAML, JSON, an env file, etcd or Consul',
+    section: 'everyday',
+    otherNames: ['load'],
     load: async () => (await import('./commands/import.js')).importKeys,
   },
   {
     usage: 'watch <key>',
     describe: 'print each change of a key, or run a command for it',
+    section: 'everyday',
+    otherNames: ['follow', 'subscribe', 'on'],
     load: async () => (await import('./commands/watch.js')).watch,
   },
   {
     usage: 'lock <name>',
     describe: 'run a command while holding a lock, or show who holds it',
+    section: 'everyday',
+    otherNames: ['flock', 'mutex', 'semaphore', 'elect'],
     load: async () => (await import('./commands/lock.js')).lock,
   },
   {
     usage: 'locks [prefix]',
     describe: 'print who holds each lock and who waits for it',
+    section: 'everyday',
     load: async () => (await import('./commands/locks.js')).locks,
   },
   {
     usage: 'unlock <name>',
     describe: 'take a lock from a holder that is gone',
+    section: 'keys',
+    otherNames: ['release', 'free', 'break'],
     load: async () => (await import('./commands/locks.js')).unlock,
   },
   {
     usage: 'url',
     describe: 'print the URL with which programs connect',
+    section: 'operating',
     load: async () => (await import('./commands/url.js')).url,
   },
   {
     usage: 'token',
     describe: 'print the token for requests over HTTP',
+    section: 'tools',
     load: async () => (await import('./commands/token.js')).token,
   },
   {
     usage: 'account',
     describe: 'give a service access, slow it down or shut it out',
+    section: 'operating',
+    otherNames: ['accounts', 'user', 'users', 'role', 'auth', 'acl', 'grant', 'revoke'],
     byDefault: 'list',
     load: async () => (await import('./commands/account.js')).accountCommands,
   },
   {
     usage: 'console',
     describe: 'serve the web console on this machine',
+    section: 'operating',
     load: async () => (await import('./commands/console.js')).webConsole,
   },
   {
     usage: 'chamber',
     describe: 'print a link that opens the chamber page',
+    section: 'parts',
     load: async () => (await import('./commands/chamber.js')).chamber,
   },
   {
     usage: 'status',
     describe: 'show the role, president and progress of each priest',
+    section: 'operating',
+    otherNames: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
     load: async () => (await import('./commands/status.js')).status,
   },
   {
     usage: 'health',
     describe: 'check whether writes work, and name any problems',
+    section: 'operating',
+    otherNames: ['ping', 'ready', 'healthcheck'],
     load: async () => (await import('./commands/health.js')).health,
   },
   {
     usage: 'clients',
     describe: 'show which programs use the priests, the busiest first',
+    section: 'operating',
+    otherNames: ['who', 'top', 'connections', 'sessions', 'citizens'],
     load: async () => (await import('./commands/clients.js')).clients,
   },
   {
     usage: 'roll',
     describe: 'show, add, remove or replace the voting priests',
+    section: 'operating',
     byDefault: 'show',
     load: async () => (await import('./commands/roll.js')).rollCommands,
   },
   {
     usage: 'preside <name>',
     describe: 'make a priest the president',
+    section: 'repairs',
     load: async () => (await import('./commands/roll.js')).preside,
   },
   {
     usage: 'absent <name>',
     describe: 'cut a priest off from other priests and from citizens',
+    section: 'paxos',
     load: async () => (await import('./commands/absent-and-present.js')).absent,
   },
   {
     usage: 'present <name>',
     describe: 'let an absent priest back in',
+    section: 'paxos',
     load: async () => (await import('./commands/absent-and-present.js')).present,
   },
   {
     usage: 'logs [name]',
     describe: "print the priests' logs, readable on a terminal",
+    section: 'operating',
+    otherNames: ['tail', 'journal'],
     load: async () => (await import('./commands/logs.js')).logs,
   },
   {
     usage: 'ledger <folder>',
     describe: "print a priest's ledger; the priest may be running",
+    section: 'paxos',
+    otherNames: ['dump'],
     load: async () => (await import('./commands/ledger.js')).ledger,
   },
   {
     usage: 'messagebook <folder>',
     describe: 'print the messages that a priest has received and sent',
+    section: 'paxos',
     load: async () => (await import('./commands/messagebook.js')).messagebook,
   },
   {
     usage: 'audit <folder>',
     describe: 'check that ledgers and messagebooks obey the rules of Paxos',
+    section: 'paxos',
+    otherNames: ['check', 'verify', 'fsck'],
     load: async () => (await import('./commands/audit.js')).audit,
   },
   {
     usage: 'history [folder] <key>',
     describe: 'print who changed a key, when, and to what',
+    section: 'everyday',
     load: async () => (await import('./commands/history-and-export.js')).history,
   },
   {
     usage: 'undo <key>',
     describe: 'put keys back to what they were before a mistake',
+    section: 'everyday',
     load: async () => (await import('./commands/undo.js')).undo,
   },
   {
     usage: 'export [source] [prefix]',
     describe: 'print keys as they were before a decree, or in a backup',
+    section: 'keys',
     load: async () => (await import('./commands/history-and-export.js')).exportKeys,
   },
   {
     usage: 'backup',
     describe: 'write the whole state to a file, for restore',
+    section: 'operating',
+    otherNames: ['snapshot'],
     load: async () => (await import('./commands/backup.js')).backup,
   },
   {
     usage: 'restore <file>',
     describe: 'found a new parliament from a backup',
+    section: 'operating',
     load: async () => (await import('./commands/restore.js')).restore,
   },
   {
     usage: 'refound <folder...>',
     describe: 'found a new parliament from the surviving ledgers',
+    section: 'repairs',
     load: async () => (await import('./commands/refound.js')).refound,
   },
   {
     usage: 'adopt <restored>',
     describe: "put a restored ledger in the place of this machine's",
+    section: 'repairs',
     load: async () => (await import('./commands/adopt.js')).adopt,
   },
   {
     usage: 'citizen',
     describe: 'run a demo client that keeps writing and taking a lock',
+    section: 'paxos',
     load: async () => (await import('./commands/citizen.js')).citizen,
   },
   {
     usage: 'simulate',
     describe: 'test parliaments on a simulated network, clock and disk',
+    section: 'paxos',
     load: async () => (await import('./commands/simulate.js')).simulate,
   },
   {
     usage: 'synod',
     describe: "act out the paper's Synod, told step by step",
+    section: 'paxos',
     load: async () => (await import('./commands/synod.js')).synod,
   },
   {
     usage: 'completion',
     describe: 'print a script for the completion of bash or zsh',
+    section: 'tools',
     load: async () => (await import('./commands/completion.js')).completion,
   },
 ]
-
-/** The sections of `parliament --help`, with the everyday commands first. */
-export const HELP_SECTIONS: Readonly<Record<string, readonly string[]>> = {
-  'Everyday commands': ['up', 'down', 'get', 'put', 'delete', 'list', 'watch', 'lock', 'status', 'health'],
-  'More about keys and locks': ['cas', 'increment', 'decree', 'inquire', 'locks', 'unlock'],
-  'Connect a program or a browser': ['url', 'account', 'token', 'console', 'chamber'],
-  'Run on several machines': ['init', 'serve', 'found', 'roll', 'preside', 'authority'],
-  'Back up and recover': ['undo', 'backup', 'restore', 'refound', 'adopt', 'export', 'import'],
-  'Find out what happened': ['clients', 'logs', 'history', 'ledger', 'messagebook', 'audit'],
-  'Use your own state machine (law)': ['call', 'ask', 'law'],
-  'Try out Paxos and failures': ['synod', 'simulate', 'citizen', 'absent', 'present'],
-  'Run without a charter': ['god', 'priest'],
-  'Set up your shell': ['completion'],
-}
 
 /**
  * Looks for names in the settings of all commands. It loads only as many commands as that takes, and usually none.
@@ -309,35 +385,17 @@ export async function undeclared(
   return { unknown: names.filter((name) => !known.has(name)), known: [...known] }
 }
 
-/** What other stores and tools call these commands. */
-const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
-  get: ['read', 'show', 'cat', 'fetch', 'value'],
-  put: ['set', 'write', 'store', 'save', 'add', 'create', 'insert'],
-  delete: ['del', 'rm', 'remove', 'unset', 'erase'],
-  cas: ['swap', 'update', 'compare-and-set', 'compare-and-swap', 'setnx'],
-  increment: ['incr', 'incrby', 'inc', 'decr', 'decrement', 'count'],
+/** Other names that stand for more than the name of a command. */
+const OTHER_FORMS: Readonly<Record<string, readonly string[]>> = {
   'decree transact': ['transact', 'txn', 'multi'],
-  lock: ['flock', 'mutex', 'semaphore', 'elect'],
-  unlock: ['release', 'free', 'break'],
-  backup: ['snapshot'],
-  import: ['load'],
   'decree propose': ['propose', 'apply', 'exec'],
   'inquire --raw': ['query'],
-  list: ['ls', 'keys', 'scan', 'range'],
-  watch: ['follow', 'subscribe', 'on'],
-  ledger: ['dump'],
-  up: ['start', 'run'],
-  down: ['stop', 'shutdown', 'kill', 'quit', 'exit'],
-  health: ['ping', 'ready', 'healthcheck'],
-  status: ['info', 'members', 'member', 'nodes', 'ps', 'leader', 'president'],
-  clients: ['who', 'top', 'connections', 'sessions', 'citizens'],
-  account: ['accounts', 'user', 'users', 'role', 'auth', 'acl', 'grant', 'revoke'],
   'decree limit 16MiB --prefix PREFIX': ['quota', 'quotas'],
-  logs: ['tail', 'journal'],
-  audit: ['check', 'verify', 'fsck'],
   '--version': ['version'],
 }
 
 /** The command that goes by another name elsewhere. */
-export const nameOfOther = (word: string): string | undefined =>
-  Object.entries(OTHER_NAMES).find(([, others]) => others.includes(word))?.[0]
+export function nameOfOther(word: string): string | undefined {
+  const row = COMMANDS.find(({ otherNames }) => otherNames?.includes(word))
+  return row ? commandName(row) : Object.entries(OTHER_FORMS).find(([, others]) => others.includes(word))?.[0]
+}

@@ -301,7 +301,7 @@ describe('help', () => {
         .matchAll(/^ {2}parliament ([a-z]+) {2}/gm),
     ].map(([, name]) => name)
     expect(listed.toSorted()).toEqual(names.toSorted())
-    expect(listed.slice(0, 10)).toEqual(expect.arrayContaining(['up', 'get', 'put', 'status']))
+    expect(listed.slice(0, 10)).toEqual(expect.arrayContaining(['up', 'get', 'put', 'lock']))
     expect(stdout.split('Examples:\n')[1]).toContain('  parliament up')
     expect(stdout).not.toContain('\u001b')
   })
