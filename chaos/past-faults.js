@@ -81,7 +81,7 @@ export const PAST_FAULTS = [
     fix: 'c62600cb',
     harm: 'loses data',
     edit: ['packages/priest/src/snapshots/backup-sender.ts', 'offset === null && isPauseAtRisk()', 'false'],
-    test: ['packages/parliament/test/citizens/revisions.heavy.test.ts', 'on the word of one ledger'],
+    test: ['packages/priest/test/law/revisions.heavy.test.ts', 'on the word of one ledger'],
   },
   // A watch at a priest that lagged called an existing key absent.
   {
@@ -93,7 +93,7 @@ export const PAST_FAULTS = [
       "this.#decree >= this.#majority ? 'confirmed' : 'ask again'",
       "'confirmed'",
     ],
-    test: ['packages/parliament/test/citizens/first-state.heavy.test.ts', 'the first state has all that had passed'],
+    test: ['packages/citizen/test/watches/first-state.heavy.test.ts', 'the first state has all that had passed'],
   },
   // `refound` took the new roll alone for a majority, although decrees of the old one were missing.
   {

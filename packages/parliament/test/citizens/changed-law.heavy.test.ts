@@ -2,11 +2,11 @@ import { Citizen } from '@paxon/citizen'
 import { callBody, type DefinedLaw, defineLaw, fieldsIn, type Law, putBody, type State } from '@paxon/law'
 import { Messenger } from '@paxon/messenger'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { Gift, NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
 import { Bank } from '../../../../testing/law/bank.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 import { lawTexts } from '../../src/output/law-lines.js'
-import { Gift, NAMES, setUp } from './deployed-bank.js'
 
 /** The rules of docs/internals/PROTOCOL.md, "Changing a law". */
 

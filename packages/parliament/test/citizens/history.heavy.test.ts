@@ -2,13 +2,13 @@ import type { PastStore } from '@paxon/archive'
 import type { Citizen, Entry } from '@paxon/citizen'
 import { DATES_LEVEL, KeyValueLaw, leaseBody } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
+import { collect } from '../../../../testing/citizen/past-states.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { drawer, type Host, type HostOptions } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { storeOf } from '../../../../testing/priest/past-store.js'
 import { withoutReach } from '../../../../testing/priest/without-reach.js'
 import { putAbsent } from '../../src/importing/put-absent.js'
-import { collect } from './past-states.js'
 
 /** What `history` and `export` read from the ledgers of real priests in memory. */
 

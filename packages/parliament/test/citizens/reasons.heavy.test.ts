@@ -3,11 +3,11 @@ import { defineLaw, isRefusal, KeyValueLaw, leaseBody, lockBody, putBody } from 
 import { MemoryNetwork } from '@paxon/messenger'
 import { limitInRefusal, type ParliamentError, reasonOfRefusal, says } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { add, orders, setUp } from '../../../../testing/citizen/consumers.js'
 import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { printFailure } from '../../src/output/print-and-exit-codes.js'
-import { add, orders, setUp } from './consumers.js'
-import { twoPrograms } from './two-programs.js'
 
 /** Makes refusals for real, and reads them back. */
 

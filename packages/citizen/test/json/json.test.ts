@@ -1,0 +1,282 @@
+import { inspect } from 'node:util'
+import { type Citizen, InvalidValue, type JsonKeys, type StandardSchema } from '@paxon/citizen'
+import { MemoryNetwork } from '@paxon/messenger'
+import * as v from 'valibot'
+import { z } from 'zod'
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { Island } from '../../../../testing/priest/island.js'
+
+const NAMES = ['alpha', 'beta', 'gamma'] as const
+const Flag = z.object({ on: z.boolean() })
+
+/** A test whose time goes by until it has ended. */
+const onIsland = (work: (citizen: Citizen, island: Island) => Promise<unknown>) => async () => {
+  const island = await Island.founded(...NAMES)
+  const citizen = citizenOf(island, NAMES, { network: new MemoryNetwork(island.hub, 'ada') })
+  await settled(island, work(citizen, island), 60_000).finally(() => citizen.close())
+}
+const sleep = (island: Island, ms: number) => new Promise<void>((resolve) => island.clock.after(ms, resolve))
+const invalid = (key: string, ...path: PropertyKey[]) => ({
+  code: 'BAD_REQUEST',
+  outcome: 'none',
+  key,
+  path,
+  message: expect.stringContaining(`"${key}"`),
+})
+async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
+  const list: T[] = []
+  for await (const item of items) list.push(item)
+  return list
+}
+
+test(
+  'has the calls for keys, with the prefix added and removed, and others see plain JSON',
+  onIsland(async (citizen) => {
+    const counts = citizen.json<{ n: number; of?: string }>('n/')
+    await citizen.putAll([
+      ['n/a', '{ "of": "x", "n": 1 }'],
+      ['o', '1'],
+    ])
+    expect(await counts.cas('a', { if: { n: 2 }, to: { n: 3 } })).toMatchObject({ ok: false, value: { n: 1 } })
+    expect(await counts.cas('a', { if: { n: 1, of: 'x' }, to: { n: 2 } })).toMatchObject({ ok: true, value: { n: 2 } })
+    expect(await counts.update('a', (old) => ({ n: (old?.n ?? 0) + 1 }))).toMatchObject({ value: { n: 3 } })
+    expect(await citizen.get('n/a')).toMatchObject({ value: '{"n":3}' })
+    await counts.putAll(['b', 'c', 'd1', 'e'].map((key) => [key, { n: 0 }]))
+    await counts.put('b', { n: 1 }, { ttlMs: 60_000 })
+    expect(await counts.get('b')).toMatchObject({ value: { n: 1 }, ttlMs: expect.any(Number) })
+    expect(await counts.deletePrefix('d')).toMatchObject({ deleted: 1 })
+    expect(await counts.update('e', () => null)).toMatchObject({ value: null, version: null })
+    expect(await all(counts.list({ from: 'b', to: 'c' }))).toMatchObject([{ key: 'b', value: { n: 1 } }])
+    expect(await counts.delete('b')).toMatchObject({ deleted: true })
+    const { entries } = await counts.page({}, { values: false })
+    expect(entries).toStrictEqual(['a', 'c'].map((key) => ({ key, version: expect.any(Number) })))
+    for (const call of [counts.get(undefined as never), counts.delete(''), counts.deletePrefix('')])
+      await expect(call).rejects.toMatchObject({ code: 'BAD_REQUEST', outcome: 'none' })
+    expect(() => citizen.json('n/', { parse() {} } as never)).toThrow('Standard Schema')
+  }),
+)
+
+test.each<[string, StandardSchema | undefined, unknown, PropertyKey[]]>([
+  ['JSON', undefined, { list: [1, Number.NaN] }, ['list', 1]],
+  ['JSON, although the schema takes it', z.object({ at: z.date() }), { at: new Date(0) }, ['at']],
+  ['zod', Flag, { on: 'yes' }, ['on']],
+  ['valibot', v.array(v.object({ on: v.boolean() })), [{ on: 1 }], [0, 'on']],
+  ['valibot once it is read again', v.object({ on: v.undefined() }), { on: undefined }, ['on']],
+  ['an asynchronous schema', z.number().refine(async (n) => n > 0), 0, []],
+  [
+    'a schema that throws',
+    v.pipe(
+      v.string(),
+      v.transform((text) => BigInt(text)),
+    ),
+    'one',
+    [],
+  ],
+])('no call writes what is refused by %s', (_, schema, value, path) =>
+  onIsland(async (citizen) => {
+    const keys = citizen.json('k/', schema)
+    for (const write of [
+      () => keys.put('a', value),
+      () => keys.putAll([['a', value]]),
+      () => keys.cas('a', { ifAbsent: true, to: value }),
+      () => keys.update('a', () => value),
+      () => keys.atomically((tx) => tx.put('a', value)),
+    ]) {
+      const error = await write().catch((thrown) => thrown)
+      expect(error).toBeInstanceOf(InvalidValue)
+      expect(error).toMatchObject(invalid('k/a', ...path))
+    }
+    expect(await all(citizen.list({}))).toEqual([])
+  })(),
+)
+
+test(
+  'what is written can be read again, also where the schema transforms it',
+  onIsland(async (citizen) => {
+    const toDate = z.string().transform((text) => new Date(text))
+    const days = citizen.json('days/', toDate)
+    await days.put('first', '1970-01-01')
+    expect((await days.get('first')).value).toEqual(new Date(0))
+    expect((await days.update('first', () => '1970-01-02')).value).toEqual(new Date(86_400_000))
+    expect((await days.atomically((tx) => tx.get('first'))).value).toEqual(new Date(86_400_000))
+  }),
+)
+
+test(
+  'writes keep their order behind an asynchronous schema, which cannot outlast their deadline',
+  onIsland(async (citizen, island) => {
+    const slow = z.object({ ms: z.number() }).refine(({ ms }) => sleep(island, ms).then(() => true))
+    const keys = citizen.json('k/', slow)
+    const changing = { ms: 300 }
+    const late = keys.put('a', { ms: 1e6 }, { deadlineMs: 500 }).catch((error) => error)
+    const writes = [keys.put('b', changing), keys.put('a', { ms: 200 }), keys.put('a', { ms: 0 }), keys.delete('a')]
+    changing.ms = 1
+    const decrees = (await Promise.all(writes)).map(({ decree }) => decree)
+    expect(decrees).toEqual(decrees.toSorted((a, b) => a - b))
+    expect(await late).toMatchObject({ code: 'BAD_REQUEST', outcome: 'none' })
+    expect(await all(keys.list())).toMatchObject([{ key: 'b', value: { ms: 300 } }])
+    const own = keys.atomically(async (tx) => {
+      tx.put('c', { ms: 100 })
+      tx.put('c', { ms: 5 })
+      return await tx.get('c')
+    })
+    expect(await own).toEqual({ value: { ms: 5 }, version: 0 })
+    expect(await citizen.get('k/c')).toMatchObject({ value: '{"ms":5}' })
+  }),
+)
+
+describe('a stored value that does not fit', () => {
+  test(
+    'rejects a get, and is reported and left out by a list and a watch',
+    onIsland(async (citizen) => {
+      const reported: InvalidValue[] = []
+      const flags = citizen.json('flags/', Flag, { onInvalid: (error) => reported.push(error) })
+      await citizen.putAll(Object.entries({ 'flags/a': 'on', 'flags/b': '{"on":1}', 'flags/c': '{"on":true}' }))
+      await expect(flags.get('a')).rejects.toMatchObject(invalid('flags/a'))
+      await expect(flags.update('b', () => null)).rejects.toMatchObject(invalid('flags/b', 'on'))
+      expect(await all(flags.list())).toMatchObject([{ key: 'c' }])
+      expect(reported).toMatchObject([invalid('flags/a'), invalid('flags/b', 'on')])
+      const events = flags.watch()
+      expect((await events.next()).value).toMatchObject({ entries: [{ key: 'c', value: { on: true } }] })
+      await citizen.transact({ then: [{ put: 'flags/d', value: '' }, { delete: 'flags/c' }] })
+      expect((await events.next()).value).toMatchObject({ changes: [{ key: 'c', deleted: true }] })
+      expect(reported).toHaveLength(5)
+      const waiting = events.next()
+      await events.return?.()
+      expect(await waiting).toMatchObject({ done: true })
+    }),
+  )
+
+  test(
+    'leaves the last good value in a mirror, also when the whole state comes again',
+    onIsland(async (citizen, island) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      let gate: Promise<unknown> = Promise.resolve()
+      const gated = Flag.refine(() => gate.then(() => true))
+      const flags = citizen.json('flags/', gated)
+      await flags.putAll(['dark', 'same', 'gone'].map((key) => [key, { on: true }]))
+      const live = flags.mirror()
+      await live.ready
+      const changed: string[] = []
+      live.onChange((changes) => changed.push(...changes.map(({ key }) => key)))
+      const reach = async ({ decree }: { decree: number }) => {
+        while (live.decree < decree) await sleep(island, 10)
+      }
+      await reach(await citizen.put('flags/dark', 'no JSON'))
+      expect(warnings.mock.calls).toEqual([[expect.stringContaining('"flags/dark"'), { code: 'PAXON_INVALID_VALUE' }]])
+
+      // While the schema holds the mirror up, it falls so far behind that it gets the state.
+      gate = (async () => {
+        await citizen.put('flags/new', '{"on":false}')
+        for (let i = 0; i < 5; i++) await citizen.put('flags/large', 'x'.repeat(1_000_000))
+        await citizen.delete('flags/large')
+        const deleted = await citizen.delete('flags/gone')
+        await sleep(island, 100)
+        return deleted
+      })()
+      await reach((await gate) as { decree: number })
+      expect(warnings).toHaveBeenCalledTimes(2)
+      await reach(await citizen.put('flags/gone', '5'))
+      expect(Object.fromEntries(live)).toEqual({ dark: { on: true }, same: { on: true }, new: { on: false } })
+      expect(changed).toEqual(['new', 'gone'])
+      live.close()
+      await live.done
+      warnings.mockRestore()
+    }),
+  )
+
+  test(
+    'ends no list where the listener throws, and floods no log',
+    onIsland(async (citizen) => {
+      const warnings = jest.spyOn(process, 'emitWarning').mockImplementation(() => {})
+      await citizen.putAll(Array.from({ length: 50 }, (_, at) => [`k/${at}`, at === 49 ? '1' : '']))
+      const onInvalid = (error: InvalidValue) => {
+        throw error
+      }
+      expect(await all(citizen.json('k/', undefined, { onInvalid }).list())).toMatchObject([{ value: 1 }])
+      expect(warnings).toHaveBeenCalledTimes(10)
+      warnings.mockRestore()
+    }),
+  )
+})
+
+test(
+  'a stored null is no absent key, and __proto__ is an ordinary name',
+  onIsland(async (citizen, island) => {
+    const keys = citizen.json('')
+    const live = keys.mirror()
+    await live.ready
+    const { version } = await keys.put('__proto__', null)
+    expect(await keys.get('__proto__')).toMatchObject({ value: null, version })
+    expect(await keys.get('constructor')).toMatchObject({ value: null, version: null })
+    expect(await keys.update('__proto__', (old, exists) => (exists ? old : 1))).toMatchObject({ value: null, version })
+    await keys.put('a', JSON.parse('{"__proto__":1}'))
+    while (live.size < 2) await sleep(island, 10)
+    expect(JSON.stringify([...live])).toBe('[["__proto__",null],["a",{"__proto__":1}]]')
+  }),
+)
+
+test('a service that may only read can use atomically, also where a decree has to confirm its reads', async () => {
+  const island = await RightsIsland.with({ audit: { read: ['bank/'] } })
+  const [owner, audit] = [island.as('shared'), island.as('audit')]
+  const accounts = audit.json('bank/', z.number())
+  const read = audit.atomically(async (tx) => {
+    const ada = await accounts.in(tx).get('ada')
+    await owner.put('bank/bob', '5')
+    return [ada.value, (await accounts.in(tx).get('bob')).value]
+  })
+  expect(await settled(island, read)).toEqual([null, 5])
+  const write = accounts.atomically((tx) => tx.put('ada', 1)).catch((error) => error)
+  expect(await settled(island, write)).toMatchObject({ code: 'FORBIDDEN', outcome: 'none' })
+  island.closeCitizens()
+})
+
+/** `npm run types` checks what follows. Nothing of it runs. */
+type Same<A, B> = (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false
+declare function typeOf<Actual>(value: Actual): { is<Expected>(same: Same<Actual, Expected>): void }
+declare function callOf<Wanted extends unknown[], Given extends unknown[]>(
+  call: (...wanted: Wanted) => unknown,
+  ...given: Given
+): { compiles(does: Given extends Wanted ? true : false): void }
+
+export async function types(citizen: Citizen): Promise<void> {
+  const flags = citizen.json('flags/', z.object({ on: z.boolean() }))
+  const got = await flags.get('dark')
+  typeOf(got.value).is<{ on: boolean } | null>(true)
+  if (got.version !== null) typeOf(got.value).is<{ on: boolean }>(true)
+  const live: ReadonlyMap<string, { on: boolean }> = flags.mirror()
+  typeOf(flags.mirror().get('dark')).is<ReturnType<typeof live.get>>(true)
+  for await (const { value } of flags.list()) typeOf(value).is<{ on: boolean }>(true)
+  typeOf(citizen.json('n/', v.pipe(v.string(), v.transform(Number)))).is<JsonKeys<string, number>>(true)
+  typeOf(citizen.json('n/', z.string().transform(Number))).is<JsonKeys<string, number>>(true)
+  typeOf(citizen.json<number[]>('n/')).is<JsonKeys<number[]>>(true)
+  typeOf(citizen.json('n/')).is<JsonKeys<unknown>>(true)
+  typeOf(await flags.atomically(async (tx) => (await tx.get('dark')).value?.on)).is<boolean | undefined>(true)
+  callOf(flags.put, 'dark', { on: true }).compiles(true)
+  callOf(flags.put, 'dark', { on: 'yes' }).compiles(false)
+  callOf(citizen.json('flags/', v.object({ on: v.boolean() })).put, 'dark', {}).compiles(false)
+  callOf(flags.cas, 'dark', { if: { on: false }, to: { on: true } }).compiles(true)
+  callOf(flags.cas, 'dark', { if: 'on', to: { on: true } }).compiles(false)
+  callOf(flags.update, 'dark', () => true).compiles(false)
+  callOf(citizen.json<number>, 'n/', z.number()).compiles(true)
+  callOf(citizen.json<number>, 'n/', z.string()).compiles(false)
+  await citizen.atomically((tx) => {
+    callOf(flags.in(tx).put, 'dark', 1).compiles(false)
+    callOf(tx.put, 'ada', 1).compiles(false)
+  })
+}
+
+test('no part of the error for a value that is not JSON shows that value', async () => {
+  const { ada, soon } = await twoPrograms()
+  await soon(ada.put('db', 'hunter2'))
+  const error = await soon(
+    ada
+      .json('')
+      .get('db')
+      .catch((error: unknown) => error),
+  )
+  expect(error).toMatchObject({ key: 'db', cause: { name: 'SyntaxError' } })
+  expect(inspect(error)).not.toContain('hunter2')
+})

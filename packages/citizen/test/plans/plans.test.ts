@@ -1,0 +1,30 @@
+import { TRANSACTION_SIZE_MAX } from '@paxon/law'
+import { type PlannedChange, partsOf } from '../../src/index.js'
+
+const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
+const many = (count: number) => Array.from({ length: count }, (_, n) => added(`k${n}`))
+const partsWith = (changes: readonly PlannedChange[], unchanged = 0) =>
+  partsOf({ changes, unchanged: many(unchanged), leftOut: [] })
+const sizes = (changes: readonly PlannedChange[], unchanged = 0) =>
+  partsWith(changes, unchanged).map((part) => [part.changes.length, part.checks.length])
+
+test('a plan is one decree while it fits, and checks the unchanged keys that fit beside it', () => {
+  expect(sizes([], 5)).toEqual([])
+  expect(sizes(many(2), 5)).toEqual([[2, 7]])
+  expect(sizes(many(2), 500)).toEqual([[2, TRANSACTION_SIZE_MAX - 2]])
+  expect(sizes(many(64), 5)).toEqual([[64, 64]])
+  expect(sizes(many(65), 5)).toEqual([
+    [64, 64],
+    [1, 6],
+  ])
+})
+
+test('large values divide a plan too, and deletions come last', () => {
+  const large = '"'.repeat(2 ** 20)
+  const parts = partsWith([{ key: 'old', version: 1, before: '', after: null }, added('a', large), added('b', large)])
+  expect(parts.map(({ changes }) => changes.map(({ key }) => key))).toEqual([['a'], ['b', 'old']])
+})
+
+test('a value that fits into no transaction is refused before anything is written', () => {
+  expect(() => partsWith([added('a'), added('b', '\ud800'.repeat(200_000))])).toThrow(/"b"/)
+})
