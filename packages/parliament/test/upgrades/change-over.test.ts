@@ -11,7 +11,8 @@ import type { Process } from '../../../../testing/processes/process.js'
 import { Load } from '../processes/load.js'
 
 /**
- * Follows "Change over to a charter" of CHANGELOG.md under load. A call that fails ends the load with its error.
+ * Follows docs/operations/UPGRADES.md, "Change over to a charter", under load. A call that fails ends the load with its
+ * error.
  */
 
 const MAKE_CERTIFICATES = join(__dirname, '../../../../testing/make-certificates.sh')
