@@ -43,7 +43,7 @@ async function flagsPage() {
   ].join('\n\n')
 }
 
-/** The commands in the order of the help. The usage of one in a group begins with the name of the group. */
+/** The commands in the order of their list. The usage of one in a group begins with the name of the group. */
 async function allCommands() {
   const groups = COMMANDS.map(async ({ usage, load }) => {
     const loaded = await load()

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { hideCredentials, nearestName, ParliamentError } from '@paxon/wire'
 import yargs, { type Argv } from 'yargs'
 import { Parser } from 'yargs/helpers'
-import { COMMANDS, commandName, type Entry, HELP_SECTIONS, nameOfOther } from './command-list.js'
+import { COMMANDS, commandName, type Entry, HELP_SECTIONS, nameOfOther, USUAL_SECTIONS } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { EXIT, printText } from './output/print-and-exit-codes.js'
 import { wrap } from './output/wrap.js'
@@ -32,8 +32,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
     // Declared only here: yargs would also accept a flag by the name of an argument.
     for (const [name, describe] of Object.entries(command?.args ?? {})) line.positional(name, { describe })
     const help = await line.getHelp()
-    // yargs can group flags, but not commands.
-    printText(`${target.commands === COMMANDS ? help.replace(/^Commands:\n.*?\n\n/ms, commandSections) : help}\n`)
+    printText(`${target.commands === COMMANDS ? mainHelp(help, target.argv.includes('--all')) : help}\n`)
     return EXIT.DONE
   }
   if (flags.version === true) return EXIT.DONE
@@ -133,18 +132,28 @@ const EXAMPLES = [
 const HELP_WIDTH_MAX = 110
 const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns || HELP_WIDTH_MAX)
 
+/** Puts the commands into sections, which yargs can do only with flags. The short form ends after the usual ones. */
+function mainHelp(help: string, showsAll: boolean): string {
+  const [head, optionsAndExamples] = help.split(/^Commands:\n.*?\n\n/ms)
+  if (showsAll) return `${head}${commandSections(Object.keys(HELP_SECTIONS))}${optionsAndExamples}`
+  const more = '"parliament --help --all" lists all commands, and "parliament put --help" explains one.'
+  return `${head}${commandSections(USUAL_SECTIONS)}${wrap(more, helpWidth()).join('\n')}`
+}
+
 /** Scripts find the commands by the heading and by the beginning of their lines, so both are as yargs writes them. */
-function commandSections(): string {
+function commandSections(shown: readonly string[]): string {
   const start = '  parliament '
   const indent = start.length + Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 2
   const linesOf = (entry: Entry) =>
     wrap(entry.describe, helpWidth() - indent).map(
       (text, index) => `${(index === 0 ? start + commandName(entry) : '').padEnd(indent)}${text}\n`,
     )
-  const sections = Object.entries(HELP_SECTIONS).map(([name, title]) => {
-    const lines = COMMANDS.filter(({ section }) => section === name).flatMap(linesOf)
-    return ` ${title}:\n${lines.join('')}\n`
-  })
+  const sections = Object.entries(HELP_SECTIONS)
+    .filter(([name]) => shown.includes(name))
+    .map(([name, title]) => {
+      const lines = COMMANDS.filter(({ section }) => section === name).flatMap(linesOf)
+      return ` ${title}:\n${lines.join('')}\n`
+    })
   return `Commands:\n${sections.join('')}`
 }
 

@@ -28,6 +28,9 @@ export const HELP_SECTIONS = {
   parts: 'Run without a charter',
 } as const
 
+/** The sections of a plain `parliament --help`, which must fit on one screen. `--all` adds the others. */
+export const USUAL_SECTIONS: readonly (keyof typeof HELP_SECTIONS)[] = ['everyday', 'operating']
+
 /** All that is known of a command before its module is loaded. */
 interface Row extends Entry {
   readonly section: keyof typeof HELP_SECTIONS
@@ -123,13 +126,13 @@ export const COMMANDS: readonly Row[] = [
   },
   {
     usage: 'decree',
-    describe: 'run a transaction, set a memory limit, or make another write',
+    describe: 'run a transaction, or set a memory limit',
     section: 'keys',
     load: async () => (await import('./commands/decree.js')).decrees,
   },
   {
     usage: 'inquire <key>',
-    describe: 'read the value of a key, and say how recent it is',
+    describe: 'like get, but also say how recent the value is',
     section: 'keys',
     load: async () => (await import('./commands/inquire.js')).inquire,
   },
@@ -174,7 +177,7 @@ export const COMMANDS: readonly Row[] = [
   },
   {
     usage: 'lock <name>',
-    describe: 'run a command while holding a lock, or show who holds it',
+    describe: 'run a command while holding a lock',
     section: 'everyday',
     otherNames: ['flock', 'mutex', 'semaphore', 'elect'],
     load: async () => (await import('./commands/lock.js')).lock,
@@ -220,7 +223,7 @@ export const COMMANDS: readonly Row[] = [
   },
   {
     usage: 'chamber',
-    describe: 'print a link that opens the chamber page',
+    describe: 'like console, but print a link to the page of a god',
     section: 'parts',
     load: async () => (await import('./commands/chamber.js')).chamber,
   },

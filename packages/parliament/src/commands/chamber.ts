@@ -11,9 +11,11 @@ import { originFrom, secretFrom } from '../settings/shared-flags.js'
 
 export const chamber = command({
   usage: 'chamber',
-  describe: 'print a link that opens the chamber page. The link has the secret in it, so give it to nobody',
+  describe:
+    'print a link to the page that a god serves. The link has the secret in it, so give it to nobody. ' +
+    'The usual form is "parliament console", for which the browser needs neither the secret nor your CA',
   settings: { ...godSettings, 'chamber-token': chamberToken },
-  examples: [['chamber --charter charter', 'the page of the first founder that answers']],
+  examples: [['chamber', 'the page of the parliament in ./island']],
   run: async ({ values, origins, json }) => {
     const { secret } = secretFrom(values['secret-file'], values.url)
     const { tls } = await tlsFilesFrom(values)

@@ -324,7 +324,7 @@ function memoryArgument(given: string, or?: string): number {
 
 const longForm = ({ write, ...of }: Write, describe = of.describe): Command => ({
   ...of,
-  describe,
+  describe: `${describe}. The usual form is "parliament ${of.usage.split(' ')[0]}"`,
   examples: of.examples.map(([call, what]) => [`decree ${call}`, what]),
   run: async (call) => {
     const { result, line, ok } = await write(call)

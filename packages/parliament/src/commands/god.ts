@@ -77,7 +77,8 @@ const byName = (a: { readonly name: string }, b: { readonly name: string }) => (
 export const god = command({
   usage: 'god',
   describe:
-    'found a parliament and tell its priests the addresses of the others. Once they know these, they do not need god',
+    'found a parliament and tell its priests the addresses of the others. Once they know these, they do not need god. ' +
+    'The usual form is "parliament serve", which has god built in',
   settings,
   examples: [
     ['god --found alpha,beta,gamma', 'for priests of this machine'],

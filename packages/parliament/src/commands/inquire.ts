@@ -23,7 +23,7 @@ const settings = {
 
 export const inquire = command({
   usage: 'inquire <key>',
-  describe: 'read the value of a key, and say how recent it is; get prints the value alone',
+  describe: 'read the value of a key, and say how recent it is. The usual form is "parliament get"',
   settings,
   args: { key: 'the key, UTF-8; with --raw the question, and - reads it from stdin' },
   examples: [

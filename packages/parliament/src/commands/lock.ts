@@ -24,12 +24,12 @@ const settings = {
     default: 1,
     defaultText: '1',
   }),
-  value: value<string | null>('what --show and other programs see of the holder', (given) => given, {
+  value: value<string | null>('what "parliament locks" and other programs see of the holder', (given) => given, {
     default: null,
     defaultText: 'host and process id',
   }),
   quiet: flag(`say nothing if others hold the lock, and end with ${EXIT.NO_ANSWER} if the parliament does not answer`),
-  show: flag('print who holds the lock and who waits for it'),
+  show: flag('print who holds the lock and who waits for it; the usual form is "parliament locks"'),
 } satisfies Settings
 
 export const lock = command({
@@ -43,7 +43,6 @@ export const lock = command({
     ['lock jobs/nightly --wait 0s -- node job.js', 'only if nobody else runs it'],
     ['lock jobs/nightly --wait 0s --quiet -- node job.js', 'the same for cron, which mails all that is printed'],
     ['lock catalogue --shared -- node report.js', 'beside other readers, but never beside a writer'],
-    ['lock jobs/nightly --show', 'who holds the lock, since when, and who waits'],
   ],
   run: async (call) => {
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')

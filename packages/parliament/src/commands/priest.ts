@@ -33,7 +33,9 @@ import { logStuckCalls } from '../stuck-calls.js'
 
 export const priest = command({
   usage: 'priest',
-  describe: 'run one priest, which logs on stdout. SIGTERM makes it leave, SIGUSR2 makes it absent, or present again',
+  describe:
+    'run one priest, which logs on stdout. SIGTERM makes it leave, SIGUSR2 makes it absent, or present again. ' +
+    'The usual form is "parliament serve"',
   settings,
   examples: [
     ['priest --name alpha --god ws://127.0.0.1:4700', 'in ./island/alpha, at port 4701'],

@@ -25,7 +25,10 @@ export const settings = {
   'tls-name': tlsName,
   'certificate-lifetime': certificateLifetime,
   ...rows,
-  god: { ...rows.god, describe: 'a god of its own process, while a parliament changes over; repeatable' },
+  god: {
+    ...rows.god,
+    describe: 'the address of a separate "parliament god", needed only while you move from it to a charter; repeatable',
+  },
   dir: {
     ...rows.dir,
     describe: 'a folder for this priest alone, which writes DIR/NAME',

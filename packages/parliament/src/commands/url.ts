@@ -36,11 +36,15 @@ export const url = command({
   describe: 'print the URL with which programs connect; it has a secret in it',
   settings: {
     ...secretSettings,
+    for: {
+      ...secretSettings.for,
+      describe: `${secretSettings.for.describe}; for an account, the usual form is "parliament account url"`,
+    },
     present: flag('ask the priests which have seats now, and name those; by default it names those of the charter'),
   },
   examples: [
     ['url', 'for the parliament in ./island'],
-    ['url --charter charter --for billing', 'for a service, with the rights of its account or entry'],
+    ['url --charter charter --for billing', 'for an entry of the rights file'],
     ['url --charter charter --present', 'after a change of the roll'],
   ],
   run: async ({ values, json }) => {

@@ -293,8 +293,28 @@ describe('help', () => {
     }
   })
 
-  test('parliament --help lists each command once, the everyday ones first, without colours where there is no terminal', async () => {
+  test('parliament --help fits on a screen, and says where the other commands are', async () => {
     const { stdout } = await terminal.run(['--help'])
+    expect(stdout.trimEnd().split('\n').length).toBeLessThanOrEqual(36)
+    expect(stdout).toMatch(/parliament get .*parliament serve .*"parliament --help --all"/s)
+    expect(stdout).not.toContain('inquire')
+  })
+
+  test.each([
+    ['inquire', 'get'],
+    ['chamber', 'console'],
+    ['decree cas', 'cas'],
+    ['url', 'account url'],
+    ['lock', 'locks'],
+    ['god', 'serve'],
+    ['priest', 'serve'],
+  ])('the help of %s names the usual form, %s', async (double, usual) => {
+    const { stdout } = await terminal.run([...wordsOf(double), '--help'])
+    expect(stdout.replaceAll(/\s+/g, ' ')).toContain(`usual form is "parliament ${usual}"`)
+  })
+
+  test('parliament --help --all lists each command once, the everyday ones first, without colours where there is no terminal', async () => {
+    const { stdout } = await terminal.run(['--help', '--all'])
     const listed = [
       ...stdout
         .slice(stdout.indexOf('\nCommands:\n'), stdout.indexOf('\nOptions:'))
