@@ -103,7 +103,7 @@ test('80 columns have room for numbers of 16 digits, and long reasons stand belo
 parliament-0  present      legislator   parliament-0  3771553369227266    1
 parliament-1  present      catching up  parliament-0  3771553369227266    1
 beta          unreachable
-parliament-1: catching up (its ledger is not the one that has the vote), law
+parliament-1: catching up (it has a new ledger, so it does not vote yet), law
 not deterministic
 `.slice(1, -1),
   )
@@ -153,11 +153,11 @@ test('the URL of a priest is never left out if its name is not known', () => {
 test.each([
   [
     { role: 'learner', state: 'learner', why: 'its birth is not on the roll' },
-    'learner (its ledger is not the one that has the vote)',
+    'learner (it has a new ledger, so it does not vote yet)',
   ],
   [
     { role: 'learner', state: 'catching up', why: 'its birth is not on the roll' },
-    'catching up (its ledger is not the one that has the vote)',
+    'catching up (it has a new ledger, so it does not vote yet)',
   ],
   [{ role: 'legislator', state: 'catching up' }, 'catching up'],
   [{ role: 'learner', state: 'readmitted', why: 'from decree 70 on' }, 'readmitted (from decree 70 on)'],

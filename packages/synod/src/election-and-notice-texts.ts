@@ -9,7 +9,7 @@ const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof
   ['its disk or its loop stalled', 'its process was paused or busy, or its disk was slow'],
   ['its law answers nothing', 'its law (state machine) gives no answers'],
   ['another presides', 'another priest is president'],
-  [NOT_ON_ROLL, 'its ledger is not the one that has the vote'],
+  [NOT_ON_ROLL, 'it has a new ledger, so it does not vote yet'],
 ])
 
 /** A reason as people are told it. In the field `why` of logs and of `status --json` it stays as it is. */
