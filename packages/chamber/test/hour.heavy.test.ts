@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { askClients, Citizen } from '@paxon/citizen'
 import { decodeSamples, SAMPLE_MS } from '@paxon/wire'
 import { failure, said, settled } from '../../../testing/citizen/citizen.js'
 import { RightsIsland, SECRET } from '../../../testing/citizen/rights-island.js'
@@ -94,4 +94,15 @@ test('samples are refused to entries and accounts, and are in no other answer', 
     expect(await failure(island, glance(team))).toEqual(said('FORBIDDEN', 'none', /samples/))
   const { samples, status } = await settled(island, Citizen.glance(admin, {}, {}))
   expect([samples, Object.keys(status).filter((name) => /sample|view/.test(name))]).toEqual([undefined, []])
+})
+
+test.each(['president', 'follower'] as const)('a %s counts what has passed apart from what was tried', async (at) => {
+  const admin = island.as('shared', island[at])
+  const { secret } = await settled(island, admin.accounts.add('shop', { write: [''], rate: 5 }))
+  const shop = island.as('', island[at], { secret })
+  for (let count = 0; count < 12; count++) await settled(island, shop.put('k', 'text'))
+  await failure(island, shop.increment('k'))
+  const { clients } = await settled(island, askClients(new Map([[at, admin]]), { only: 'accounts' }))
+  const { writes, passed, limited = 0 } = clients[0]?.total ?? {}
+  expect([passed, writes, limited > 0]).toEqual([12, 13 + limited, true])
 })

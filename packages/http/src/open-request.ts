@@ -63,6 +63,11 @@ export class OpenRequest {
     this.isBodyUnread = this.announcedBytes > 0 || exchange.header('transfer-encoding') !== undefined
   }
 
+  /** Whether the limit of its account has made it wait. */
+  get wasHeld(): boolean {
+    return Boolean(this.write?.heldBy)
+  }
+
   get isHead(): boolean {
     return this.exchange.method === 'HEAD'
   }

@@ -23,7 +23,13 @@ test('each program that calls over HTTP is one client, and the door itself is no
   await island.open('/v1/watch?prefix=settings/', as('reader/1', { signal: watching.signal }))
   const [filler, reader, ...others] = await listed()
   const address = expect.stringMatching(/^127\.0\.0\.1:\d+$/)
-  expect(filler).toMatchObject({ via: 'http', name: 'filler/1', address, recent: { writes: 4 }, lastKey: 'cache/4' })
+  expect(filler).toMatchObject({
+    via: 'http',
+    name: 'filler/1',
+    address,
+    recent: { writes: 4, passed: 4 },
+    lastKey: 'cache/4',
+  })
   expect(filler?.total.writtenBytes).toBeGreaterThan(3_000)
   expect(reader).toMatchObject({
     name: 'reader/1',

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { type AccountSettings, Citizen } from '@paxon/citizen'
+import { type AccountSettings, askClients, Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import { chanceOf } from '../../../testing/chance.js'
 import { eventually, soon } from '../../../testing/eventually.js'
@@ -201,6 +201,18 @@ test('the write of an account within its limit passes although its caller has le
   await caller.closed()
   goOn()
   await eventually('the write', async () => (await stored('shop/n')) === '1')
+})
+
+test('a write that the limit has held up counts as limited, although its caller gets no refusal', async () => {
+  await start()
+  const shop = await team('shop', { bandwidth: 1 })
+  await shop.put('x'.repeat(1_000))
+  const held = shop.put('late')
+  await eventually('a second try', async () => (await limitedCount()) > 1)
+  await lift('shop')
+  await held
+  const list = await askClients(new Map([['alpha', admin]]), {})
+  expect(list.clients.find(({ via }) => via === 'http')?.total).toMatchObject({ passed: 2, limited: 1, refusals: 0 })
 })
 
 test('what the door refuses for want of room counts as load', async () => {

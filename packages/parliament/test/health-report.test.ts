@@ -271,6 +271,7 @@ test('the fullest prefixes are named, and are no problem', () => {
   const report = judgeHealth(all({ store: { keys: 9, usedBytes: 999, limitBytes: 2 ** 20, usedPercent: 0, prefixes } }))
   expect(report).toMatchObject({ health: 'healthy', problems: [] })
   expect(report.text).toMatch(/^[^\n"]*"100\\n" is 100%[^"]*"95\\n"[^"]*"90\\n".* 1 more$/)
+  expect(report.notes.map(({ runbook }) => runbook?.split('#')[1])).toEqual(Array(4).fill('a-full-prefix'))
 })
 
 /** Null: MONITORING says why there is none. */

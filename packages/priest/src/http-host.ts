@@ -60,7 +60,7 @@ export interface HttpHost {
 /** Where the requests of a caller are counted. */
 export type CallerRecord = Pick<
   ClientRecord,
-  'entry' | 'secret' | 'asked' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
+  'entry' | 'secret' | 'asked' | 'passed' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
 >
 
 /** Those who show the token of one secret. */

@@ -14,6 +14,8 @@ export interface Requester {
   readonly isCongested: boolean
   /** Requests of another priest are not forwarded a second time. */
   readonly isPriest: boolean
+  /** Counts a client's writes that were not refused. A priest that forwards counts them itself. */
+  readonly record?: { passed(bytes: number): void }
 }
 
 export const errorReply = (id: number, { code, message, outcome }: ParliamentError): CitizenReply => ({

@@ -99,15 +99,38 @@ export function isBystander(client: ClientRow, counts: 'recent' | 'total' = 'rec
   return (isConsole || (isCommand && connections === 0)) && isQuiet && lockCount === 0
 }
 
-/** @param sign -1 gives the difference */
-export const sumOfCounts = (a: ClientCounts, b: ClientCounts, sign: 1 | -1 = 1): ClientCounts => ({
-  reads: a.reads + sign * b.reads,
-  writes: a.writes + sign * b.writes,
-  refusals: a.refusals + sign * b.refusals,
-  connects: a.connects + sign * b.connects,
-  writtenBytes: a.writtenBytes + sign * b.writtenBytes,
-  sentBytes: a.sentBytes + sign * b.sentBytes,
-})
+export const NO_COUNTS = {
+  reads: 0,
+  writes: 0,
+  refusals: 0,
+  connects: 0,
+  writtenBytes: 0,
+  sentBytes: 0,
+  passed: 0,
+  passedBytes: 0,
+  limited: 0,
+}
+
+/**
+ * A count that an older priest has not told is unknown in the sum too.
+ * @param factor by which `b` counts; -1 gives the difference
+ */
+export function sumOfCounts<Counts extends ClientCounts>(a: Counts, b: Counts, factor = 1): Counts {
+  const sum = (one?: number, other?: number) =>
+    one === undefined || other === undefined ? undefined : one + factor * other
+  return {
+    ...a,
+    reads: sum(a.reads, b.reads),
+    writes: sum(a.writes, b.writes),
+    refusals: sum(a.refusals, b.refusals),
+    connects: sum(a.connects, b.connects),
+    writtenBytes: sum(a.writtenBytes, b.writtenBytes),
+    sentBytes: sum(a.sentBytes, b.sentBytes),
+    passed: sum(a.passed, b.passed),
+    passedBytes: sum(a.passedBytes, b.passedBytes),
+    limited: sum(a.limited, b.limited),
+  }
+}
 
 export const withoutPort = (address: string): string => address.replace(/:\d+$/, '')
 

@@ -45,6 +45,11 @@ export interface ClientCounts {
   readonly writtenBytes: number
   /** The bytes of the answers and events that it was sent. */
   readonly sentBytes: number
+  /** The writes that were not refused, and their bytes. Priests up to 0.9 tell neither these nor `limited`. */
+  readonly passed?: number | undefined
+  readonly passedBytes?: number | undefined
+  /** How often the limit of its account has refused a write or held one up. */
+  readonly limited?: number | undefined
 }
 
 /** A client, as one priest knows it. */
@@ -113,6 +118,9 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     connects: count,
     writtenBytes: count,
     sentBytes: count,
+    passed: count.optional(),
+    passedBytes: count.optional(),
+    limited: count.optional(),
   })
   const who = { via: z.enum(['socket', 'http']), name: text, host: text, pid: count.nullable() }
   const row = z.object({

@@ -15,6 +15,7 @@ export {
   PROBLEM_SECTIONS,
   type Problem,
   progressOf,
+  runbookAt,
   sizeText,
 } from './health/problems.js'
 export * from './health/roll-standing.js'

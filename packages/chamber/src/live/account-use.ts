@@ -29,8 +29,7 @@ export function useBetween(account: string, earlier: DatedList, later: DatedList
     clientsOf(account, list).reduce((sum, { total }) => sumOfCounts(sum, total), NOTHING)
   const done = sumOfCounts(totalOf(later), totalOf(earlier), -1)
   if (Object.values(done).some((count) => count < 0)) return null
-  const each = Object.entries(done).map(([what, count]) => [what, (1_000 * count) / (later.at - earlier.at)])
-  return Object.fromEntries(each)
+  return sumOfCounts(NOTHING, done, 1_000 / (later.at - earlier.at))
 }
 
 /** A proposal is this part of what the account writes, but not less than these, so that it can still take its locks. */

@@ -9,6 +9,7 @@ import {
   clientWord,
   type ErrorCode,
   isAccountLimit,
+  NO_COUNTS,
   sumOfCounts,
   utf8,
 } from '@paxon/wire'
@@ -35,8 +36,6 @@ const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
 
 export const isStoreRefusal = (answer: Uint8Array): boolean =>
   startsWith(answer, REFUSAL_START) && !startsWith(answer, ANSWER_TO_CHECK)
-
-const NO_COUNTS: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0, writtenBytes: 0, sentBytes: 0 }
 
 /**
  * What a priest counts for one connection, or for several that have ended. Each request passes through here, so
@@ -145,6 +144,13 @@ export class ClientRecord {
     }
   }
 
+  /** @param wasHeld the door for HTTP has repeated the write, so its caller saw none of the limit's refusals */
+  passed(bytes: number, wasHeld = false): void {
+    this.counts.passed += 1
+    this.counts.passedBytes += bytes
+    if (wasHeld) this.counts.limited += 1
+  }
+
   touched(key: string): void {
     this.last = key.length > KEY_CHARS_MAX ? [...key.slice(0, KEY_CHARS_MAX), '…'].join('') : key
   }
@@ -155,7 +161,8 @@ export class ClientRecord {
 
   refused(code: ErrorCode, message = ''): void {
     this.counts.refusals += 1
-    if (code === 'OVERLOADED' && !isAccountLimit({ code, message })) this.keeper.refusedForLoad()
+    if (isAccountLimit({ code, message })) this.counts.limited += 1
+    else if (code === 'OVERLOADED') this.keeper.refusedForLoad()
   }
 
   keeps(lease: number): void {

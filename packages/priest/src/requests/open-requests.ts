@@ -12,6 +12,7 @@ import type { Times } from '../scaled-timeouts.js'
 import { type Client, FairQueue, QUEUES, type Scheduler } from '../scheduler.js'
 import type { Store } from '../store/store.js'
 import type { Watches } from '../store/watches.js'
+import { isStoreRefusal } from './client-record.js'
 import type { Life } from './forwarding.js'
 import { ReadWindows } from './read-windows.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
@@ -186,6 +187,9 @@ export class OpenRequests {
     subtract(this.bytesByClient, client, request.bytes)
     if (request.isVital) subtract(this.vitalByClient, client, 1)
     this.options.onReplied(request, reply)
+    // A client says farewell with an empty petition.
+    const written = request.message.type === 'petition' ? request.message.body.length : 0
+    if (written > 0 && reply.type === 'answer' && !isStoreRefusal(reply.body)) request.requester.record?.passed(written)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 

@@ -38,6 +38,13 @@ export interface Evidence {
   readonly late?: readonly string[]
 }
 
+/** What is worth knowing, but changes no verdict. */
+export interface Note {
+  readonly text: string
+  /** Null if the runbook has no steps for it. */
+  readonly runbook: string | null
+}
+
 export interface HealthReport {
   /** `unavailable`: a write would be refused. `degraded`: it would pass, but there are problems. */
   readonly health: 'healthy' | 'degraded' | 'unavailable'
@@ -52,6 +59,7 @@ export interface HealthReport {
   /** Whether writes pass, or why not. */
   readonly summary: string
   readonly problems: readonly Problem[]
+  readonly notes: readonly Note[]
   /** A change of the roll that has not ended. It is no problem, since writes pass meanwhile. */
   readonly rollChange: 'waits' | 'unsettled' | null
   /** All of it in one line. */
@@ -117,6 +125,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     const tooFew = `${count} present, and a majority needs ${majorityOf(seats.length)}`
     summary = `no write can pass: ${isFounded && isMinority ? tooFew : failure.why}`
   }
+  const notes = notesOn(all, founders)
   return {
     health,
     code,
@@ -126,8 +135,9 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     present: voters.length,
     summary,
     problems,
+    notes,
     rollChange: changeOf(rollOf(all))?.state ?? null,
-    text: `${health}: ${[summary, ...problems.map(({ text }) => text), ...notesOn(all, founders), ...prefixNotes(told.find((one) => one.store)?.store)].join('; ')}`,
+    text: `${health}: ${[summary, ...[...problems, ...notes].map(({ text }) => text)].join('; ')}`,
   }
 }
 
@@ -167,14 +177,16 @@ function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readon
   return together - full.length < majorityOf(seats) ? { code: 'DISK_FULL', why: 'too many disks are full' } : null
 }
 
-/** What is worth knowing, but no problem. A silent founder without a seat may be meant to have none. */
-function notesOn(all: readonly Sighting[], founders: readonly string[]): string[] {
+/** A silent founder without a seat may be meant to have none. */
+function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] {
+  const note = (text: string, section?: string) => ({ text, runbook: section ? runbookAt(section) : null })
   const change = changeOf(rollOf(all))
   const answers = (name: string) => toldIn(all).some((one) => one.name === name)
   const unseated = founders.filter((name) => !answers(name) && standingOf({ name }, all) === 'no seat')
   return [
-    ...(change === null ? [] : [`a ${change.text}`]),
-    ...holdTexts(all).map((hold) => `the ${hold}`),
-    ...(unseated.length === 0 ? [] : [`the charter also names ${unseated.join(', ')}, but the roll does not`]),
+    ...(change === null ? [] : [note(`a ${change.text}`, 'a-change-of-the-roll-waits')]),
+    ...holdTexts(all).map((hold) => note(`the ${hold}`)),
+    ...(unseated.length === 0 ? [] : [note(`the charter also names ${unseated.join(', ')}, but the roll does not`)]),
+    ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
   ]
 }
