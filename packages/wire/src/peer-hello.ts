@@ -27,7 +27,7 @@ export const peerHelloSchema = object({
   /** The parliament that the sender belongs to; null while it has not been founded. */
   founding: foundingSchema.nullable(),
   law: lawSchema,
-  /** Left out with the built-in law, and by older releases (docs/internals/PROTOCOL.md, "Changing a law"). */
+  /** Left out with the built-in law, and by older releases (docs/internals/LAWS.md). */
   ownLaw: object({
     digest: object({ number: numberSchema, decrees: digestSchema, answers: digestSchema }).nullable(),
     boundary: object({ number: numberSchema, snapshot: z.string().regex(/^[0-9a-f]{32}$/) }).nullable(),

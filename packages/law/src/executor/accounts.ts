@@ -2,7 +2,7 @@ import { KEY_BYTES_MAX } from '../limits.js'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from '../operations/fields.js'
 import { isOwner } from './owner.js'
 
-// The accounts of a parliament, from feature level 9 on. docs/internals/PROTOCOL.md, "Accounts", has the rules.
+// The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 
 /** A priest tries the proof of each client against the secrets of all accounts, so their number is limited. */
 export const ACCOUNTS_MAX = 64

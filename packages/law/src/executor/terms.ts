@@ -18,7 +18,7 @@ export interface AmendEnvelope {
   readonly revision?: number
 }
 
-/** What the replicated state says about a law of the user's own (docs/internals/PROTOCOL.md, "Changing a law"). */
+/** What the replicated state says about a law of the user's own (docs/internals/LAWS.md). */
 export interface Terms extends Pick<AmendEnvelope, 'mode' | 'commands' | 'witnesses'> {
   readonly amendedAt: number
   /** The decree with which the last pause began, however often it was repeated; 0 if there was none. */

@@ -8,7 +8,7 @@ import { Island } from '../../../../testing/priest/island.js'
 import { TwistedLaw } from '../../../../testing/priest/twisted-law.js'
 import { lawTexts } from '../../src/output/law-lines.js'
 
-/** The rules of docs/internals/PROTOCOL.md, "Changing a law". */
+/** The rules of docs/internals/LAWS.md. */
 
 const deposit = (accounts: State<number>, to: string, amount: number) => Bank.commands.deposit(accounts, to, amount - 1)
 const Fee = defineLaw({ ...Bank, commands: { ...Bank.commands, deposit } })

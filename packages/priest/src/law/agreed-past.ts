@@ -13,7 +13,7 @@ const RECIPE = 'see docs/programs/STATE-MACHINE.md, "Change a law"'
 
 /**
  * Holds a law of the user's own to what a majority has shared, as this priest's ledger or a peer tells it.
- * docs/internals/PROTOCOL.md has the rules, under "Changing a law".
+ * docs/internals/LAWS.md has the rules.
  */
 export class AgreedPast implements LawGuard {
   /** What the ledger has to keep. It is the same object until that changes. */

@@ -46,7 +46,7 @@ class Use {
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
 
-/** How much each account has written through this president. docs/internals/PROTOCOL.md has the rules. */
+/** How much each account has written through this president. docs/internals/ACCOUNTS.md has the rules. */
 export class AccountLimits {
   private readonly options: AccountLimitsOptions
   private readonly uses = new Map<string, Use>()

@@ -46,7 +46,7 @@ export const usualNeed = (next: number, lists: readonly Held[]): Need | null =>
 
 /**
  * Decides from which snapshot a ledger starts that never had a seat, so that it gets the history of the others. It
- * outlives the openings of that ledger, since each snapshot causes one. docs/internals/PROTOCOL.md has the rules.
+ * outlives the openings of that ledger, since each snapshot causes one. docs/internals/WATCHES.md has the rules.
  */
 export class HistoryCopy {
   readonly birth: Birth

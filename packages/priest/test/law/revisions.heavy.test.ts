@@ -4,7 +4,7 @@ import { citizenOf, failure, said, settled } from '../../../../testing/citizen/c
 import { NAMES, setUp } from '../../../../testing/citizen/deployed-bank.js'
 import { Bank } from '../../../../testing/law/bank.js'
 
-/** The rules of docs/internals/PROTOCOL.md, "Revisions". */
+/** The rules of docs/internals/LAWS.md, "Revisions". */
 
 describe('a revision', () => {
   const toCents = (accounts: State<number>) => {
