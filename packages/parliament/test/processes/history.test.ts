@@ -21,20 +21,38 @@ async function recorded(): Promise<void> {
   )
 }
 
-test('the blocks of the manual print what it shows', async () => {
-  await terminal.raiseOnePriest()
-  const page = readFileSync(join(__dirname, '../../../../docs/operations/HISTORY.md'), 'utf8')
+const manual = (page: string) => readFileSync(join(__dirname, `../../../../docs/${page}.md`), 'utf8')
+
+async function followBlocks(page: string, count: number): Promise<void> {
   const shell = (lines: string) =>
     terminal.run([], { shell: `set -e; exec 2>&1; cli=$1; parliament() { "$0" "$cli" "$@"; }\n${lines}` })
   const undated = (text: string) => text.replace(/\d{4}-[\d-]+T[\d:.]+Z/g, 'DATE')
   const blocks = [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)]
-  expect(blocks).toHaveLength(5)
+  expect(blocks).toHaveLength(count)
   for (const [, kind, block = ''] of blocks) {
     await recorded()
     const { code, stdout } = await shell(kind === 'sh' ? block : (block.match(/(?<=^\$ ).*/gm) ?? []).join('\n'))
-    expect({ code, stdout }).toMatchObject({ code: block.includes('changed later') ? 3 : 0 })
-    if (kind === 'console') expect(undated(stdout)).toBe(undated(block.replace(/^\$ .*\n/gm, '')))
+    expect({ code, stdout }).toMatchObject({ code: 0 })
+    // Only a test types so quickly that two imports look like one.
+    const printed = stdout.replace(/^parliament: .* came in quick succession.*\n/m, '')
+    if (kind === 'console') expect(undated(printed)).toBe(undated(block.replace(/^\$ .*\n/gm, '')))
   }
+}
+
+test('the blocks of SETTINGS print what it shows', async () => {
+  await terminal.raiseOnePriest()
+  await followBlocks(manual('programs/SETTINGS'), 2)
+})
+
+test('the blocks of HISTORY print what it shows', async () => {
+  await terminal.raiseOnePriest()
+  const ofFolders = /^### Read a priest's folder$.*?^## /ms.exec(manual('reference/COMMANDS'))
+  await followBlocks(`${manual('operations/HISTORY')}${ofFolders}`, 4)
+  expect(await run('undo flags/ --prefix --decrees 7')).toMatchObject({
+    code: 3,
+    stdout: expect.stringMatching(/^add\tflags\/dark\nwrote 1 key and deleted 0 /),
+    stderr: expect.stringMatching(/flags\/beta is left as it is, since it was changed later\n.*values are mixed/),
+  })
   await recorded()
   expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
   const [all, [status]] = [await json('history flags/ --prefix'), await json('status')]
