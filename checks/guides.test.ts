@@ -8,12 +8,13 @@ import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
 /**
- * Makes the projects of docs/programs/SERVICE.md and docs/programs/TESTING.md from the blocks of these pages, and runs
- * them with the newest versions of the frameworks.
+ * Makes the projects of SERVICE and TESTING, and that of docs/reference/PLATFORMS.md for Next.js, from the blocks of
+ * these pages, and runs them with the newest versions of the frameworks.
  */
 const ROOT = join(__dirname, '..')
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const [SERVICE = '', NEXT = ''] = read('docs/programs/SERVICE.md').split('\n## Next.js\n')
+const SERVICE = read('docs/programs/SERVICE.md')
+const [NEXT = ''] = /(?<=^## Next\.js\n).*?(?=^## )/ms.exec(read('docs/reference/PLATFORMS.md')) ?? []
 
 /** The blocks whose first line names a file. */
 const filesOf = (page: string): Record<string, string> =>

@@ -13,7 +13,7 @@ import { Sandbox } from './packed/sandbox.js'
 const ROOT = join(__dirname, '..')
 const tool = (path: string) => join(ROOT, 'node_modules', path)
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-const page = read('docs/programs/INSTALL.md')
+const page = read('docs/programs/INSTALL.md') + read('docs/reference/PLATFORMS.md')
 /** The oldest TypeScript that the page allows. */
 const TYPESCRIPT = `typescript@${/TypeScript (\d+\.\d+) or later/.exec(page)?.[1]}`
 const JSDOM = `jest-environment-jsdom@${JSON.parse(read('package.json')).devDependencies.jest}`

@@ -1,9 +1,9 @@
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { programOf, THIS_BUILD } from '../testing/processes/releases.js'
 
-/** The lines of `docs/programs` compile as strict TypeScript, also those that are written as JavaScript. */
+/** The lines for programmers compile as strict TypeScript, also those that are written as JavaScript. */
 
 jest.setTimeout(120_000)
 
@@ -17,9 +17,9 @@ test('each block compiles', () => {
   // Within the repository, the name `paxon` leads to the built package.
   const folder = mkdtempSync(join(THIS_BUILD, '.bench-types-'))
   try {
-    const pages = join(THIS_BUILD, 'docs/programs')
-    for (const page of readdirSync(pages)) {
-      const text = readFileSync(join(pages, page), 'utf8')
+    const guides = readdirSync(join(THIS_BUILD, 'docs/programs')).map((page) => `programs/${page}`)
+    for (const path of [...guides, 'reference/ADAPTERS.md', 'reference/CALLS.md', 'reference/PLATFORMS.md']) {
+      const [page, text] = [basename(path), readFileSync(join(THIS_BUILD, 'docs', path), 'utf8')]
       // A block that begins with a brace is a part of another tool's settings.
       for (const { 1: kind, 2: code, index } of text.matchAll(/^```(js|ts)\n(?!\{)(.*?)^```/gms))
         writeFileSync(

@@ -117,7 +117,7 @@ interface PriestTuning {
    * lower one to get an older release.
    */
   readonly latestLevel?: number | undefined
-  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/programs/EMBEDDING.md shows one use. */
+  /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/reference/PLATFORMS.md shows a use. */
   readonly environment?: Environment | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined

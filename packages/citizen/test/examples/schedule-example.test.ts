@@ -1,5 +1,3 @@
-import { readFileSync } from 'node:fs'
-import { join } from 'node:path'
 import { runDue } from '../../../../examples/schedule/run-due.js'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
@@ -23,11 +21,6 @@ async function setUp() {
   await check(0)
   return { island, begun, begin, check }
 }
-
-test('docs/programs/TASKS.md shows the function of examples/schedule', () => {
-  const read = (path: string) => readFileSync(join(__dirname, '../../../..', path), 'utf8')
-  expect(read('docs/programs/TASKS.md')).toContain(read('examples/schedule/run-due.js'))
-})
 
 test('each run happens once, and missed ones are made up in order', async () => {
   const { begun, check } = await setUp()

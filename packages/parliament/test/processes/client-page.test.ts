@@ -4,14 +4,16 @@ import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
-/** The examples of CLIENT, LOCKS and the docstrings, and the public types, as a strict TypeScript project sees them. */
+/** The examples of the manual and the docstrings, and the public types, as a strict TypeScript project sees them. */
 
 const ROOT = resolve(__dirname, '../../../..')
 const BUILT = join(ROOT, 'packages/parliament/dist')
 const COMPILER = join(ROOT, 'node_modules/typescript/bin/tsc')
 const COMPILES_MS = 120_000
 
-const PAGE = ['CLIENT', 'LOCKS'].map((name) => readFileSync(join(ROOT, `docs/programs/${name}.md`), 'utf8')).join('')
+const PAGE = ['programs/CLIENT', 'programs/LOCKS', 'reference/CALLS']
+  .map((name) => readFileSync(join(ROOT, `docs/${name}.md`), 'utf8'))
+  .join('')
 const BLOCKS = [...PAGE.matchAll(/^```[jt]s\n(.*?)^```/gms)].map(([, code = '']) => code)
 const IMPORT = /^import .*\n/gm
 

@@ -98,7 +98,7 @@ test('a bundled priest that cannot find its native module says how to install it
   const { dependencies } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'))
   const advice = `pnpm add -E fs-native-extensions@${dependencies['fs-native-extensions']}`
   expect(await run('bundle.cjs')).toContain(advice)
-  expect(readFileSync(join(ROOT, 'docs/programs/INSTALL.md'), 'utf8')).toContain(advice)
+  expect(readFileSync(join(ROOT, 'docs/reference/PLATFORMS.md'), 'utf8')).toContain(advice)
 })
 
 test('the package has the licence of each package that its bundles have a copy of', () => {
