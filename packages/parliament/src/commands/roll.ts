@@ -1,13 +1,17 @@
 import type { RollStatus, RollWish } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
+import { systemClock } from '@paxon/messenger'
 import { DOUBLED_TEXT, ParliamentError } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
-import { EXIT, print } from '../output/print-and-exit-codes.js'
+import { advice } from '../output/advice.js'
+import { EXIT, print, printNote } from '../output/print-and-exit-codes.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { founderNames } from '../settings/charter.js'
 import { asCitizen, citizenSettings, priestAddresses } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
+import { countdown } from '../settings/shared-flags.js'
 import { duration, priestArgument } from '../settings/value-parsers.js'
+import { awaitVotes, unreadyOf } from './newcomer-votes.js'
 
 const changeSettings = {
   ...citizenSettings,
@@ -87,13 +91,25 @@ export const preside = command({
 
 async function change({ values, json }: Call<typeof changeSettings>, wish: RollWish): Promise<number> {
   const tell = waitingTeller()
+  const newcomers = wish.add ?? []
   const founders = await founderNames(values)
   // "serve" and "up" run god themselves.
   const mayRunGod = values.charter === null && (await priestAddresses(values)).folder === null
   const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
-  const roll = await asCitizen(reaching, (citizen, signal) =>
-    citizen.changeRoll(wish, { signal, deadlineMs: values.deadline, onWait: tell }),
-  ).catch(withAdvice)
+  const roll = await asCitizen(reaching, async (citizen, signal) => {
+    const leftMs = countdown(values.deadline)
+    const settled = await citizen.changeRoll(wish, {
+      signal,
+      deadlineMs: values.deadline,
+      onWait: ({ waitsFor }) => tell(waitsFor && `the change waits: ${waitsFor}`),
+    })
+    return await awaitVotes(citizen, settled, newcomers, {
+      clock: systemClock,
+      signal,
+      leftMs: leftMs(),
+      onWait: (names) => tell(`the change is made; waiting for ${names.join(', ')} to vote`),
+    })
+  }).catch(withAdvice)
   const isCharterOld = founders.length > 0 && `${founders.sort()}` !== `${roll.seats.map(({ name }) => name).sort()}`
   const notes = [
     `the roll is ${namesOf(roll)}`,
@@ -105,6 +121,11 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
     ...(isCharterOld ? ['the charter names other priests; "parliament url --present" prints a URL with these'] : []),
   ]
   print(json, roll, notes.join('\n'))
+  const late = unreadyOf(roll, newcomers)
+  if (late.length > 0)
+    printNote(
+      `${late.join(', ')} may not be voting yet, so stop no priest of this roll until this has exited with 0: ${advice('health', [], { wait: '5m' })}`,
+    )
   return EXIT.DONE
 }
 
@@ -113,21 +134,21 @@ const DROP_FOUND = 'if you run "parliament god" yourself, start it without --fou
 
 function withAdvice(error: unknown): never {
   if (!(error instanceof ParliamentError) || error.outcome !== 'unknown') throw error
-  const advice = '"parliament roll" shows how it stands, and "parliament roll cancel" takes it back.'
-  throw new ParliamentError(error.code, `${error.message} ${advice}`, error.outcome, { cause: error })
+  const next = '"parliament roll" shows how it stands, and "parliament roll cancel" takes it back.'
+  throw new ParliamentError(error.code, `${error.message} ${next}`, error.outcome, { cause: error })
 }
 
 /** A change that takes less needs no explanation, and progress is told no more often, ms. */
 const TELL_MS = 1_000
 
-/** Says on stderr what a change waits for, whenever that is something else. */
-function waitingTeller(): (roll: RollStatus) => void {
+/** Says on stderr what the command waits for, whenever that is something else. */
+function waitingTeller(): (text: string | null) => void {
   let told: { readonly text: string | null; readonly at: number } = { text: null, at: performance.now() }
-  return ({ waitsFor }) => {
+  return (text) => {
     const now = performance.now()
-    if (waitsFor === null || waitsFor === told.text || now - told.at < TELL_MS) return
-    told = { text: waitsFor, at: now }
-    process.stderr.write(`parliament: the change waits: ${withoutControls(waitsFor)}\n`)
+    if (text === null || text === told.text || now - told.at < TELL_MS) return
+    told = { text, at: now }
+    process.stderr.write(`parliament: ${withoutControls(text)}\n`)
   }
 }
 
