@@ -1,12 +1,15 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { OwnWrites } from '@paxon/citizen'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
+import { temporaryFolder } from '../../../testing/folder.js'
 import { Island } from '../../../testing/priest/island.js'
 import { forCommandLine } from '../src/output/advice.js'
 import { undoLine } from '../src/output/undo-line.js'
 import { runningCommand } from '../src/running-command.js'
 import { noPriestFound } from '../src/settings/priests.js'
 import { reachingFlags } from '../src/settings/reaching-flags.js'
+import { parliament } from './in-process.js'
 
 test('an error names an option to a program, and the flag for it on the command line', async () => {
   const island = await Island.founded('alpha')
@@ -57,12 +60,22 @@ test('the address of a god tells none of a priest, so the line asks for one inst
   runningCommand.reach = {}
 })
 
-test('a long list of decrees goes into a file', () => {
+test('a long list of decrees goes into a file, which a note names', () => {
+  const stderr = jest.spyOn(process.stderr, 'write').mockReturnValue(true)
   const own = new OwnWrites()
   own.decrees.push(9, 5, 7, 6)
-  expect(undoLine({ prefix: '' }, own)).toBe('parliament undo --all --decrees 5-7,9')
+  expect(undoLine({ prefix: '' }, own)).toBe("parliament undo --all --decrees '5-7,9'")
   for (let decree = 11; decree < 1_000; decree += 2) own.decrees.push(decree)
   const [, file = ''] = /^parliament undo a --decrees-file (\S+)$/.exec(undoLine({ key: 'a' }, own) ?? '') ?? []
   expect(readFileSync(file, 'utf8')).toMatch(/^5-7,9,11,.*,999\n$/)
   rmSync(file)
+  expect(stderr.mock.calls).toEqual([[expect.stringContaining(file)]])
+  stderr.mockRestore()
+})
+
+test('undo says of an empty file of decrees that it is empty, and how to find them', async () => {
+  const file = join(temporaryFolder(), 'decrees.txt')
+  writeFileSync(file, '\n')
+  const stderr = expect.stringMatching(/empty.*parliament history a/)
+  expect(await parliament(`undo a --decrees-file ${file}`)).toMatchObject({ code: 2, stderr })
 })

@@ -89,7 +89,7 @@ async function runDisturbed(line: string, prefix: string, count: number, { inter
 }
 
 function decreesIn(line: string): Set<number> {
-  const [, file, list = ''] = /--decrees(?:-file (\S+)| (\S+))/.exec(line) ?? []
+  const [, file, list = ''] = /--decrees(?:-file (\S+)| '?([\d,-]+))/.exec(line) ?? []
   const spans = (file === undefined ? list : readFileSync(file, 'utf8')).split(',').filter(Boolean)
   return new Set(
     spans.flatMap((span) => {

@@ -25,7 +25,8 @@ export function commandLine(command: string, args: readonly string[] = [], flags
  * @example shellWord('./my island') // → "'./my island'"
  */
 export function shellWord(word: string): string {
-  if (/^(?!=)[\w@%+=:,./-]+$/.test(word)) return word
+  // zsh expands a leading =. PowerShell expands a leading @, and splits a word at its commas.
+  if (/^(?![=@])[\w@%+=:./-]+$/.test(word)) return word
   if (showInvisible(word) === word) return `'${word.replaceAll("'", "'\\''")}'`
   // Every shell has printf, but drops the line ends that it prints last. Those need $'…', which an old dash lacks.
   let end = word.length

@@ -82,6 +82,10 @@ test.each([
   expect(got.split('\0')).toEqual(['undo', ...expected, ''])
 })
 
+test('what PowerShell would take for a list or a variable is quoted', () => {
+  expect(['17-19,23', '@team', 'a@b'].map(shellWord)).toEqual(["'17-19,23'", "'@team'", 'a@b'])
+})
+
 test('a word of a command can be copied into a shell', () => {
   expect(['./island-2', './my island', "it's", '$HOME', ''].map(shellWord)).toEqual([
     './island-2',

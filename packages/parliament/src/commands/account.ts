@@ -84,7 +84,7 @@ const set = command({
   args,
   examples: [
     ['account set billing --rate 100 --bandwidth 20KiB', 'slow its writes down'],
-    ['account set billing --rate none --write billing/,invoices/', 'lift a limit, and give it a second prefix'],
+    ["account set billing --rate none --write 'billing/,invoices/'", 'lift a limit, and give it a second prefix'],
   ],
   run: async ({ values, args: { name = '' }, json }) => {
     const wanted = settingsFrom(values)

@@ -81,9 +81,9 @@ export const god = command({
     'The usual form is "parliament serve", which has god built in',
   settings,
   examples: [
-    ['god --found alpha,beta,gamma', 'for priests of this machine'],
+    ["god --found 'alpha,beta,gamma'", 'for priests of this machine'],
     ['god', 'for a parliament that exists; it never founds one'],
-    ['god --listen 0.0.0.0:4700 --found alpha,beta,gamma --secret-file FILE', 'for priests that know the secret'],
+    ["god --listen 0.0.0.0:4700 --found 'alpha,beta,gamma' --secret-file FILE", 'for priests that know the secret'],
   ],
   run: async ({ values, json }) => {
     const { listen, found } = values

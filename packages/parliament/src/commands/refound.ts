@@ -44,7 +44,7 @@ export const refound = command({
   examples: [
     ['refound ./saved/alpha --charter charter --dir restored', 'a folder for each founder, for "adopt"'],
     ['refound ./saved/alpha ./saved/delta --dir ./island2', 'from two of five; says which decrees may be missing'],
-    ['refound ./saved/alpha --priests ada,bob,eve --dir ./island2', 'with other priests'],
+    ["refound ./saved/alpha --priests 'ada,bob,eve' --dir ./island2", 'with other priests'],
   ],
   run: async ({ values, all, json }) => {
     const { dir } = values

@@ -34,7 +34,7 @@ export const restore = command({
       'restore island.backup --dir ./island2',
       'with priests of the same names, in a folder that is empty or does not exist yet',
     ],
-    ['restore island.backup --priests ada,bob,eve', 'with other priests, in ./island'],
+    ["restore island.backup --priests 'ada,bob,eve'", 'with other priests, in ./island'],
     ['restore - --end-leases < island.backup.gz', 'from stdin, with all locks free'],
   ],
   run: async ({ values, args: { file = '' }, json }) => {

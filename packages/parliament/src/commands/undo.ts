@@ -1,5 +1,5 @@
 import { burstBeside, type Citizen, planUndo, type Span, type UndoPlan, type Watched } from '@paxon/citizen'
-import { fileText, ParliamentError, quoted } from '@paxon/wire'
+import { cleanText, fileText, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { carryOut, isConflict, printPlan } from '../importing/carry-out.js'
 import { advice } from '../output/advice.js'
@@ -32,7 +32,7 @@ export const undo = command({
   examples: [
     ['undo flags/dark --decrees 17', 'undo the write that "parliament history flags/dark" shows as decree 17'],
     ['undo flags/ --prefix --decrees 17-19 --dry-run', 'show what would come back after a deletion in three decrees'],
-    ['undo --all --decrees 17-19,23', 'undo these four decrees, and leave what 20 to 22 have written'],
+    ["undo --all --decrees '17-19,23'", 'undo these four decrees, and leave what 20 to 22 have written'],
   ],
   run: async ({ values, args, json }) => {
     const topic = topicFrom(args.key, values)
@@ -81,15 +81,16 @@ function decreesFrom({ decrees, 'decrees-file': file }: Values<typeof settings>,
   try {
     return spansFrom(fileText(fileBytes(file, DECREES_FILE_BYTES_MAX)))
   } catch (error) {
-    if (error instanceof RangeError) throw usage(`${file} is no list of decrees: ${error.message}`)
-    const { code } = error as NodeJS.ErrnoException
-    throw usage(`${file} cannot be read (${code}); to find the decrees again: ${historyLine(topic)}`)
+    const { code, message } = error as NodeJS.ErrnoException
+    const why = error instanceof RangeError ? `is no list of decrees: ${message}` : `cannot be read (${code})`
+    throw usage(`${file} ${why}; to find the decrees again: ${historyLine(topic)}`)
   }
 }
 
 function spansFrom(text: string): Span[] {
+  if (cleanText(text) === '') throw new RangeError('it is empty')
   const decreeFrom = wholeNumber(1, Number.MAX_SAFE_INTEGER)
-  const items = text.trim().split(/,\s*|\r?\n|\r/)
+  const items = cleanText(text).split(/,\s*|\r?\n|\r/)
   return items.map((item) => {
     const [from = 0, to = from, more] = item.split('-').map(decreeFrom)
     if (more !== undefined || to < from)

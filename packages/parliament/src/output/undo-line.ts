@@ -12,11 +12,13 @@ import { printNote } from './print-and-exit-codes.js'
 /** A longer list of decrees goes into a file. Some terminals take only 1,024 characters in a pasted line. */
 const DECREES_CHARS_MAX = 400
 
-/** The line that undoes exactly these decrees. @returns null if there are none */
+/** The line that undoes exactly these decrees. If it needs a file, stderr says so. @returns null if there are none */
 export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites): string | null {
   if (spans.length === 0) return null
   const list = spans.map(spanText).join(',')
   const file = list.length > DECREES_CHARS_MAX ? savedInFile(list) : null
+  if (file !== null)
+    printNote(`the line to undo needs the file ${file}: in a CI job or a container, copy it to a place that lasts`)
   const decrees = file === null ? { decrees: list } : { 'decrees-file': file }
   if (prefix === '') return advice('undo', [], { all: true, ...decrees })
   return advice('undo', [key ?? prefix], { prefix: key === undefined, ...decrees })
