@@ -110,6 +110,11 @@ test('every container in Kubernetes requests a processor and memory, so that it 
   expect(requests).toHaveLength(commandsOf(KUBERNETES).length)
 })
 
+test('kubectl exec and logs reach the priest, also if a sidecar is put before it', () => {
+  const [, name] = /kubectl\.kubernetes\.io\/default-container: (\w+)/.exec(read(KUBERNETES)) ?? []
+  expect(read(KUBERNETES)).toContain(`containers:\n        - name: ${name}\n`)
+})
+
 test('a pod without a seat is not ready, yet it starts at once and the others find it', () => {
   const text = read(KUBERNETES)
   expect(text).toContain('readinessProbe: { httpGet: { path: /ready,')

@@ -84,9 +84,10 @@ function restore(args: readonly string[], env: NodeJS.ProcessEnv = {}, ours = pr
   return { status, stdout, stderr, changes, calls: calls.trim().split('\n'), cwd }
 }
 
-test('the pod that opens a volume has no probe and no hook, since no priest runs in it', () => {
-  const { spec } = JSON.parse(readFileSync(join(restore(['backup']).cwd, 'pod.json'), 'utf8'))
+test('the pod that opens a volume has no probe and no hook, and commands reach its container and no sidecar', () => {
+  const { metadata, spec } = JSON.parse(readFileSync(join(restore(['backup']).cwd, 'pod.json'), 'utf8'))
   expect(Object.keys(spec.containers[0]).sort()).toEqual(['command', 'name', 'volumeMounts'])
+  expect(metadata.annotations).toEqual({ 'kubectl.kubernetes.io/default-container': spec.containers[0].name })
 })
 
 test('a restore stops the priests, replaces their data, and starts them again', () => {

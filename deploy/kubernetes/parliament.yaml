@@ -58,7 +58,10 @@ spec:
   updateStrategy: { type: OnDelete }
   selector: { matchLabels: { app: parliament, part: priest } }
   template:
-    metadata: { labels: { app: parliament, part: priest } }
+    metadata:
+      labels: { app: parliament, part: priest }
+      # Otherwise `kubectl exec` and `kubectl logs` take the first container, which may be an injected sidecar.
+      annotations: { kubectl.kubernetes.io/default-container: priest }
     spec:
       terminationGracePeriodSeconds: 5
       # Kubernetes would add variables named after the services. The program would read PARLIAMENT_… as settings.

@@ -54,7 +54,8 @@ open_volume() {
     priest.volumeMounts.push({ name: "scratch", mountPath: "/scratch" })
     volumes.push({ name: "data", persistentVolumeClaim: { claimName } }, { name: "scratch", emptyDir: {} })
     Object.assign(spec, { containers: [priest], volumes, restartPolicy: "Never", terminationGracePeriodSeconds: 1 })
-    console.log(JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec }))
+    const annotations = { "kubectl.kubernetes.io/default-container": priest.name }
+    console.log(JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name, annotations }, spec }))
   ' "$pod" "$1" | kubectl create -f -
   kubectl wait --for=condition=Ready --timeout=10m "pod/$pod"
 }
