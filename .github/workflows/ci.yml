@@ -41,11 +41,17 @@ jobs:
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
       # .ci/run installs them only as root. The tests start servers of their own, so the services are stopped.
-      - name: Install Prometheus and nginx
+      - name: Install Prometheus, nginx and nftables
         run: |
           sudo apt-get update
-          sudo apt-get install -y --no-install-recommends prometheus nginx-light
+          sudo apt-get install -y --no-install-recommends prometheus nginx-light nftables
           sudo systemctl disable --now prometheus nginx
+      # Ubuntu gives a user no rights in namespaces of their own. Gray failures, small disks and several hosts would be
+      # skipped without them, so the second line fails the job instead.
+      - name: Allow user namespaces
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          unshare --map-root-user --net --pid --fork --mount-proc true
       - if: ${{ !inputs.all && github.event_name != 'schedule' }}
         run: bash .ci/run
       - if: ${{ inputs.all || github.event_name == 'schedule' }}
