@@ -213,7 +213,7 @@ export class Call {
   /** From when on the priest that has the call will not answer it any more; infinity while no priest has it. */
   get overdueAt(): number {
     if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
-    return Math.max(this.state.overdueAt, this.state.connection.timeoutsExtendedUntil)
+    return Math.max(this.state.overdueAt, this.state.connection.overdue.timeoutsExtendedUntil)
   }
 
   /** Gives a petition the next number of a session. */

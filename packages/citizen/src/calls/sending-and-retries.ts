@@ -305,9 +305,9 @@ export class PendingCalls implements LinkOwner {
       callEnded(connectCall, null)
     }
     const now = this.#options.clock.now()
-    this.#alarm.setBy(connection.replyDueAt)
+    this.#alarm.setBy(connection.overdue.replyDueAt)
     // This priest is late and gets nothing more; the alarm drops the connection.
-    if (connection.replyDueAt <= now) return
+    if (connection.overdue.replyDueAt <= now) return
     if (this.#queue.session === null && this.#sessionCall === null && this.#queue.petitionCount > 0)
       this.#openSession(now)
     if (!connection.can('answer about accounts')) this.#refuseRollCalls(connection)

@@ -1,10 +1,10 @@
 import { type Clock, SharedTimer } from '@paxon/messenger'
 import { CALM_MS, PATIENCE_FACTOR_MAX } from '../defaults-and-limits.js'
+import type { Overdue } from './overdue.js'
 
 /** What a probe needs of its connection. */
 export interface Probed {
-  /** Since when nothing has arrived although something is awaited, ms of the clock; null while nothing is. */
-  readonly silentSince: number | null
+  readonly overdue: Overdue
   /** The quickest answer on this connection, ms. That to a probe should need no longer. */
   readonly answerMs: number
   /** How much longer than usual the calls that wait can bear a silence, ms. */
@@ -71,7 +71,7 @@ export class Probe {
   /** @param isSecond whether the second timer has fired, which is only needed when something is due */
   #check(readTo: number, isSecond: boolean): void {
     const connection = this.#connection
-    const { silentSince } = connection
+    const { silentSince } = connection.overdue
     if (silentSince === null) return
     const now = this.#clock.now()
     if (connection.hasProgress()) this.#aliveAt = now

@@ -226,7 +226,7 @@ export class Link implements PriestConnectionOwner {
    * @param now the sockets have been read up to this time, so the reply is not just waiting in this process
    */
   readTo(now: number): void {
-    if (this.current !== null && this.current.replyDueAt <= now) this.#drop(this.current)
+    if (this.current !== null && this.current.overdue.replyDueAt <= now) this.#drop(this.current)
   }
 
   // What connections report.

@@ -26,6 +26,7 @@ import { wrongParliamentError } from '../errors.js'
 import { ABILITIES, type Ability, type Welcome } from './abilities.js'
 import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-priest-probe.js'
 import type { LastSeen } from './last-seen.js'
+import { NOTHING_ASKED, type Overdue, type Waiting, whenOverdue } from './overdue.js'
 
 /** Why a connection has ended. `OVERLOADED`: the priest has as many clients as it may have. */
 type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET'
@@ -62,8 +63,7 @@ export interface Environment {
 
 /**
  * One connection to one priest: it is made, the priest sends its welcome, then it carries requests and replies. It also
- * keeps the times by which something must have been heard, so that a priest that hangs is noticed. Times are ms of the
- * clock.
+ * notes what it waits for, from which {@link whenOverdue} tells that a priest hangs. Times are ms of the clock.
  */
 export class PriestConnection implements Probed {
   readonly url: string
@@ -88,26 +88,17 @@ export class PriestConnection implements Probed {
   readonly #clock: Clock
   readonly #lastSeen: LastSeen
   readonly #owner: PriestConnectionOwner
+  readonly #waiting: Waiting = { ...NOTHING_ASKED }
   #connection: Connection | null = null
   #parliament: string | null
-  /** Calls that wait for an answer here. */
-  #callCount = 0
   #writeCount = 0
   /** How much later the priest is probed: the least slack of the calls here, until the reply to that call is due. */
   #slackMs = 0
   #slackUntil = Number.NEGATIVE_INFINITY
-  #heardAt = Number.NEGATIVE_INFINITY
-  #replyDueAt = Number.POSITIVE_INFINITY
-  /** How many of the calls here extend the timeouts of the others, and until when they do. */
+  /** How many of the calls here extend the timeouts of the others. */
   #extendingCalls = 0
-  #extendedByCallsUntil = Number.NEGATIVE_INFINITY
-  #extendedUntil = Number.NEGATIVE_INFINITY
   #majorityCallsUntil = Number.NEGATIVE_INFINITY
   #probe: Probe | null = null
-  /** When the first frame was sent that nothing has arrived after; null for none. */
-  #sentAt: number | null = null
-  /** Until then a large frame may be on its way to the priest. */
-  #sendingUntil = Number.NEGATIVE_INFINITY
   #receivedBytes = 0
   #isWelcome = false
   #isWritable = true
@@ -185,7 +176,7 @@ export class PriestConnection implements Probed {
 
   /** Whether no call here waits for an answer. */
   get isIdle(): boolean {
-    return this.#callCount === 0
+    return this.#waiting.callCount === 0
   }
 
   get hasWrites(): boolean {
@@ -194,11 +185,15 @@ export class PriestConnection implements Probed {
 
   /** The priest is probed if it stays silent. @param replyDueAt until then no greater slack replaces this one */
   expectReply(slackMs: number, now = this.#clock.now(), replyDueAt = now): void {
-    if (slackMs <= this.#slackMs || now > this.#slackUntil || (this.#callCount === 0 && this.#sentAt === null)) {
+    if (
+      slackMs <= this.#slackMs ||
+      now > this.#slackUntil ||
+      (this.#waiting.callCount === 0 && this.#waiting.sentAt === null)
+    ) {
       this.#slackMs = slackMs
       this.#slackUntil = replyDueAt
     }
-    this.#sentAt ??= now
+    this.#waiting.sentAt ??= now
     this.#probe?.expect(now + slackMs)
   }
 
@@ -206,18 +201,18 @@ export class PriestConnection implements Probed {
   callSent(now: number, replyDueAt: number, slackMs: number, isWrite: boolean): void {
     this.expectReply(slackMs, now, replyDueAt)
     if (isWrite) this.#writeCount += 1
-    this.#callCount += 1
-    this.#replyDueAt = Math.min(this.#replyDueAt, replyDueAt)
+    this.#waiting.callCount += 1
+    this.#waiting.replyDueAt = Math.min(this.#waiting.replyDueAt, replyDueAt)
   }
 
   /** @param extendsTimeouts whether it was announced with {@link extendTimeoutsForCall} */
   callEnded(extendsTimeouts: boolean, isWrite: boolean): void {
     if (isWrite) this.#writeCount -= 1
     if (extendsTimeouts) this.#extendingCalls -= 1
-    if (this.#extendingCalls === 0) this.#extendedByCallsUntil = Number.NEGATIVE_INFINITY
-    this.#callCount -= 1
-    if (this.#callCount > 0) return
-    this.#sendingUntil = Number.NEGATIVE_INFINITY
+    if (this.#extendingCalls === 0) this.#waiting.extendedByCallsUntil = Number.NEGATIVE_INFINITY
+    this.#waiting.callCount -= 1
+    if (this.#waiting.callCount > 0) return
+    this.#waiting.sendingUntil = Number.NEGATIVE_INFINITY
     this.#owner.idle?.(this)
   }
 
@@ -230,18 +225,14 @@ export class PriestConnection implements Probed {
     this.#majorityCallsUntil = Math.max(this.#majorityCallsUntil, answerDueAt)
   }
 
-  /**
-   * Until then no call here is overdue. A large answer may be arriving, and nothing is heard of it before it is
-   * complete. Minus infinity when no such answer is expected.
-   */
-  get timeoutsExtendedUntil(): number {
-    return Math.max(this.#extendedByCallsUntil, this.#extendedUntil)
+  get overdue(): Overdue {
+    return whenOverdue(this.#waiting, this.isSilent)
   }
 
-  /** For a call that may get such an answer: it holds until that call ends. */
+  /** For a call that may get a large answer: it holds until that call ends. */
   extendTimeoutsForCall(until: number): void {
     this.#extendingCalls += 1
-    this.#extendedByCallsUntil = Math.max(this.#extendedByCallsUntil, until)
+    this.#waiting.extendedByCallsUntil = Math.max(this.#waiting.extendedByCallsUntil, until)
   }
 
   /**
@@ -249,20 +240,11 @@ export class PriestConnection implements Probed {
    * may end the call, and the answer to the second one then still fills the connection.
    */
   extendTimeouts(until: number): void {
-    this.#extendedUntil = Math.max(this.#extendedUntil, until)
+    this.#waiting.extendedUntil = Math.max(this.#waiting.extendedUntil, until)
   }
 
-  /** When the last frame arrived. The answers to a probe do not count: they only show that the process runs. */
   get heardAt(): number {
-    return this.#heardAt
-  }
-
-  /**
-   * When the next frame must have arrived; infinity when nothing was asked since the last one. Calls that have ended
-   * meanwhile count too, since the priest answers those as well.
-   */
-  get replyDueAt(): number {
-    return Math.max(this.#replyDueAt, this.timeoutsExtendedUntil)
+    return this.#waiting.heardAt
   }
 
   get slackMs(): number {
@@ -278,7 +260,7 @@ export class PriestConnection implements Probed {
     const frame = encodeRequests(requests, this.welcome.version)
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
     if (bytes > LARGE_FRAME_BYTES)
-      this.#sendingUntil = Math.max(this.#sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
+      this.#waiting.sendingUntil = Math.max(this.#waiting.sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
     if (this.#connection?.send(frame) === false) this.#isWritable = false
   }
 
@@ -290,11 +272,6 @@ export class PriestConnection implements Probed {
   /** Whether the priest has not answered a probe, and nothing has arrived since. */
   get isSilent(): boolean {
     return this.#probe?.isSilent === true
-  }
-
-  get silentSince(): number | null {
-    if (this.#sentAt === null && this.#callCount === 0 && !this.isSilent) return null
-    return Math.max(this.#sentAt ?? this.#heardAt, this.#sendingUntil, this.timeoutsExtendedUntil)
   }
 
   /** While a large frame arrives, the answers behind it are not overdue. */
@@ -346,12 +323,12 @@ export class PriestConnection implements Probed {
     const now = this.#clock.now()
     const replies = this.#decode(frame)
     if (replies === null) return
-    this.#sentAt = null
+    this.#waiting.sentAt = null
     this.#receivedBytes = this.#connection?.receivedBytes ?? 0
     const told = replies.find((reply) => reply.type === 'status' && reply.id === PROBE_ID)
     if (told === undefined || replies.length > 1) {
-      this.#heardAt = now
-      this.#replyDueAt = Number.POSITIVE_INFINITY
+      this.#waiting.heardAt = now
+      this.#waiting.replyDueAt = Number.POSITIVE_INFINITY
     }
     this.#probe?.heard(now)
     if (this.#isWelcome) this.#readReplies(replies)
