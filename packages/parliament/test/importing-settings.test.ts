@@ -133,7 +133,7 @@ test.each([
   ['app.properties', SHARED + PROFILES],
   ['app.yaml', 'a: 1\n---\nspring.profiles: dev\n---\nspring: {config.activate: {on-profile: [prod]}}'],
 ])('a profile alone of %s is read with a note on the shared settings', async (name, text) => {
-  expect((await read(text, name, choosing(3))).notes).toEqual([expect.stringMatching(/1, 2 of 3.*--document 1,3 /)])
+  expect((await read(text, name, choosing(3))).notes).toEqual([expect.stringMatching(/1, 2 of 3.*--document '1,3' /)])
 })
 
 describe.each([
@@ -162,7 +162,7 @@ test('two profiles may name themselves in different ways', async () => {
 })
 
 test('a sync does not mix profiles unasked, and a plain import warns of it', async () => {
-  await expect(read(SHARED + PROFILES, 'app.properties', { isSync: true })).rejects.toThrow(/2, 3.*--document 1,3$/)
+  await expect(read(SHARED + PROFILES, 'app.properties', { isSync: true })).rejects.toThrow(/2, 3.*--document '1,3'$/)
   expect(await read(SHARED + PROFILES, 'app.properties')).toMatchObject({
     keys: { fake: 'true', 'hosts[1].name': 'b' },
     notes: [expect.stringContaining('warning')],

@@ -1,6 +1,6 @@
 import { type Citizen, commonPrefix } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
-import { ParliamentError, quoted } from '@paxon/wire'
+import { cleanText, ParliamentError, quoted } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { putAbsent } from '../importing/put-absent.js'
 import { FORMATS, type Format, isPipe, readEntries } from '../importing/read-entries.js'
@@ -150,7 +150,7 @@ export const importKeys = command({
 })
 
 function documentsFrom(text: string): number[] {
-  const numbers = text.split(',').map(wholeNumber(1, 1_000_000))
+  const numbers = cleanText(text).split(',').map(wholeNumber(1, 1_000_000))
   if (numbers.every((number, at) => number > (numbers[at - 1] ?? 0))) return numbers
   throw new RangeError('name each document once, in the order of the file, as in 1,3')
 }

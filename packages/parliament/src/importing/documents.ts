@@ -29,7 +29,7 @@ export function checkChoice(
   const shared = leftOut.filter(({ hasProfile }) => !hasProfile)
   const lacksShared = shared.length > 0 && documents.some(({ number, hasProfile }) => hasProfile && chosen.has(number))
   const all = [...chosen, ...shared.map(({ number }) => number)].sort((a, b) => a - b)
-  const why = lacksShared ? `; Spring also reads those without a profile, as --document ${all.join(',')} does` : ''
+  const why = lacksShared ? `; Spring also reads those without a profile, as --document '${all.join(',')}' does` : ''
   onNote?.(`left out ${documentsText(leftOut)} of ${count}${why}`)
 }
 

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import { VALUE_BYTES_MAX } from '@paxon/law'
-import { fileText, placeIn, quoted } from '@paxon/wire'
+import { fileText, placeIn, quoted, shellWord } from '@paxon/wire'
 import { after } from '../settings/json-input.js'
 import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
 import type { ImportEntries } from './entries.js'
@@ -87,7 +87,7 @@ function mixed(documents: readonly Document[]): string | null {
   const last = ofProfiles.at(-1)
   if (last === undefined || documents.length === 1) return null
   const example = documents.filter((each) => !each.hasProfile || each === last).map(({ number }) => number)
-  return `names a profile in ${documentsText(ofProfiles)}, so its documents do not all belong together: choose the shared ones and those of your profile, as in --document ${example.join(',')}`
+  return `names a profile in ${documentsText(ofProfiles)}, so its documents do not all belong together: choose the shared ones and those of your profile, as in --document ${shellWord(example.join(','))}`
 }
 
 /**

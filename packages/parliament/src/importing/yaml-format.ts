@@ -94,7 +94,7 @@ function rootsOf(entries: ImportEntries, chosen: ReadonlySet<number> | null, onN
       throw entries.fault(
         contents.range[0],
         'has a second document',
-        'choose one with --document N, or layers as in --document 1,3',
+        "choose one with --document N, or layers as in --document '1,3'",
       )
     if (!isMap(contents)) throw entries.fault(contents.range[0], 'has no mapping', 'write lines such as "colour: blue"')
     roots.push(contents)
