@@ -36,6 +36,7 @@ const INSTALLING = {
   publishing: ['packed', 'workflows'],
   kubernetes: ['kubernetes'],
   deployments: ['deployment'],
+  systemd: ['systemd'],
 }
 const checks = (names: readonly string[]) => `checks/@(${names.join('|')}).test.ts`
 

@@ -24,12 +24,14 @@ const PROGRAMS = [
   'ip',
   'mkfs.ext4',
   'mkfs.xfs',
+  'mmdebstrap',
   'nft',
   'nginx',
   'npm',
   'openssl',
   'prometheus',
   'python3',
+  'qemu-system-x86_64',
   'unshare',
 ]
 
@@ -57,6 +59,7 @@ function runCi({ lacking = '', user = 0, failing = '', code = 1, flags = [] as s
     if (lacking !== 'micromamba') standIn('bin/micromamba', failing === 'micromamba' ? 'exit 1' : MICROMAMBA)
     for (const name of [...PROGRAMS, 'apt-get']) if (name !== lacking) standIn(`bin/${name}`, '')
     standIn('bin/id', `echo ${user}`)
+    standIn('bin/uname', 'echo Linux x86_64')
     const version = `[ "$1" != --version ] || echo "\${VERSION:-v22.12.0}"`
     const count = '[ "$1" != .ci/count.js ] || echo $(($2 == 0)) $(($2 != 0))'
     standIn('bin/node', `${version}\n${count}\n${failIf('$2')}`)
@@ -157,6 +160,15 @@ test('an image that cannot be built in the background makes the run fail, and no
   const { status, stdout } = runCi({ failing: 'test-system containers' })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/\nits reason\n.* 1 failed\n$/s)])
   expect(stdout).not.toContain('--built')
+})
+
+test.each([
+  { lacking: '', user: 1000, verdict: 'skipped' },
+  { lacking: 'mmdebstrap', user: 0, verdict: 'failed' },
+])('the part systemd is named as $verdict if user $user cannot run it', ({ lacking, user, verdict }) => {
+  const { stdout } = runCi({ lacking, user, flags: ['systemd'] })
+  expect(stdout).toContain(`${verdict}  the tests under systemd`)
+  expect(stdout).not.toContain('test-suite')
 })
 
 test('a script that cannot run here is named as skipped', () => {
