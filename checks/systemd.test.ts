@@ -1,7 +1,7 @@
 import { readFileSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
 import { LATEST_LEVEL } from '@paxon/law'
-import { build } from 'esbuild'
+import { build, stop } from 'esbuild'
 import { programOf } from '../testing/processes/releases.js'
 import { Sandbox } from './packed/sandbox.js'
 import { VirtualMachine } from './packed/virtual-machine.js'
@@ -54,7 +54,7 @@ async function installEarlier(): Promise<void> {
     ignoreAnnotations: true,
     external: ['fs-native-extensions'],
     banner: { js: "const require = process.getBuiltinModule('module').createRequire(import.meta.url)" },
-  })
+  }).finally(stop)
   symlinkSync(`${INSTALLED}/node_modules`, join(machine.root, 'opt/node_modules'))
 }
 
