@@ -38,6 +38,8 @@ export interface PastChange extends Cause {
   readonly previous?: { readonly value: string; readonly version: number }
 }
 
+type OnLoaded = (bytes: number, of: number) => void
+
 /** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
 const STEP_DECREES = 256
 const STEP_BYTES = 256 * 1024
@@ -54,16 +56,17 @@ export class PastStore {
   private readonly source: string
   private readonly reading: LedgerReading | null
   /** The first decree whose changes are known. The state before it is known too. */
-  from: number
+  from = 1
   /** The last decree that is known to have passed; `from - 1` if only one state is known. */
-  to: number
+  to = 0
 
   /**
    * Begins with the oldest state that a priest's folder has. The priest may be running.
    * @param isArchive its ledger was behind its snapshots, and will never catch up
+   * @param onLoaded so many bytes of that state are loaded
    * @throws ParliamentError USAGE or LEDGER_FAILED
    */
-  static ofFolder(disk: Disk, folder: string, isArchive = false): PastStore {
+  static ofFolder(disk: Disk, folder: string, isArchive = false, onLoaded?: OnLoaded): PastStore {
     const reading = openArchive(disk, folder)
     const { founding, doubted, agreed, writtenTo } = reading.durableState
     const [refused] = reading.refused
@@ -85,13 +88,15 @@ export class PastStore {
         `lacks the decrees ${writtenTo + 1} to ${saved}, which its last snapshot includes`,
         'try again if the priest is catching up, or ',
       )
-    return new PastStore(folder, founding, reading.keptFrom > 1 ? oldestSnapshot(disk, folder, reading) : null, reading)
+    const store = new PastStore(folder, founding, reading)
+    if (reading.keptFrom > 1) store.load(oldestSnapshot(disk, folder, reading), onLoaded)
+    return store.beginningHere()
   }
 
   /** @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
   static async ofBackup(file: string, head: BackupHead, snapshot: AsyncIterable<Uint8Array>): Promise<PastStore> {
     requireKeys(file, head.law)
-    const store = new PastStore(file, { roll: [], alpha: head.alpha, format: head.level }, null, null)
+    const store = new PastStore(file, { roll: [], alpha: head.alpha, format: head.level }, null)
     let restoring: Restoring | undefined
     const failures: unknown[] = []
     const attempt = (step: (restoring: Restoring) => void) => {
@@ -106,27 +111,36 @@ export class PastStore {
     for await (const piece of snapshot) attempt((restoring) => restoring.add(piece))
     attempt((restoring) => restoring.finish())
     if (failures.length > 0) throw store.explained(failures[0])
-    store.from = store.decree + 1
-    store.to = store.decree
-    return store
+    return store.beginningHere()
   }
 
   private constructor(
     source: string,
     { roll, alpha, format }: Pick<Founding, 'roll' | 'alpha' | 'format'>,
-    snapshot: Uint8Array | null,
     reading: LedgerReading | null,
   ) {
     this.source = source
     this.reading = reading
     this.executor = new LawExecutor(this.law, { seats: roll, alpha, level: format })
+  }
+
+  private load(snapshot: Uint8Array, onLoaded?: OnLoaded): void {
     try {
-      if (snapshot !== null) this.executor.restore(snapshot)
+      const restoring = this.executor.restoreInPieces(snapshot.length)
+      for (let at = 0; at < snapshot.length; at += STEP_BYTES) {
+        restoring.add(snapshot.subarray(at, at + STEP_BYTES))
+        onLoaded?.(Math.min(at + STEP_BYTES, snapshot.length), snapshot.length)
+      }
+      restoring.finish()
     } catch (error) {
       throw this.explained(error)
     }
+  }
+
+  private beginningHere(): this {
     this.from = this.decree + 1
-    this.to = Math.max(this.decree, reading?.durableState.writtenTo ?? 0)
+    this.to = Math.max(this.decree, this.reading?.durableState.writtenTo ?? 0)
+    return this
   }
 
   /** Whether the ledger tells of decrees after {@link to}. A client may have been told that they have passed. */

@@ -343,9 +343,10 @@ function isFile(path: string): boolean {
 }
 
 function openFolder(folder: string, progress: Progress, isArchive = false): PastStore {
-  progress.show('reading the oldest state')
+  const onLoaded = (bytes: number, of: number) => progress.show(`loading the oldest state of ${mibText(of)}`, bytes, of)
+  progress.show('checking the ledger')
   try {
-    return PastStore.ofFolder(new NodeDisk(), folder, isArchive)
+    return PastStore.ofFolder(new NodeDisk(), folder, isArchive, onLoaded)
   } finally {
     progress.clear()
   }
