@@ -208,6 +208,24 @@ export class Entries {
   *inOrder(from = ''): Generator<readonly [key: string, entry: Entry], undefined> {
     for (const [sortKey, entry] of this.tree.entries(sortKeyOf(from))) yield [keyOf(sortKey), entry]
   }
+
+  /**
+   * All entries as by {@link inOrder}, in runs of about so many characters. Those of a large store lie all over the
+   * memory. The short loop that gathers a run lets the processor wait for many of them at once.
+   */
+  *inRuns(chars: number): Generator<readonly Entry[], undefined> {
+    let run: Entry[] = []
+    let left = chars
+    for (const leaf of this.tree.leaves()) {
+      for (const entry of leaf) left -= entry.sortKey.length + entry.value.length
+      run.push(...leaf)
+      if (left > 0) continue
+      yield run
+      run = []
+      left = chars
+    }
+    yield run
+  }
 }
 
 const ANY_WIDE = /[\u0100-\uffff]/

@@ -1,5 +1,5 @@
 import { attachedBytes, encodeAttached, isAttachedForm } from '../attached-texts.js'
-import { joined } from '../encoding.js'
+import { joined, PIECE_BYTES } from '../encoding.js'
 import { ATTACHED_LEVEL, EXPIRY_LEVEL, FIRST_LEVEL, HISTORY_LEVEL } from '../feature-level.js'
 import { invariant } from '../invariant.js'
 import { KEY_VALUE, type Law, type Restoring } from '../law.js'
@@ -29,6 +29,7 @@ import { encodeJson, encodePutAnswer, jsonLength } from '../plain-json.js'
 import { incremented } from './counters.js'
 import { bytesOf, ENTRY_BYTES, Entries, type Entry, EXPIRY_BYTES, endOf } from './entries.js'
 import { readingOf, swept, UNSWEPT } from './key-clock.js'
+import { keyOf } from './key-order.js'
 import { Leases, leaseBytes } from './leases.js'
 import type { Moment } from './locks.js'
 import { pageOfKeys, pageOfLocks, pageOfRenewals } from './pages.js'
@@ -711,9 +712,7 @@ export class KeyValueLaw implements Law {
     const clock = at + sweptAt + limits.length === 0 ? [] : [at, sweptAt]
     yield level === FIRST_LEVEL ? [name, version] : [name, version, level, bytesMax, ...clock, ...limits]
     yield* this.leases.lines()
-    for (const [key, { value, version, lease, expiry }] of this.entries.inOrder())
-      if (expiry !== null) yield [key, value, version, lease, expiry.endsAt]
-      else yield lease === 0 ? [key, value, version] : [key, value, version, lease]
+    for (const run of this.entries.inRuns(PIECE_BYTES)) for (const entry of run) yield lineOf(entry)
   }
 
   restore(snapshot: Uint8Array): void {
@@ -740,6 +739,12 @@ export class KeyValueLaw implements Law {
       },
     }
   }
+}
+
+function lineOf({ sortKey, value, version, lease, expiry }: Entry): readonly unknown[] {
+  const key = keyOf(sortKey)
+  if (expiry !== null) return [key, value, version, lease, expiry.endsAt]
+  return lease === 0 ? [key, value, version] : [key, value, version, lease]
 }
 
 const percentOf = (used: number, max: number): number => (max > 0 ? Math.floor((100 * used) / max) : 100)

@@ -10,6 +10,7 @@ const BTree = sortedBtree.default ?? sortedBtree
 /** A node of sorted-btree, which does not export its type. The tests compare what is counted with the real heap. */
 interface Node<K> {
   readonly keys: readonly K[]
+  readonly values: readonly unknown[]
   readonly children?: readonly Node<K>[]
   /** A copy may have this node, and with it all below. */
   readonly isShared?: boolean
@@ -25,6 +26,12 @@ const SLOT_BYTES = 16
 const FULL_NODES = 1
 
 const bytesOf = <K>({ keys }: Node<K>): number => NODE_BYTES + SLOT_BYTES * keys.length
+
+function* leavesBelow<K>({ keys, values, children }: Node<K>): Generator<readonly unknown[], undefined> {
+  if (children !== undefined) for (const child of children) yield* leavesBelow(child)
+  // An empty leaf has a list of values that it shares with other trees.
+  else if (keys.length > 0) yield values
+}
 
 /**
  * A sorted map that is copied in constant time, and counts what that costs later. A copy shares all nodes. A write
@@ -53,6 +60,11 @@ export class Tree<K, V> extends BTree<K, V> {
   copy(): Tree<K, V> {
     this.wasCopied = true
     return Object.assign(new Tree<K, V>(this._compare, this.maxNodeSize), this.clone())
+  }
+
+  /** The values in order, a leaf at a time. It is not for a tree whose values are undefined, which stores none. */
+  leaves(): Iterable<readonly V[]> {
+    return leavesBelow(Reflect.get(this, '_root')) as Iterable<readonly V[]>
   }
 
   override set(key: K, value: V): boolean {

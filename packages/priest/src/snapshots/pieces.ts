@@ -30,6 +30,10 @@ export class SnapshotPieces {
     return this.ahead.length > 0
   }
 
+  get isDrawn(): boolean {
+    return this.pieces === null
+  }
+
   /** @returns null after the last piece @throws what the law throws */
   next(): Uint8Array | null {
     return this.ahead.shift() ?? this.draw()

@@ -31,7 +31,10 @@ export interface SnapshotSaverOptions {
 
 /** While others have work, the saver rests after each piece for this many times as long as the piece took. */
 const REST = 3
-/** A piece that takes longer than this has probably waited for a slow disk, ms. A write would notice such a wait. */
+/**
+ * A piece that waits longer than this has probably met a slow disk, ms. A write would notice such a wait. A shorter one
+ * does not count as time that the piece took, since the priest serves others meanwhile.
+ */
 const SLOW_MS = 10
 /**
  * So after a slow piece, earlier work counts too, for this many times as long as the piece took. The saver then leaves
@@ -94,6 +97,11 @@ export class SnapshotSaver {
     this.begin()
   }
 
+  /** Gives up the snapshot of this decree, if it is still being drawn and a later one could begin in its place. */
+  skip(number: number): void {
+    if (this.current?.number === number && !this.current.pieces.isDrawn && this.next?.mayWrite()) this.goToNext()
+  }
+
   /** The priest has worked for somebody else, who may soon want more. */
   othersWork(): void {
     this.hadWork = true
@@ -103,8 +111,12 @@ export class SnapshotSaver {
   keepWithin(roomBytes: number): void {
     this.current?.pieces.keepWithin(roomBytes)
     this.next?.pieces.keepWithin(roomBytes)
-    if (this.next?.pieces.isAhead !== true) return
-    // Only one may wait in memory, and the later one has all that the earlier one has.
+    // Only one may wait in memory.
+    if (this.next?.pieces.isAhead) this.goToNext()
+  }
+
+  /** The later snapshot has all that the earlier one has. */
+  private goToNext(): void {
     this.current?.writer.abandon()
     this.current = null
     this.begin()
@@ -141,17 +153,20 @@ export class SnapshotSaver {
       return this.failed(number, error, true)
     }
     if (piece === null) return writer.finish((info, error) => this.finished(writer, number, info, error))
+    let workedMs = 0
     writer.write(piece, (error) => {
       if (this.current?.writer !== writer) return
       if (error !== null) return this.failed(number, error)
       const goOn = () => {
         if (this.current?.writer === writer) this.writeNext(writer, number, pieces)
       }
-      const tookMs = clock.now() - begun
+      const waitedMs = clock.now() - begun - workedMs
+      const tookMs = workedMs + (waitedMs > SLOW_MS ? waitedMs : 0)
       if (!this.hadWorkWithin(tookMs > SLOW_MS ? WORK_COUNTS * tookMs : 0)) return goOn()
       const hurries = pieces.isAhead || bytesAfter(number) > LEDGER_LEAD_BYTES
       clock.after(hurries ? 0 : REST * tookMs, goOn)
     })
+    workedMs = clock.now() - begun
   }
 
   private hadWorkWithin(ms: number): boolean {

@@ -118,6 +118,8 @@ export class Snapshots {
   /** What has passed since the last decree that asked for a snapshot, and up to where that was counted. */
   private since = { decrees: 0, bytes: 0 }
   private countedTo = 0
+  /** The last decree that asked for a snapshot when one was due. Any other is probably that of a backup. */
+  private lastRoutine = 0
   /** Snapshots for which the store was told that a majority has them. */
   private readonly agreeing = new Set<number>()
   /** The digests of the snapshots that were there when the ledger was opened. */
@@ -193,14 +195,22 @@ export class Snapshots {
    * earlier, unless a seat is still busy with the last snapshot.
    */
   get isDue(): boolean {
-    const { intervals, ledger, memory, member } = this.options
-    const { decrees, bytes } = this.since
-    if (decrees < intervals.decrees && bytes < intervals.bytes) return false
-    if (this.saver.isSaving) return false
+    if (!this.mayBeDue || this.saver.isSaving) return false
+    const { ledger, memory, member } = this.options
+    const { bytes } = this.since
     const last = ledger.snapshots.all.at(-1)
     if (last === undefined || bytes >= last.bytes) return true
-    const isEarlyDue = memory !== null && bytes >= EARLY_SHARE * last.bytes
-    return isEarlyDue && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
+    // If the history fits between two snapshots, an early one must not make it need a third.
+    if (bytes < this.historyBytes && this.historyBytes <= last.bytes) return false
+    return memory !== null && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
+  }
+
+  /** Before this, no president asks for a snapshot by itself. */
+  private get mayBeDue(): boolean {
+    const { intervals, ledger } = this.options
+    const { decrees, bytes } = this.since
+    if (decrees < intervals.decrees && bytes < intervals.bytes) return false
+    return bytes >= EARLY_SHARE * (ledger.snapshots.all.at(-1)?.bytes ?? 0)
   }
 
   /** The law has carried out a decree; while it is rebuilt, once more. @param atStart counts until there is a member */
@@ -215,13 +225,18 @@ export class Snapshots {
       this.countedTo = number
       this.since.decrees += 1
       this.since.bytes += decree.length + RECORD_BYTES
-      if (outcome.kind === 'save') this.since = { decrees: 0, bytes: 0 }
+      if (outcome.kind === 'save') {
+        if (this.mayBeDue) this.lastRoutine = number
+        this.since = { decrees: 0, bytes: 0 }
+      }
     }
     this.othersWork()
     const { memory } = this.options
     if (outcome.kind === 'save') {
       const mayWrite = () => (this.options.member()?.lawKeeper.verdict ?? atStart()).maySave
       this.saver.save(number, () => executor.snapshotInPieces(), memory, mayWrite)
+      // A backup need not wait for a snapshot that nobody waits for. A user's law may need that of a certain decree.
+      if (memory !== null && number !== this.lastRoutine) this.saver.skip(this.lastRoutine)
     }
     if (memory !== null && this.saver.isSaving)
       this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))

@@ -1,4 +1,5 @@
 import { KeyValueLaw } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
 import type { PriestStatus } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
@@ -200,14 +201,42 @@ describe('with frequent snapshots', () => {
     expect(lastInterval(president) / KEYS).toBeCloseTo(1.05, 1)
   })
 
+  test('a store that is larger than its history needs only two snapshots', async () => {
+    const { island, write } = await filled({ ...OFTEN, history: 1_900_000 })
+    const { disk, name } = island.president
+    await write(3 * KEYS, 50)
+    for (let round = 0; round < 20; round++) {
+      await write(10, 50)
+      expect(disk.list(`island/${name}/snapshots`)?.filter((file) => file.endsWith('.snapshot'))).toHaveLength(2)
+    }
+  })
+
+  test('a backup takes the place of a routine snapshot, but not of another backup', async () => {
+    const { island, write, backUp, expectWhole } = await filled(OFTEN)
+    const { president } = island
+    await expectWhole()
+    for (const name of ALL) island.host(name).syncMs = () => 20
+    const writing = () => Number(fileOf(president, '.writing')?.match(/(\d+)\.writing/)?.[1] ?? 0)
+    while (writing() === 0) await write(5)
+    president.lines.length = 0
+    const [routine, first] = [writing(), backUp()]
+    await island.until(() => writing() > routine)
+    const ofFirst = writing()
+    await settled(island, Promise.all([first, backUp()]), 60_000)
+    await island.until(() => writing() === 0)
+    const saved = president.lines.filter(({ event }) => event === 'snapshot saved').map(({ number }) => number)
+    expect(saved).toEqual([ofFirst, ofFirst + 1])
+  })
+
   test('the history keeps half of its size at least, with five snapshots at most', async () => {
     const { island, write } = await filled({ ...OFTEN, history: 6_000_000 })
     const { president } = island
     await write(2 * KEYS)
     for (let round = 0; round < 30; round++) {
       await write(10)
-      const { applied, historyFrom = 0 } = president.status
-      expect((applied - historyFrom) * VALUE_BYTES).toBeGreaterThan(3_000_000)
+      // The history is counted in bytes of the ledger, whose small pages repeat many of the values.
+      const { ledger }: { ledger: Ledger } = Reflect.get(president.priest, 'parts')
+      expect(ledger.bytesAfter(Number(president.status.historyFrom) - 1)).toBeGreaterThan(3_000_000)
       const files = president.disk.list(`island/${president.name}/snapshots`) ?? []
       expect(files.filter((file) => file.endsWith('.snapshot')).length).toBeLessThanOrEqual(5)
     }

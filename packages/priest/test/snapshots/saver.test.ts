@@ -4,7 +4,7 @@ import { silentLog } from '../../src/logging/log.js'
 import { SnapshotSaver } from '../../src/snapshots/saver.js'
 
 /** How long each piece is written, ms. */
-const WRITE_MS = 5
+const WRITE_MS = 12
 
 /** A saver over a disk that takes its time, and what it has saved. */
 function slowSaver(bytesAfter = (_: number) => 0, isSyncing = () => true, writeMs = WRITE_MS) {
@@ -56,7 +56,17 @@ function drawnAfterWork(count: number, writeMs: number): number[] {
 }
 
 test('it rests only while others have work', () => {
-  expect(drawnAfterWork(5, WRITE_MS)).toEqual([0, 4, 5, 6, 7])
+  const { clock, saver } = slowSaver(undefined, () => false, 5)
+  const now = clock.now.bind(clock)
+  const drawnAt: number[] = []
+  // Each piece is drawn in 2 ms. The rest is for that, and not for the short wait for the disk.
+  clock.now = () => now() + 2 * drawnAt.length
+  saver.save(7, function* () {
+    while (drawnAt.push(clock.now()) < 4) yield new Uint8Array(1)
+  })
+  saver.othersWork()
+  clock.advance(1_000)
+  expect(drawnAt).toEqual([0, 13, 20, 27])
 })
 
 test('on a slow disk it expects more work for a while', () => {
