@@ -14,6 +14,8 @@ export interface ApplyQueueOptions {
 const SLICE_MS = 50
 /** The clock is read once for this many decrees. Reading it for each would slow a fast law down. */
 const DECREES_PER_CLOCK_READ = 8
+/** It is also read before a decree of this length. While V8 marks a large heap, one transaction can take a slice. */
+const LONG_DECREE_BYTES = 2_048
 /**
  * With more than this waiting, the law goes on beyond its slice until fewer wait. Nothing else bounds the memory of a
  * priest whose law is slower than its parliament.
@@ -22,12 +24,13 @@ const WAITING_MAX = 65_536
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
 /** Starts a slice of time for the law. @returns a function to ask before each decree: whether the slice is over */
-export function beginSlice(clock: Clock): () => boolean {
+export function beginSlice(clock: Clock): (next: Decree) => boolean {
   const end = clock.now() + SLICE_MS
   let count = 0
   let isOver = false
-  return () => {
-    if (!isOver && count > 0 && count % DECREES_PER_CLOCK_READ === 0) isOver = clock.now() >= end
+  return (next) => {
+    const readsClock = count % DECREES_PER_CLOCK_READ === 0 || next.length >= LONG_DECREE_BYTES
+    if (!isOver && count > 0 && readsClock) isOver = clock.now() >= end
     count += 1
     return isOver
   }
@@ -85,7 +88,7 @@ export class ApplyQueue {
     let done = 0
     let bytesLeft: number | null = null
     for (const { number, decree } of waiting) {
-      if (isOver()) {
+      if (isOver(decree)) {
         bytesLeft ??= bytesFrom(waiting, done)
         if (waiting.length - done <= WAITING_MAX && bytesLeft <= WAITING_BYTES_MAX) break
         bytesLeft -= decree.length

@@ -21,7 +21,7 @@ export interface ReplayOptions {
   /** How much of the ledger is read at once. Between two reads the event loop does its other work. */
   readonly readBytes: number
   /** Limits for how long the law works after each read. */
-  readonly beginSlice?: () => () => boolean
+  readonly beginSlice?: () => (next: Decree) => boolean
   /** Once it is false, nothing more is carried out or called back. */
   readonly isWanted: () => boolean
   readonly onApplied?: (number: number, outcome: DecreeOutcome) => void
@@ -128,7 +128,7 @@ export class Replay {
     const isOver = beginSlice?.()
     for (const { number, decree } of [...decrees.map((decree, i) => ({ number: from + i, decree })), ...this.recent]) {
       if (number !== executor.number + 1) continue
-      if (number > upTo() || !isWanted() || isOver?.()) break
+      if (number > upTo() || !isWanted() || isOver?.(decree)) break
       const outcome = guard.apply(number, decree)
       if (outcome === null) break
       onCarriedOut(number, decree, outcome)

@@ -33,6 +33,12 @@ test('the number and the bytes of decrees that wait for a slow law are bounded',
   expect(long.decrees).toHaveLength(64)
 })
 
+test('a slice of long decrees ends as soon as its time is over', () => {
+  const queue = slowLaw(100, new Uint8Array(4_000))
+  queue.applySlice()
+  expect(queue.decrees).toHaveLength(50)
+})
+
 /** A priest that has learnt olive-day decrees, for each of which its law takes 1 ms. */
 function behind(...pages: number[]): Bench {
   const bench = new Bench()
