@@ -68,6 +68,7 @@ function writeProject(): NodeJS.ProcessEnv {
   for (const path of ['tsconfig.json', 'packages/parliament/tsconfig.json', 'packages/parliament/package.json'])
     write(path, '{}')
   for (const name of ['chamber', 'licences']) write(`scripts/build-${name}.js`, '')
+  write('docs/operations/RUNBOOK.md', '')
   write(
     'scripts/build-package.js',
     `import { mkdirSync, writeFileSync } from 'node:fs'

@@ -124,7 +124,7 @@ const hasOutput = (name, source) =>
   ['js', 'd.ts'].every((type) => existsSync(join(ROOT, 'packages', name, 'dist', source.replace(/ts$/, type))))
 if (packages.every((name) => hasOutput(name, 'index.ts'))) compile()
 if (!packages.every((name) => sourcesOf(name).every((source) => hasOutput(name, source)))) compile('--force')
-execFileSync(process.execPath, [join(ROOT, 'scripts/build-chamber.js')], { stdio: 'inherit' })
+const page = await import('./build-chamber.js')
 const written = new Set([STAMP])
 const site = join(ROOT, 'packages/chamber/dist/site')
 for (const file of readdirSync(site)) write(join(DIST, 'site', file), readFileSync(join(site, file)))
@@ -135,7 +135,7 @@ const bundling = Promise.all([
   bundle('browser', 'browser', 'cjs', library('library-browser', ['entries/client'])),
 ])
 writeTypes()
-writeLicences((await bundling).flat())
+writeLicences([...(await bundling).flat(), ...page.inputs])
 removeOthers(DIST)
 write(STAMP, sources)
 

@@ -21,6 +21,7 @@ function sourcesHash() {
     'scripts/build-package.js',
     'scripts/build-chamber.js',
     'scripts/build-licences.js',
+    'docs/operations/RUNBOOK.md',
   ]
   for (const folder of packages()) {
     files.push(join(folder, 'tsconfig.json'), join(folder, 'package.json'))

@@ -33,7 +33,7 @@ export async function testChamber(secret) {
     await page.locator('#caption', { hasText: 'beta is absent' }).waitFor()
     await page.locator('[data-priest=beta]').click()
     await page.getByRole('button', { name: 'Bring it back' }).click()
-    await reader.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
+    await reader.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     console.log(`  chamber: made beta absent and brought it back; ${await reader.locator('#caption').textContent()}`)
   } finally {
     await browser.close()

@@ -33,7 +33,7 @@ export async function testChamberWithTls(charter, priests) {
     const address = `https://${priests[0].host}:${PORT}`
     const page = await openChamber(browser, address, readFileSync(join(charter, 'secret'), 'utf8').trim())
     for (const { name } of priests)
-      await page.locator(`#priests [data-name=${name}]`, { hasText: /legislator/ }).waitFor()
+      await page.locator(`#priests [data-name=${name}]`, { hasText: /presides|follower/ }).waitFor()
     console.log(`  chamber at ${address}: ${await page.locator('#caption').textContent()}`)
   } finally {
     await browser.close()

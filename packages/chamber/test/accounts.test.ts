@@ -1,18 +1,8 @@
-import { type ClientCounts, type ClientList, isBystander, type ListedClient, untoldClients } from '@paxon/wire'
-import { type Circumstances, proposedLimits, useBetween, whyNoLimit } from '../src/live/account-use.js'
+import { type ClientCounts, isBystander, type ListedClient } from '@paxon/wire'
+import { type Circumstances, proposedLimits, ratesOf, whyNoLimit } from '../src/live/account-use.js'
 import { topFolders } from '../src/live/team.js'
+import { clientOf, listOf } from './listed-clients.js'
 
-const NOTHING: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0, writtenBytes: 0, sentBytes: 0 }
-
-function clientOf(counts: Partial<ClientCounts>, more: Partial<ListedClient> = {}): ListedClient {
-  const done = { ...NOTHING, ...counts }
-  const who = { via: 'socket', name: 'worker.js', host: null, pid: 1, release: null, address: '10.0.0.1:1' } as const
-  const keeps = { watches: 0, leaseCount: 0, leases: [], lockCount: 0, locks: [] }
-  const use = { connections: 1, ageMs: 600_000, idleMs: 0, recent: done, total: done, lastKey: null }
-  return { ...who, ...keeps, ...use, entry: 'billing', isAccount: true, priests: ['alpha'], ...more }
-}
-
-const listOf = (...clients: ListedClient[]): ClientList => ({ clients, recentMs: 50_000, leftOut: 0, untold: [] })
 const WRITER = { writes: 100_000 }
 
 test.each<[string, ListedClient, Partial<Circumstances>, RegExp | null]>([
@@ -41,13 +31,18 @@ test('a proposal is a tenth of what the account writes, and loosens no limit', (
   expect(proposedLimits({ ...account, rate: 3, bandwidth: 1_500 }, list)).toEqual({ rate: 3, bandwidth: 1_500 })
 })
 
-test('the use of an account is not guessed when a priest has forgotten its counts or has come back', () => {
-  const [earlier, later] = [100, 300].map((writes) => listOf(clientOf({ writes }))) as [ClientList, ClientList]
-  const use = (one: ClientList, other: ClientList) =>
-    useBetween('billing', { list: one, at: 0 }, { list: other, at: 2_000 })
-  expect(use(earlier, later)).toEqual({ ...NOTHING, writes: 100 })
-  expect(use(later, earlier)).toBeNull()
-  expect(use({ ...earlier, untold: [untoldClients('beta', 'no answer')] }, later)).toBeNull()
+test.each<[string, ListedClient, number | undefined]>([
+  ['since the earlier list', clientOf({ writes: 330, passed: 180 }, { address: '10.0.0.1:2' }), 40],
+  ['of the last minute if a priest has forgotten its counts', clientOf({ writes: 50 }), 1],
+  [
+    'of the last minute if another priest tells of it too',
+    clientOf({ writes: 500 }, { priests: ['alpha', 'beta'] }),
+    10,
+  ],
+  ['unknown at an older priest', clientOf({ writes: 330, passed: undefined }), undefined],
+])('the rate of passed writes is %s', (_, client, passed) => {
+  const earlier = { list: listOf(clientOf({ writes: 100 })), agoMs: 2_000 }
+  expect(ratesOf(listOf(client), earlier).map(({ rates }) => rates.passed)).toEqual([passed])
 })
 
 test.each<[string, Partial<ClientCounts>, Partial<ListedClient>, boolean]>([

@@ -43,6 +43,16 @@ describe('the curves', () => {
     expect(hourOf(lives, END, END).writes).toEqual(Array(12).fill(10))
   })
 
+  test('have no burst where a new priest copies all writes, and the change of the roll takes many decrees', () => {
+    const old = (to: number) => ({
+      decree: to / 100 + (to < END ? 0 : 1_000),
+      decrees: to < END ? 50 : 1_050,
+      writes: 50,
+    })
+    const joined = samples(END - SAMPLE_MS, END, () => ({ decree: 1_600, decrees: 1_600, writes: 600 }))
+    expect(hourOf([life('alpha', samples(0, END, old)), life('delta', joined)], END).writes).toEqual(Array(12).fill(10))
+  })
+
   test('have a gap where a priest was stopped, and a gap in the writes only where all were', () => {
     const lives = [
       life('alpha', samples(0, 20_000, tenASecond)),
@@ -86,6 +96,10 @@ describe('the marks', () => {
   test('do not begin an absence at the moment in which a priest that starts has missed the others', () => {
     const views = [view(0, null, 'alpha'), view(300, [4, 'alpha']), view(2_000, [4, 'alpha'], 'gamma', 'alpha')]
     expect(marks(life('beta', whole, ...views)).absences.get('alpha')).toEqual([{ from: 2_000, to: END }])
+  })
+
+  test('do not call a priest back that has come late to the founding', () => {
+    expect(marks(life('beta', whole, view(0, null, 'gamma'), view(2_000, [1, 'alpha']))).happenings).toEqual([])
   })
 
   test('do not call a frozen priest back because a new president has not missed it yet', () => {

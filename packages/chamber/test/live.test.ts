@@ -101,7 +101,7 @@ describe('the majority', () => {
     expect(pauseOf([priest('alpha', left), priest('beta', ALL), priest('gamma', left)])).toBe('election')
   })
 
-  test('is lost where nobody answers, but not before anybody was asked', () => {
+  test('is lost where all were killed, but not before anybody was asked', () => {
     expect(pauseOf(['alpha', 'beta', 'gamma'].map(killed))).toBe('no majority')
     expect(pauseOf([{ name: 'alpha', status: null, silence: null, ledger: [] }])).toBeNull()
   })
@@ -123,13 +123,8 @@ test('what god says of a process counts only while its priest is silent', () => 
   expect(scene.cuts).toEqual([['alpha']])
 })
 
-test('the table has the word of status for each priest, and marks the president', () => {
-  expect([...healthy(), killed('delta')].map(stateOf)).toEqual([
-    'legislator',
-    'legislator, presides',
-    'legislator',
-    'killed',
-  ])
+test('the table has a word for each priest, and marks the president', () => {
+  expect([...healthy(), killed('delta')].map(stateOf)).toEqual(['follower', 'leader (presides)', 'follower', 'killed'])
 })
 
 describe('the history', () => {
@@ -177,10 +172,10 @@ describe('the history', () => {
     const around = (beta: LivePriest) => [priest('alpha', next), beta, priest('gamma', next)]
     history.add(0, healthy())
     history.add(600, around(priest('beta', ALL)))
-    history.add(1_300, around({ ...priest('beta', ALL, 'silent'), askedAt: 250 }))
+    history.add(1_300, around({ ...killed('beta'), askedAt: 250 }))
     expect(history.happenings.map(({ text }) => text).reverse()).toEqual([
       'Beta presides in ballot 3:beta.',
-      'Beta is absent: no answer.',
+      'Beta is absent: killed.',
       'Gamma presides in ballot 4:gamma.',
     ])
   })
@@ -200,15 +195,15 @@ test('the roll tells seats from learners, and what a change waits for', () => {
   const told = { decree: 9, president: 'beta', seats, leaving: ['zeta'], learners: ['delta', 'epsilon'], unready: [] }
   const { rows, change } = rollOf({ ...told, wanted: ['alpha', 'delta'], waitsFor: 'delta lags' }, healthy())
   expect(Object.fromEntries(rows.map(({ name, place }) => [name, place]))).toEqual({
-    alpha: 'seat',
-    beta: 'seat, to be removed',
-    gamma: 'no seat',
-    delta: 'waits for a seat',
+    alpha: 'voter',
+    beta: 'voter, to be removed',
+    gamma: 'no vote',
+    delta: 'to become a voter',
     epsilon: 'learner',
     zeta: 'leaving',
   })
   expect(change).toContain('delta lags')
-  expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'seat' }) })
+  expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'voter' }) })
 })
 
 describe('the whole parliament', () => {

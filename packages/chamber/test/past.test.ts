@@ -70,6 +70,14 @@ test('the latest writes are found behind housekeeping, and each is read once', a
   expect(JSON.stringify(writes)).not.toContain('hidden')
 })
 
+test('a hot key is one row with a count, and hides no other write', async () => {
+  const { decree: from } = await citizen.put('rare', '')
+  for (let count = 0; count < 30; count++) await citizen.increment('hot')
+  const first = await readWrites(citizen, { from, to: (await citizen.get('hot')).decree }, null)
+  const { writes } = await readWrites(citizen, { from, to: (await citizen.increment('hot')).decree }, first)
+  expect(writes.map((write) => `${writeText(write)} ${write.times}`)).toEqual(['put rare 1', 'increment hot 31'])
+})
+
 test('a key that was written again is not deleted', async () => {
   await citizen.putAll(['f/a', 'f/b'].map((key) => [key, 'old'] as const))
   await citizen.deletePrefix('f/')

@@ -1,35 +1,96 @@
-import type { Account } from '@paxon/citizen'
-import { ACCOUNTS_LEVEL } from '@paxon/law'
-import { type ClientCounts, type ClientList, type ListedClient, loadOf, sumOfCounts, writeLoadOf } from '@paxon/wire'
+import type { Account, PriestStatus } from '@paxon/citizen'
+import { ACCOUNTS_LEVEL, reachesInto } from '@paxon/law'
+import {
+  type ClientCounts,
+  type ClientIdentity,
+  type ClientList,
+  fullestPrefixes,
+  type ListedClient,
+  loadOf,
+  NO_COUNTS,
+  programOf,
+  sumOfCounts,
+  writeLoadOf,
+} from '@paxon/wire'
+import { bytesText, countOf } from './value-texts.js'
 
-// What accounts do, whether a limit would help against a client, and which one to propose.
+// What clients and accounts do, whether a limit would help against a client, and which one to propose.
 
 export type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
-const NOTHING: ClientCounts = { reads: 0, writes: 0, refusals: 0, connects: 0, writtenBytes: 0, sentBytes: 0 }
+export const hasLimit = ({ rate, bandwidth }: Limits): boolean => rate !== null || bandwidth !== null
 
-/** The secrets of an entry with the same name have no limit, so its clients do not count. */
-export const clientsOf = (account: string, { clients }: ClientList): ListedClient[] =>
-  clients.filter(({ entry, isAccount }) => entry === account && isAccount)
-
-export interface DatedList {
-  readonly list: ClientList
-  readonly at: number
+/** @param lead stands before the limits, if there are any */
+export function limitsText({ rate, bandwidth }: Limits, lead = ''): string {
+  const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
+  return limits.length === 0 ? 'no limit' : `${lead}${limits.join(' and ')} a second`
 }
 
+/** The secrets of an entry with the same name have no limit, so its clients do not count. */
+const clientsOf = (account: string, clients: readonly RatedClient[]): RatedClient[] =>
+  clients.filter(({ entry, isAccount }) => entry === account && isAccount)
+
+export interface RatedClient extends ListedClient {
+  /** For each second. */
+  readonly rates: ClientCounts
+}
+
+/** The same in each list, although the port of a program with several connections changes. */
+export const idOf = (client: ClientIdentity): string =>
+  `${programOf(client)} ${client.entry} ${client.via === 'http' ? '' : (client.pid ?? client.address)}`
+
 /**
- * What the clients of an account have done in each second between two lists. The recent counts are of up to a minute,
- * and would hide for so long that a limit works.
- * @returns null where the lists cannot be compared, as after a priest has restarted
+ * What each client has done in a second since an earlier list, the busiest first. Its recent counts are of up to a
+ * minute, and would hide for so long that a limit works. So they serve only where the lists cannot be compared, as
+ * after a priest has restarted.
  */
-export function useBetween(account: string, earlier: DatedList, later: DatedList): ClientCounts | null {
-  const silent = ({ list }: DatedList) => list.untold.map(({ priest }) => priest).sort()
-  if (later.at <= earlier.at || `${silent(earlier)}` !== `${silent(later)}`) return null
-  const totalOf = ({ list }: DatedList) =>
-    clientsOf(account, list).reduce((sum, { total }) => sumOfCounts(sum, total), NOTHING)
-  const done = sumOfCounts(totalOf(later), totalOf(earlier), -1)
-  if (Object.values(done).some((count) => count < 0)) return null
-  return sumOfCounts(NOTHING, done, 1_000 / (later.at - earlier.at))
+export function ratesOf(
+  list: ClientList,
+  earlier?: { readonly list: ClientList; readonly agoMs: number },
+): RatedClient[] {
+  const known = new Map(earlier?.list.clients.map((client) => [idOf(client), client]))
+  const rated = list.clients.map((client) => {
+    const before = known.get(idOf(client))
+    const done = before && `${before.priests}` === `${client.priests}` && sumOfCounts(client.total, before.total, -1)
+    const [counts, ms] =
+      earlier && done && !Object.values(done).some((count) => count < 0)
+        ? [done, earlier.agoMs]
+        : [client.recent, Math.min(list.recentMs, client.ageMs)]
+    return { ...client, rates: sumOfCounts<ClientCounts>(NO_COUNTS, counts, 1_000 / Math.max(1_000, ms)) }
+  })
+  return rated.sort((a, b) => loadOf(b.rates) - loadOf(a.rates))
+}
+
+const sumOfRates = (clients: readonly RatedClient[]): ClientCounts =>
+  clients.reduce<ClientCounts>((sum, { rates }) => sumOfCounts(sum, rates), NO_COUNTS)
+
+/** A client stands out with this load in a second, if that is also more than the load of all others together. */
+const FLOOD_LOAD_MIN = 100
+
+/** @param clients the busiest first */
+export function flooderOf(clients: readonly RatedClient[]): { client: RatedClient; text: string } | null {
+  const [client] = clients
+  if (client === undefined || loadOf(client.rates) < FLOOD_LOAD_MIN) return null
+  const percent = Math.floor((100 * loadOf(client.rates)) / loadOf(sumOfRates(clients)))
+  return percent > 50 ? { client, text: `${percent}% of the load shown` } : null
+}
+
+export type Quota = ReturnType<typeof fullestPrefixes>[number]
+
+export interface TeamUse {
+  readonly account: Account
+  readonly clients: readonly RatedClient[]
+  readonly rates: ClientCounts
+  /** Of the prefixes in which it may write, the fullest first. */
+  readonly quotas: readonly Quota[]
+  readonly isSlowed: boolean
+}
+
+export function useOf(account: Account, all: readonly RatedClient[], store: PriestStatus['store']): TeamUse {
+  const clients = clientsOf(account.name, all)
+  const quotas = fullestPrefixes(store).filter(({ prefix }) => reachesInto(account, prefix))
+  const isSlowed = hasLimit(account) && clients.some(({ rates }) => (rates.limited ?? 0) > 0)
+  return { account, clients, rates: sumOfRates(clients), quotas, isSlowed }
 }
 
 /** A proposal is this part of what the account writes, but not less than these, so that it can still take its locks. */
@@ -39,15 +100,14 @@ const KIB_MIN = 10
 
 /** It is never more than the limits that the account has. */
 export function proposedLimits(account: Account, list: ClientList): Limits {
-  const clients = clientsOf(account.name, list)
-  const share = (count: (recent: ClientCounts) => number, least: number) => {
-    const eachSecond = ({ recent, ageMs }: ListedClient) =>
-      (1_000 * count(recent)) / Math.max(1_000, Math.min(list.recentMs, ageMs))
-    const all = clients.reduce((sum, client) => sum + eachSecond(client), 0)
-    return Number(Math.max(least, SHARE * all).toPrecision(1))
-  }
-  const rate = share(({ writes }) => writes, RATE_MIN)
-  const bandwidth = 1_024 * share(({ writtenBytes }) => writtenBytes / 1_024, KIB_MIN)
+  const {
+    writes,
+    writtenBytes,
+    passed = writes,
+    passedBytes = writtenBytes,
+  } = sumOfRates(clientsOf(account.name, ratesOf(list)))
+  const share = (all: number, least: number) => Number(Math.max(least, SHARE * all).toPrecision(1))
+  const [rate, bandwidth] = [share(passed, RATE_MIN), 1_024 * share(passedBytes / 1_024, KIB_MIN)]
   return { rate: Math.min(rate, account.rate ?? rate), bandwidth: Math.min(bandwidth, account.bandwidth ?? bandwidth) }
 }
 

@@ -20,7 +20,7 @@ const ROUND_MS = 150
 const LAG_MS = 4_000
 /** How often the president is asked for the roll. */
 const ROLL_MS = 1_000
-/** The pause before a watch that has failed is begun again. */
+/** The pause before a watch that has failed, or a secret that was refused, is tried again. */
 const RETRY_MS = 1_000
 /** So many decrees are kept until the priests have told that they have them. */
 const DECREES_MAX = 2_048
@@ -187,8 +187,11 @@ export class Follower {
       this.known.set(name, { name, status, silence: null, ledger: lines })
     } catch (error) {
       if (this.isOver) return
-      if (error instanceof ParliamentError && error.code === 'WRONG_SECRET') this.options.onWrongSecret()
-      this.known.set(name, { name, status: before, silence: whyOf(error), askedAt, ledger })
+      const refusesSecret = error instanceof ParliamentError && error.code === 'WRONG_SECRET'
+      this.known.set(name, { name, status: before, silence: whyOf(error), refusesSecret, askedAt, ledger })
+      if (!refusesSecret) return
+      this.options.onWrongSecret()
+      await pause(RETRY_MS)
     }
   }
 

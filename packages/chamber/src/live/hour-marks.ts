@@ -1,8 +1,8 @@
 import { type Ballot, ballotText, compareBallots, parseBallot } from '@paxon/synod'
-import type { View } from '@paxon/wire'
+import type { RollState, View } from '@paxon/wire'
 import { asSentence } from '../scene/explain.js'
 import type { Happening } from './history.js'
-import type { Life } from './hour.js'
+import { type Life, sampleWith } from './hour.js'
 
 // Tells from the views of all priests who presided when, and who was absent.
 
@@ -37,7 +37,7 @@ interface Sight extends Span, Pick<View, 'absent'> {
 }
 
 /** @param shown the time that the marks are cut to */
-export function marksOf(lives: readonly Life[], shown: Span): Marks {
+export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): Marks {
   const sampled = new Map<string, Span[]>()
   for (const { priest, samples } of lives) for (const sample of samples) extend(sampled, priest, sample)
   const sights = bestSights(lives.flatMap(sightsOf), shown)
@@ -59,6 +59,15 @@ export function marksOf(lives: readonly Life[], shown: Span): Marks {
   for (const [name, spans] of missed)
     for (const span of spans.filter(isLong)) extend(absences, name, span, PRESENCE_MS_MIN)
   const isSeen = (at: number) => sights.some(({ from, to }) => from < at && at < to)
+  // The others also stop missing a priest when it loses its seat, so it must have kept that beyond its absence.
+  const hasKeptSeat = (name: string, at: number) => {
+    const seat = roll?.seats.find((one) => one.name === name)
+    const until = roll?.former.find((one) => one.name === name)?.until
+    if (seat !== undefined) return (sampleWith(seat.since - 1, lives)?.from ?? at) <= at
+    return roll === undefined || (until !== undefined && at + PRESENCE_MS_MIN < (sampleWith(until, lives)?.from ?? at))
+  }
+  // A priest that comes late to the founding has not been there before.
+  const ledSince = sights.find(({ ballot }) => ballot !== null)?.from ?? shown.to
   const happening = (at: number, kind: Happening['kind'], subject: string, text: string): Happening[] => [
     { at, kind, subject, text: asSentence(text), isInitial: false },
   ]
@@ -70,7 +79,9 @@ export function marksOf(lives: readonly Life[], shown: Span): Marks {
     ...[...absences].flatMap(([name, spans]) =>
       spans.flatMap(({ from, to }) => [
         ...(isSeen(from - 0.5) ? happening(from, 'absence', `priest ${name}`, `${name} is absent.`) : []),
-        ...(isSeen(to + 0.5) ? happening(to, 'return', `priest ${name}`, `${name} is back.`) : []),
+        ...(isSeen(to + 0.5) && from >= ledSince && hasKeptSeat(name, to)
+          ? happening(to, 'return', `priest ${name}`, `${name} is back.`)
+          : []),
       ]),
     ),
   ].sort((a, b) => b.at - a.at)

@@ -3,9 +3,9 @@ import { systemClock } from '@paxon/messenger'
 import { decodeSamples, SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
 import type { Follower } from './follower.js'
 import type { Happening } from './history.js'
-import { type Life, lifeOf } from './hour.js'
+import { type Life, lifeOf, sampleWith } from './hour.js'
 import { type Marks, marksOf } from './hour-marks.js'
-import { areAllAsked, type LivePriest } from './live-scene.js'
+import { areAllAsked, furthestOf, type LivePriest } from './live-scene.js'
 
 /** Priests have samples from the release on that supports this level, whatever level their parliament has. */
 const SAMPLES_LEVEL = ACCOUNTS_LEVEL
@@ -32,6 +32,8 @@ export class HourReading {
   private readonly follower: Pick<Follower, 'priests' | 'askSamples'>
   private readonly onChange: () => void
   private isUnderWay = false
+  /** From the time of day to the monotonic clock. */
+  private shift = 0
 
   constructor(follower: Pick<Follower, 'priests' | 'askSamples'>, onChange: () => void) {
     this.follower = follower
@@ -50,11 +52,17 @@ export class HourReading {
     const isKept = ({ priest, life, samples }: Life) =>
       (samples.at(-1)?.to ?? 0) > end - SAMPLED_MS && !fresh.some((one) => one.priest === priest && one.life === life)
     const lives = [...(this.told?.lives.filter(isKept) ?? []), ...fresh]
-    const marks = marksOf(lives, { from: end - SAMPLED_MS, to: toldTo })
-    const shift = systemClock.now() - wallNow()
+    const marks = marksOf(lives, { from: end - SAMPLED_MS, to: toldTo }, furthestOf(this.follower.priests)?.roll)
+    this.shift = systemClock.now() - wallNow()
     this.told = { lives, marks, end }
-    this.happenings = marks.happenings.map((one) => ({ ...one, at: one.at + shift }))
+    this.happenings = marks.happenings.map((one) => ({ ...one, at: one.at + this.shift }))
     this.onChange()
+  }
+
+  /** When a decree was carried out, by the clock of the happenings. */
+  readonly timeOf = (decree: number): number | null => {
+    const sample = sampleWith(decree, this.told?.lives ?? [])
+    return sample && sample.to + this.shift
   }
 
   /** A priest that fails to answer has a gap in the charts until it does. */

@@ -25,6 +25,8 @@ export interface Hour {
   readonly usedBytes: Curve
   /** The most frequent cause of refusals in each step; empty if there were none. */
   readonly causes: readonly string[]
+  /** The same over all steps. */
+  readonly cause: string
   readonly priests: ReadonlyMap<string, PriestCurves>
 }
 
@@ -68,14 +70,29 @@ export function hourOf(lives: readonly Life[], end: number, spanMs = SAMPLED_MS)
   )
   const steps = times.map((_, step) => [...parts.values()].map((ofPriest) => ofPriest[step] ?? []))
   const furthest = (all: Part[]) => all.sort((a, b) => a.sample.decree - b.sample.decree).at(-1)?.sample
-  const refused = ({ sample, share }: Part) => sample.refusals * share
   return {
     times,
     writes: writesOf(steps),
     usedBytes: steps.map((step) => furthest(step.filter(isKnown).flat())?.usedBytes ?? null),
-    causes: steps.map((step) => step.flat().sort((a, b) => refused(b) - refused(a))[0]?.sample.cause ?? ''),
+    causes: steps.map((step) => mainCause(step.flat())),
+    cause: mainCause(steps.flat(2)),
     priests: new Map([...parts].map(([name, ofPriest]) => [name, curvesOf(ofPriest)])),
   }
+}
+
+function mainCause(parts: readonly Part[]): string {
+  const counts = new Map<string, number>()
+  for (const { sample, share } of parts)
+    counts.set(sample.cause, (counts.get(sample.cause) ?? 0) + sample.refusals * share)
+  return [...counts].sort(([, a], [, b]) => b - a)[0]?.[0] ?? ''
+}
+
+/** The sample in which the first priest has carried a decree out; null if that was before all samples. */
+export function sampleWith(decree: number, lives: readonly Life[]): Sample | null {
+  const [first] = lives
+    .flatMap(({ samples }) => samples.find((one) => one.decree >= decree) ?? [])
+    .sort((a, b) => a.to - b.to)
+  return first !== undefined && first.decree - first.decrees < decree ? first : null
 }
 
 /** Priests take their samples at different moments, so a sample mostly lies in two steps. */
@@ -116,12 +133,17 @@ function curvesOf(steps: readonly Part[][]): PriestCurves {
  */
 function writesOf(steps: readonly (readonly Part[][])[]): Curve {
   let reached = 0
+  const earlier: number[] = []
   return steps.map((step, at) => {
     // A priest may be far behind already where the axis begins.
     if (at === 0) reached = Math.max(0, ...step.flatMap(([first]) => first?.decrees[0] ?? []))
     const added = ({ sample, decrees: [from, to] }: Part) =>
       (Math.max(0, to - Math.max(from, reached)) * sample.writes) / (sample.decrees || 1)
-    const writes = Math.max(0, ...step.map((parts) => sum(parts, added)))
+    // A sample that begins far behind mixes old writes with new decrees, so it counts only where there is no other.
+    const keepsUp = ({ sample }: Part) => sample.decree - sample.decrees >= (earlier.at(-2) ?? 0)
+    const steady = step.filter((parts) => isKnown(parts) && parts.every(keepsUp))
+    earlier.push(reached)
+    const writes = Math.max(0, ...(steady.length > 0 ? steady : step).map((parts) => sum(parts, added)))
     reached = Math.max(reached, ...step.flat().map(({ decrees }) => decrees[1]))
     return step.some(isKnown) ? (1_000 * writes) / SAMPLE_MS : null
   })

@@ -1,6 +1,6 @@
 import type { PriestStatus } from '@paxon/citizen'
 import { type Ballot, ballotText, legislatorText, parseBallot, parseLegislator, SEATS_MAX } from '@paxon/synod'
-import { CLOSE, majorityIn, type Sighting } from '@paxon/wire'
+import { CLOSE, majorityIn, type Sighting, says } from '@paxon/wire'
 import { compareNames } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
 
@@ -11,6 +11,8 @@ export interface LivePriest {
   readonly status: PriestStatus | null
   /** Why it does not answer; null while it does. */
   readonly silence: string | null
+  /** It runs, and is silent only since it does not accept the page's secret. */
+  readonly refusesSecret?: boolean
   /** When it was asked the question that it has not answered. */
   readonly askedAt?: number | undefined
   /** What god says of its process. */
@@ -94,7 +96,10 @@ export function sightingOf(priest: LivePriest, url = ''): Sighting {
   const absent = absence === 'cut off'
   if (status !== null && silence === null)
     return { ...status, absent, parliament: status.parliament === null ? null : '' }
-  return { name, url, pid: null, absent, isDown: absence !== 'no answer' && absence !== 'out of sight' }
+  const secret = priest.refusesSecret
+    ? ({ refusesSecret: true } as const)
+    : says('secret-unknown', silence ?? '') && ({ doubtsSecret: true } as const)
+  return { name, url, pid: null, absent, ...secret, isDown: absence !== 'no answer' && absence !== 'out of sight' }
 }
 
 /** It is silent, and not only slow or hidden from this browser. */
@@ -105,9 +110,20 @@ export const isDown = (priest: LivePriest): boolean =>
 export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
   priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)
 
-/** Why no decree passes; null while they do, and until the page has heard something of each priest. */
+/** No priest answers, and too few are known to be down for that to prove an outage. */
+export function isBlind(priests: readonly LivePriest[]): boolean {
+  const seated = seatedOf(priests)
+  return priests.every(({ silence }) => silence !== null) && 2 * seated.filter(isDown).length < seated.length
+}
+
+/** The last status of the priest whose law has got furthest. */
+export const furthestOf = (priests: readonly LivePriest[]): PriestStatus | undefined =>
+  priests.flatMap(({ status }) => status ?? []).sort((a, b) => b.applied - a.applied)[0]
+
+/** Why no decree passes; null while they do, and where the page cannot know. */
 export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['pause']> | null {
-  const lacks = areAllAsked(priests) ? majorityIn(priests.map((priest) => sightingOf(priest))).lacks : null
+  const lacks =
+    areAllAsked(priests) && !isBlind(priests) ? majorityIn(priests.map((priest) => sightingOf(priest))).lacks : null
   return lacks && (lacks === 'NO_MAJORITY' ? 'no majority' : 'election')
 }
 

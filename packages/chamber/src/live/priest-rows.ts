@@ -1,20 +1,42 @@
 import type { RollStatus } from '@paxon/citizen'
+import { ballotText } from '@paxon/synod'
+import { asSentence } from '../scene/explain.js'
 import { compareNames } from '../scene/labels.js'
-import { absenceOf, type LivePriest, presides, seatedOf } from './live-scene.js'
+import {
+  absenceOf,
+  areAllAsked,
+  furthestOf,
+  isBlind,
+  type LivePriest,
+  pauseOf,
+  presidentOf,
+  presides,
+  seatedOf,
+} from './live-scene.js'
 
 export interface RollRow {
   readonly name: string
-  readonly place: 'seat' | 'seat, to be removed' | 'waits for a seat' | 'leaving' | 'learner' | 'no seat'
+  readonly place:
+    | 'voter'
+    | 'voter, to be removed'
+    | 'to become a voter'
+    | 'leaving'
+    | 'learner'
+    | 'no vote'
+    | 'not known'
   /** The first decree on which it decided. */
   readonly since: number | null
   readonly state: string
 }
 
-/** What the tables of priests say of one, in the words of `parliament status`. */
+/** What the tables of priests say of one. */
 export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
+  if (priest.refusesSecret) return 'up, refuses this secret'
   if (absence === 'out of sight') return 'up, out of sight'
-  if (absence === null && presides(priest)) return `${priest.status?.state}, presides`
+  if (absence === null && presides(priest)) return 'leader (presides)'
+  if (absence === null && priest.status?.state === 'legislator')
+    return priest.status.president === null ? 'hears no leader' : 'follower'
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
 }
 
@@ -26,16 +48,17 @@ export function rollOf(
   told: RollStatus | null,
   priests: readonly LivePriest[],
 ): { readonly rows: readonly RollRow[]; readonly change: string | null } {
-  const own = priests.flatMap(({ status }) => status ?? []).sort((a, b) => b.applied - a.applied)[0]?.roll
+  const own = furthestOf(priests)?.roll
   const seats: readonly { name: string; since?: number }[] = told?.seats ?? own?.seats ?? seatedOf(priests)
   const seated = seats.map(({ name }) => name)
   const wanted: readonly string[] = told?.wanted ?? own?.wanted ?? seated
   const { leaving = [], learners = [], unready = [], waitsFor = null } = told ?? {}
   const placeOf = (name: string): RollRow['place'] => {
-    if (seated.includes(name)) return wanted.includes(name) ? 'seat' : 'seat, to be removed'
-    if (wanted.includes(name)) return 'waits for a seat'
+    if (furthestOf(priests) === undefined) return 'not known'
+    if (seated.includes(name)) return wanted.includes(name) ? 'voter' : 'voter, to be removed'
+    if (wanted.includes(name)) return 'to become a voter'
     if (leaving.includes(name)) return 'leaving'
-    return learners.includes(name) ? 'learner' : 'no seat'
+    return learners.includes(name) ? 'learner' : 'no vote'
   }
   const names = new Set([...seated, ...wanted, ...leaving, ...learners, ...priests.map(({ name }) => name)])
   const rows = [...names].sort(compareNames).map((name) => {
@@ -47,4 +70,17 @@ export function rollOf(
   const isWaiting = waitsFor !== null || rows.some(({ name }) => seated.includes(name) !== wanted.includes(name))
   const change = `The roll shall become ${wanted.join(', ')}. The change waits: ${waitsFor ?? 'no president answers'}.`
   return { rows, change: isWaiting ? change : null }
+}
+
+/** The sentence below the ring. */
+export function captionOf(priests: readonly LivePriest[]): string {
+  if (isBlind(priests)) return 'This page gets no status from any priest, so it cannot tell how they are.'
+  if (!areAllAsked(priests) && presidentOf(priests) === null) return 'The priests are being asked…'
+  const president = presidentOf(priests)
+  const absent = seatedOf(priests).filter((one) => ![null, 'no answer', 'out of sight'].includes(absenceOf(one)))
+  const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'No priest that answers presides.'
+  const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
+  if (absent.length === 0) return asSentence(who)
+  const names = absent.map(({ name }) => name).join(', ')
+  return `${asSentence(who)} ${asSentence(names)} ${absent.length === 1 ? 'is' : 'are'} absent.`
 }

@@ -4,12 +4,18 @@ import type { Citizen, HistoryChange } from '@paxon/citizen'
 export const WRITES_MAX = 12
 /** So many decrees are searched for them, in turn. A small window is enough under load, when reading costs most. */
 const WINDOWS = [16, 256, 4_096, 65_536]
+/** Behind a hot key, others are searched for only until about so many characters were read. */
+const HOT_CHARS_MAX = 16_384
+/** Of one window, so many of the last writes count. */
+const COUNTED_MAX = 256
 /** What the parliament does by itself. */
 export const HOUSEKEEPING = ['ttl', 'leaseEnd']
 
 /** A decree of a user that has changed keys. It has no value, so that none can get onto the screen. */
 export interface Write extends Pick<HistoryChange, 'decree' | 'time' | 'who' | 'key'> {
-  readonly isDeletion: boolean
+  readonly verb: string
+  /** How many such writes of this key were seen, of which this is the last. Under load the page reads only some. */
+  readonly times: number
   /** How many further keys it has changed. */
   readonly more: number
 }
@@ -34,14 +40,23 @@ export async function readWrites(
   const floor = Math.max(from - 1, before?.to ?? 0)
   let writes: Write[] = []
   let last = to
+  const cost = { chars: 0 }
   for (const window of WINDOWS) {
     const after = Math.max(floor, to - window)
-    if (after >= last || writes.length >= WRITES_MAX) break
-    const found = await Promise.all(prefixes.map((prefix) => writesIn(citizen, prefix, after, last)))
-    writes = [...merged(found.flat()), ...writes]
+    const count = cost.chars > HOT_CHARS_MAX ? writes.reduce((sum, { times }) => sum + times, 0) : writes.length
+    if (after >= last || count >= WRITES_MAX) break
+    const found = await Promise.all(prefixes.map((prefix) => writesIn(citizen, prefix, after, last, cost)))
+    writes = [...merged(found.flat()), ...writes].reduce(withWrite, [])
     last = after
   }
-  return { writes: [...(before?.writes ?? []), ...writes].slice(-WRITES_MAX), to: Math.max(to, floor) }
+  return { writes: [...(before?.writes ?? []), ...writes].reduce(withWrite, []), to: Math.max(to, floor) }
+}
+
+/** Adds a later write, which takes the place of an equal one. */
+function withWrite(writes: Write[], write: Write): Write[] {
+  const same = writes.find((one) => one.who === write.who && writeText(one) === writeText(write))
+  const others = writes.filter((one) => one !== same)
+  return [...others, { ...write, times: write.times + (same?.times ?? 0) }].slice(-WRITES_MAX)
 }
 
 /** A transaction may have written under several prefixes. */
@@ -54,18 +69,27 @@ function merged(writes: readonly Write[]): Write[] {
   return [...byDecree.values()]
 }
 
-async function writesIn(citizen: Citizen, prefix: string, after: number, to: number): Promise<Write[]> {
+async function writesIn(
+  citizen: Citizen,
+  prefix: string,
+  after: number,
+  to: number,
+  cost: { chars: number },
+): Promise<Write[]> {
   const writes: Write[] = []
   for await (const { decree, time, who, key, value, operation } of citizen.history({ prefix }, { after })) {
     if (decree > to) break
     if (HOUSEKEEPING.includes(operation)) continue
+    cost.chars += 100 + (value?.length ?? 0)
     const last = writes.at(-1)
     if (last?.decree === decree) writes[writes.length - 1] = { ...last, more: last.more + 1 }
-    else writes.push({ decree, time, who, key, isDeletion: value === null, more: 0 })
-    if (writes.length > WRITES_MAX) writes.shift()
+    else writes.push({ decree, time, who, key, verb: verbOf({ value, operation }), times: 1, more: 0 })
   }
-  return writes
+  return writes.slice(-COUNTED_MAX)
 }
 
-export const writeText = ({ key, isDeletion, more }: Write): string =>
-  `${isDeletion ? 'delete' : 'put'} ${key}${more === 0 ? '' : ` and ${more} more`}`
+export const verbOf = ({ value, operation }: Pick<HistoryChange, 'value' | 'operation'>): string =>
+  value === null ? 'delete' : operation === 'increment' ? operation : 'put'
+
+export const writeText = ({ key, verb, more }: Write): string =>
+  `${verb} ${key}${more === 0 ? '' : ` and ${more} more`}`

@@ -1,5 +1,6 @@
 import { addressesFrom } from '@paxon/citizen'
 import { type Network, WebSocketNetwork } from '@paxon/messenger'
+import { CLOSE } from '@paxon/wire'
 
 /**
  * Reaches the priests through `parliament console`, which has the secret. The console sends an empty frame once it has
@@ -16,7 +17,8 @@ export function relayedNetwork(
     listen: (options, done) => inner.listen(options, done),
     dial(options, done) {
       const name = priests.find(({ url }) => addressesFrom(url).includes(options.url))?.name ?? ''
-      const fail = (why: string) => done(null, { kind: 'unreachable', message: `${options.url}: ${why}` })
+      const fail = (why: string, code?: number) =>
+        done(null, { kind: code === CLOSE.UNPROVED ? 'unproved' : 'unreachable', message: `${options.url}: ${why}` })
       let giveUp = inner.dial(
         { ...options, url: `${relay}/${encodeURIComponent(name)}`, nonce: token },
         (connection) => {
@@ -30,9 +32,9 @@ export function relayedNetwork(
             settle()
             connection.terminate()
           }
-          connection.onClose = ({ reason }) => {
+          connection.onClose = ({ code, reason }) => {
             settle()
-            fail(reason)
+            fail(reason, code)
           }
           connection.onFrame = () => {
             settle()

@@ -1,4 +1,4 @@
-import type { PriestStatus } from '@paxon/citizen'
+import type { Citizen, PriestStatus } from '@paxon/citizen'
 import type { LivePriest } from './live-scene.js'
 
 type Rights = NonNullable<PriestStatus['rights']>
@@ -16,6 +16,16 @@ export function teamOf(priests: readonly LivePriest[]): Team | null {
   const { entry, rights = null } = told.find((status) => status.rights !== undefined) ?? told[0] ?? {}
   return entry === undefined ? null : { name: entry, rights }
 }
+
+/** Who looks at the page. */
+export interface Viewer {
+  readonly citizen: Citizen
+  readonly team: Team | null
+}
+
+/** It is true also where the rights are not known. */
+export const mayWrite = ({ team }: Pick<Viewer, 'team'>, key: string): boolean =>
+  team?.rights?.write.some((prefix) => key.startsWith(prefix)) ?? true
 
 export const readsAll = ({ read }: Rights): boolean => read.includes('')
 

@@ -32,7 +32,7 @@ export function timeText(ms: number): string {
 
 /** In UTC, as logs and commands have it. */
 export const dateText = (iso: string | null): string =>
-  iso === null ? 'no date' : `${iso.slice(0, 19).replace('T', ' ')} UTC`
+  iso === null ? 'no date' : `${iso.slice(0, 19).replace('T', ' ')}\u00a0UTC`
 
 /** Only an entry of the rights has a name. */
 export const authorText = (who: string | null): string => (who === null ? 'the main secret' : oneLine(who))

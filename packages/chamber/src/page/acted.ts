@@ -146,7 +146,7 @@ export class ActedPage {
       html(
         'span',
         { class: 'group', role: 'group', 'aria-label': 'On your own' },
-        entry('A story by lot', play?.kind === 'story', STORY),
+        entry('A random run', play?.kind === 'story', STORY),
         entry('By hand', play?.kind === 'stage', STAGE),
         html('label', { class: 'file', 'aria-current': source.kind === 'book' ? 'page' : null }, 'Messagebook…', file),
       ),

@@ -82,6 +82,10 @@ function assimilate(old: Element, wanted: Element): void {
   patch(old, ...wanted.childNodes)
 }
 
+/** Lets a key break after its slashes, and not within a word. */
+export const breakable = (text: string): Child[] =>
+  text.split(/(?<=\/)/).flatMap((part, at) => (at === 0 ? [part] : [html('wbr'), part]))
+
 /** A remark in small letters. */
 export const remark = (...children: readonly Child[]): HTMLElement => html('p', { class: 'why' }, ...children)
 

@@ -100,7 +100,7 @@ inBrowser('the page', isFile, (newPage) => {
     await page.getByRole('link', { name: 'By hand' }).click()
     await page.getByText('Choose a priest').waitFor()
     await page.goBack()
-    await page.locator('[aria-current=page]', { hasText: 'A story by lot' }).waitFor()
+    await page.locator('[aria-current=page]', { hasText: 'A random run' }).waitFor()
     expect(await place()).toMatch(/^3 \//)
   })
 

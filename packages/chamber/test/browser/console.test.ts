@@ -52,6 +52,7 @@ inBrowser(
       const citizen = client()
       await citizen.put('cfg/large', 'v'.repeat(20_000))
       const { decree } = await citizen.put('cfg/db/password', 'open sesame')
+      await page.addInitScript("Object.defineProperty(navigator, 'language', { value: 'en-US@posix' })")
       let received = ''
       page.on('websocket', (socket) =>
         socket.on('framereceived', ({ payload }) => {
@@ -59,8 +60,8 @@ inBrowser(
         }),
       )
       await page.goto(link)
-      await shows('#decrees li', /put cfg\/db\/password\d{4}-.* UTC, by /)
-      await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}seatlegislator`)
+      await shows('#decrees li', /put cfg\/db\/password\d{4}-.*UTC, by /)
+      await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}voter`)
       await shows('#hour [data-name=writes]', /\d\/s/)
       expect(await page.locator('#stage, a[target]').filter({ visible: true }).count()).toBe(0)
       await expectUsable()
@@ -79,7 +80,7 @@ inBrowser(
         await show(view)
         await shows('#verdict.healthy', cluster.ready.parliament.slice(0, 8))
       }
-      await shows('#machines [data-name=beta]', /wss:.*seat.*\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
+      await shows('#machines [data-name=beta]', /wss:.*voter.*\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
       await expectUsable()
       expect((await citizen.get('cfg/large')).decree).toBe(decree)
       expect(received).toContain('welcome')
@@ -175,7 +176,7 @@ inBrowser(
       await press('Close')
       flooder.close()
       await page.getByLabel('Order').selectOption('written')
-      await shows('#clients .clients tbody tr:first-child', /filler\.js.*2 MiBin at least/)
+      await shows('#clients .clients tbody tr:first-child', /filler\.js.*2 MiB/)
       await expectUsable()
       await show('nightly')
       await shows('#locks ul', `holder.js (pid ${process.pid} on `)
@@ -238,6 +239,12 @@ inBrowser(
       // Secrets and salts are the only long runs of such digits, but for the id of the parliament.
       expect((await page.content()).replace(cluster.ready.parliament, '')).not.toMatch(/[0-9a-f]{32}/)
       await expectUsable()
+      await shows('#problems', 'billing is being slowed')
+      await page.reload()
+      await press('Put back… billing')
+      await press('Put the limits back')
+      await shows('.accounts [data-name=billing]', '5,000 writes a second')
+      expect(await limits()).toEqual([[5_000, null]])
       await press('Lift… billing')
       await press('Lift the limits')
       await shows('.accounts [data-name=billing]', 'no limit')
@@ -250,10 +257,10 @@ inBrowser(
       await shows('#clients .clients tbody th', 'parliament found')
     })
 
-    test("opens no tab on an error with a team's URL, and is refused nothing", async () => {
+    test("opens no tab on an error with a team's URL, is refused nothing, and says when that URL has ended", async () => {
       const admin = client()
       const { url } = await admin.accounts.add('shop', { write: ['teams/shop/'], read: ['cfg/', 'cfg/db/'], rate: 50 })
-      await admin.putAll(['teams/shop/plan', 'teams/other/plan'].map((key) => [key, 'gold'] as const))
+      await admin.putAll(['cfg/plan', 'teams/shop/plan', 'teams/other/plan'].map((key) => [key, 'gold'] as const))
       const own = cluster.spawn('console', '--url', url)
       const main = link
       link = String((await own.says(() => true)).console)
@@ -265,18 +272,27 @@ inBrowser(
           expect(await page.locator('main .bad').filter({ visible: true }).allTextContents()).toEqual([])
         }
         await opens('Overview', '#decrees li', /^put teams\/shop\/plan\d/)
+        await shows('#teams .bar', '0 of 50')
         await opens('Priests', '#machines', 'alpha')
         await opens('Clients', '.accounts tbody', /^shop.*teams\/shop\/.*cfg\/.*50 writes a second$/)
         await opens('Locks', '#locks tbody', /^cfg\/readteams\/shop\/read and write$/)
         await opens('teams/shop/', '#locks', 'Nobody holds a lock')
         await opens('Paxos at work', '#caption', 'presides')
         await opens('Keys', '#keys tbody', /^cfg\/readteams\/shop\/read and write$/)
-        expect(await page.getByRole('button', { name: 'Deleted keys' }).isDisabled()).toBe(true)
+        expect(await page.getByRole('button', { name: 'Deleted keys' }).count()).toBe(0)
         await expectUsable()
         await opens('teams/shop/', '#keys tbody', 'gold')
+        await page.getByRole('searchbox').first().fill('cfg/p')
+        await opens('cfg/plan', 'dialog', 'may only read')
+        expect(await page.locator('dialog button').allTextContents()).toEqual(['History', 'Close'])
+        await press('History')
+        await shows('.past ins', 'gold')
+        expect(await page.locator('button:visible', { hasText: /Undo|Put back|New key/ }).count()).toBe(0)
         const { clients } = (await cluster.json('clients')) as unknown as ClientList
         const refusals = clients.filter(({ entry }) => entry === 'shop').map(({ total }) => total.refusals)
         expect(new Set(refusals)).toEqual(new Set([0]))
+        await admin.accounts.remove('shop')
+        await shows('#verdict.unknown', 'Access refused')
       } finally {
         await page.close()
         link = main
@@ -366,6 +382,8 @@ inBrowser(
       await shows('.unavailable #problems', 'A full store')
       await shows('#decrees li', 'large/b')
       await expectUsable()
+      page = await inNewTab(page.getByRole('link', { name: 'A full store' }))
+      await shows('h2:target', 'A full store')
       await citizen.limitMemory(2 ** 27)
     })
 
@@ -375,7 +393,7 @@ inBrowser(
       for (let round = 0; round < 4; round++)
         await Promise.all(Array.from({ length: 500 }, () => citizen.increment('counter')))
       await page.goto(link)
-      await show('put counter')
+      await show('increment counter')
       await shows('.past', 'of 2,000')
       await press('Oldest')
       await shows('.past li:last-child ins', /^\+ 1$/)

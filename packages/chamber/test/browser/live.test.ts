@@ -90,8 +90,8 @@ inBrowser('the live page', isHere, (newPage) => {
       const all = await Promise.all(
         island.priests.map(async ({ name }) => {
           const status = await island.status(name)
-          const state = `${status?.state}${status?.president === name ? ', presides' : ''}`
-          const expected = status && [state, `${status.passed}`, `${status.lag}`]
+          const state = status?.president === name ? 'leader (presides)' : 'follower'
+          const expected = status && [state, `${status.applied}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
       )
@@ -108,7 +108,7 @@ inBrowser('the live page', isHere, (newPage) => {
     await page.locator('#decrees li', { hasText: HOSTILE }).waitFor()
     await page.locator('.drawing .decree', { hasText: '<img' }).first().waitFor()
     expect(await page.locator('img, [onerror]').count()).toBe(0)
-    expect(await page.title()).toMatch(/The Chamber(: live)?$/)
+    expect(await page.title()).toMatch(/Paxon$/)
   })
 
   test('shows the last decrees when it opens, and keys and locks, all by keyboard', async () => {
@@ -122,7 +122,7 @@ inBrowser('the live page', isHere, (newPage) => {
       waiter.catch(() => {})
       await citizen.limitPrefix('users/', 2 ** 20)
       await page.goto(address)
-      await page.locator('#store tr[data-name="users/"]', { hasText: /KiB \(0%\).*1 MiB/ }).waitFor()
+      await page.locator('#store .bar', { hasText: /users\/0%.*1 MiB/ }).waitFor()
       await page.locator('#decrees li', { hasText: `${version}put node one` }).waitFor()
       await page.locator('#store', { hasText: /KiB, limit 128 MiB/ }).waitFor()
       await show('Overview')
@@ -278,7 +278,7 @@ inBrowser('the live page', isHere, (newPage) => {
     ['Kill its process', 'killed'],
   ])('can do to a priest: %s, and bring it back', async (what, state) => {
     await page.goto(address)
-    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     await choose('beta', what)
     await page.locator('#priests [data-name=beta]', { hasText: state }).waitFor()
     await page.locator('#caption', { hasText: 'beta is absent' }).waitFor()
@@ -287,18 +287,18 @@ inBrowser('the live page', isHere, (newPage) => {
     expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)
     expect(await island.status('beta')).toBeNull()
     await choose('beta', 'Bring it back')
-    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     await island.president()
   })
 
   test('only reads without the token, and with a wrong one', async () => {
     await page.goto(new URL('/', address).href)
-    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     await page.locator('[data-priest=beta]').click()
     await page.locator('#menu', { hasText: 'beta' }).waitFor()
     expect(await page.locator('#menu button').count()).toBe(0)
     await page.goto(`${new URL('/', address).href}?again#token=${'0'.repeat(32)}`)
-    await page.locator('#priests [data-name=beta]', { hasText: /legislator/ }).waitFor()
+    await page.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     await choose('beta', 'Kill its process')
     await page.locator('#menu', { hasText: 'token' }).waitFor()
     expect(await island.status('beta')).toMatchObject({ present: true })
@@ -414,10 +414,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#caption', { hasText: 'presides in ballot' }).waitFor()
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
-      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual([
-        'legislator, presides',
-        0,
-      ])
+      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['leader (presides)', 0])
       await show('Clients')
       await page.getByRole('button', { name: 'Show consoles' }).click()
       await page.locator('#clients', { hasText: 'entry billing' }).waitFor()

@@ -44,7 +44,7 @@ inWholeBrowser('the page of serve', isOwn, (newPage) => {
     for (const link of await page.locator('#reach a').allTextContents())
       await openAndAccept(await page.context().newPage(), link)
     await page.bringToFront()
-    for (const name of ['beta', 'gamma']) await shows(page, name, /legislator/)
+    for (const name of ['beta', 'gamma']) await shows(page, name, /presides|follower/)
     await page.locator('#reach').waitFor({ state: 'hidden' })
   })
 

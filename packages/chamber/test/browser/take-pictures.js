@@ -14,10 +14,14 @@ const SERVICES = [
   ['search/indexer.js', 'jobs-2', 100, "page({ prefix: 'orders/' })"],
   ['billing/worker.js', 'jobs-1', 1_900, "put('invoices/' + (70 + count), 'sent')"],
 ]
-const FLOOD = ['export/run.js', 'jobs-2', 8, "put('exports/' + count, 'x'.repeat(900))"]
+const FLOOD = ['export/run.js', 'jobs-2', 2, "put('exports/' + count, 'x'.repeat(900))"]
 
 const browser = await launchBrowser()
 try {
+  const tour = await browser.newPage({ viewport: { width: 1_280, height: 760 }, reducedMotion: 'reduce' })
+  await tour.goto(new URL('../../dist/site/index.html#tour=rivals&step=25', import.meta.url).href)
+  await tour.screenshot({ path: join(DOCS, 'chamber.png'), animations: 'disabled' })
+  await tour.close()
   await withParliament({ count: 3 }, async (cluster, page) => {
     const { console: link } = await cluster.spawn('console', ...cluster.target).says(() => true)
     const deploy = cluster.citizen(undefined, { name: false })
@@ -30,7 +34,7 @@ try {
     await cluster.stopPriest(president, 'SIGKILL')
     await cluster.president(president)
     await sleep(PHASE_MS)
-    await page.setViewportSize({ width: 1_280, height: 1_426 })
+    await page.setViewportSize({ width: 1_366, height: 1_120 })
     await page.goto(link)
     await page.locator('.charts canvas').first().waitFor()
     await page.locator('#busiest tbody tr').first().waitFor()

@@ -62,7 +62,8 @@ type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
 /** What the console's page needs. It has no secret, since its server proves that, and it asks the priests itself. */
 export const accountLimitsOf = (parts: Parts) => ({
-  read: (): Promise<Account[]> => parts.end.admit(() => new AccountCall(parts, undefined).all()),
+  read: (): Promise<(Account & Pick<Stored, 'changedAt'>)[]> =>
+    parts.end.admit(() => new AccountCall(parts, undefined).all()),
   /** @throws ParliamentError BAD_REQUEST if the limits are not those of `shown` any more */
   replace: (shown: Account, limits: Limits): Promise<{ readonly decree: number }> =>
     parts.end.admit(() => new AccountCall(parts, undefined).replaceLimits(shown, limits)),
@@ -181,7 +182,7 @@ class AccountCall {
 
   async all() {
     const { table } = await this.#read()
-    return table.all.map((account) => shown(account.name, termsOf(account)))
+    return table.all.map((account) => ({ ...shown(account.name, termsOf(account)), changedAt: account.changedAt }))
   }
 
   async replaceLimits(seen: Account, { rate, bandwidth }: Limits) {

@@ -27,7 +27,8 @@ export function relay(page: WebSocket, url: string, { priests, network, dialMs }
   const limit = (unread: number) => unread > UNREAD_BYTES_MAX && end(CLOSE.OVERLOADED, 'too much is unread')
   const dial = { url, door: 'citizen', timeoutMs: dialMs, maxFrameBytes: PEER_FRAME_BYTES_MAX } as const
   const giveUp = network.dial(dial, (connection, failure) => {
-    if (connection === null) return end(CLOSE.GOING, failure?.message.replace(`${url}/citizen: `, '') ?? '')
+    const code = failure?.kind === 'unproved' ? CLOSE.UNPROVED : CLOSE.GOING
+    if (connection === null) return end(code, failure?.message.replace(`${url}/citizen: `, '') ?? '')
     priest = connection
     let isOwn = false
     connection.onFrame = (frame) => {

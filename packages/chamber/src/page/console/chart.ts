@@ -166,7 +166,7 @@ function dashes(plot: Plot, at: number, colour: string): void {
   ctx.restore()
 }
 
-/** An absence is striped, since a priest's own colour may be close to red. */
+/** An absence is striped, so that it does not differ by its colour alone. */
 function stripes({ ctx }: Plot, colour: string, ground: string): CanvasPattern | string {
   const size = Math.round(6 * Plot.pxRatio)
   const tile = Object.assign(document.createElement('canvas'), { width: size, height: size })

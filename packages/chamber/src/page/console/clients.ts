@@ -1,53 +1,37 @@
-import { systemClock } from '@paxon/messenger'
 import {
   type ClientIdentity,
   type ClientList,
   clientLabel,
   isBystander,
   type ListedClient,
+  runbookAt,
   type UntoldClients,
 } from '@paxon/wire'
+import { flooderOf, idOf, type RatedClient } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
 import { ROWS } from '../../live/keys.js'
-import { areAllAsked } from '../../live/live-scene.js'
-import { RefreshedAnswer } from '../../live/refreshed-answer.js'
-import { bytesText, countOf, countText, oneLine, timeText } from '../../live/value-texts.js'
-import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
+import type { RatedList, UseReading } from '../../live/use-reading.js'
+import { bytesText, countOf, countText, oneLine } from '../../live/value-texts.js'
+import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { AccountsPanel } from './accounts.js'
 import { pageTurns } from './list-view.js'
-import { link, notePlace, type Place } from './place.js'
+import { link, notePlace, type Place, runbookLink } from './place.js'
 import { askToSlowClient } from './slow-down.js'
+import { RATES, rateCells, warning } from './teams.js'
 
 // The tab of all clients, and the busiest ones on the first page.
 
-/** Priests are asked for their clients at most so often. */
-export const CLIENTS_MS = 2_000
-/** A long list costs each priest more, so it is read less often. */
-const MS_PER_CLIENT = 3
-const BUSIEST = 5
-/** So many are asked for, since consoles and commands may be among them. */
-const CANDIDATES = 50
+const BUSIEST = 3
 const NO_PROGRAM = 'No program is connected.'
+const COUNTED =
+  'Rates are averages of the last 10 s, and at first of up to a minute. Writes count only if they were not refused.'
 
-/** Keeps the list up to date while it is drawn. */
-class ClientsReading extends RefreshedAnswer<ClientList> {
-  private readonly follower: Follower
-
-  constructor(follower: Follower, onChange: () => void, most?: number) {
-    super(() => follower.askClients({ most }), onChange)
-    this.follower = follower
-  }
-
-  /** @param contents is left out where no priest has told anything */
-  shown(contents: (list: ClientList) => Child[]): Child[] {
-    const { answer, failure, follower } = this
-    const pauseMs = CLIENTS_MS + MS_PER_CLIENT * (answer?.clients.length ?? 0)
-    if (areAllAsked(follower.priests)) void this.refresh(`${Math.floor(systemClock.now() / pauseMs)}`)
-    if (failure !== null) return [html('p', { class: 'bad' }, `Not read: ${failure}`)]
-    if (answer === null) return [remark('The priests are being asked…')]
-    const isUntold = answer.clients.length === 0 && answer.untold.length > 0
-    return [...untoldNotes(answer), ...(isUntold ? [] : contents(answer))]
-  }
+/** @param contents is left out where no priest has told anything */
+function shown({ clients: { answer, failure } }: UseReading, contents: (list: RatedList) => Child[]): Child[] {
+  if (failure !== null) return [html('p', { class: 'bad' }, `Not read: ${failure}`)]
+  if (answer === null) return [remark('The priests are being asked…')]
+  const isUntold = answer.clients.length === 0 && answer.untold.length > 0
+  return [...untoldNotes(answer), ...(isUntold ? [] : contents(answer))]
 }
 
 const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], (priests: string) => string>> = {
@@ -72,8 +56,6 @@ export const clientLink = (client: ClientIdentity, label = clientLabel(client)):
 const processOf = ({ pid, host }: ClientIdentity): string =>
   [pid !== null && `pid ${pid}`, host !== null && `on ${host}`].filter(Boolean).join(' ')
 
-const idOf = ({ address, pid, name }: ClientIdentity): string => `${address} ${pid} ${name}`
-
 /** Each text has an element of its own, so that one written from the right cannot move the others. */
 const small = (...texts: readonly (string | false)[]): HTMLElement =>
   remark(
@@ -82,21 +64,16 @@ const small = (...texts: readonly (string | false)[]): HTMLElement =>
       .flatMap((text, at) => [at === 0 ? '' : ', ', html('bdi', {}, oneLine(text))]),
   )
 
-const COUNTS = ['reads', 'writes', 'refused', 'bytes']
-
-const countsOf = ({ recent }: ListedClient): Child[] => [
-  countText(recent.reads),
-  countText(recent.writes),
-  html('span', { class: recent.refusals > 0 ? 'bad' : null }, countText(recent.refusals)),
-  html(
-    'span',
-    { title: `${bytesText(recent.writtenBytes)} written, ${bytesText(recent.sentBytes)} read` },
-    bytesText(recent.writtenBytes + recent.sentBytes),
-  ),
-]
+/** @param flooder its row stands out */
+function rowOf(client: RatedClient, flooder: ReturnType<typeof flooderOf>, who: Child[], cells: Child[]) {
+  const floods = flooder?.client === client
+  const marks = [floods && flooder.text, (client.olderSecret || client.otherMainSecret) && 'has an old secret']
+  const head = html('div', {}, ...who, ...marks.map((mark) => (mark ? remark(warning(mark)) : '')))
+  return { id: idOf(client), cells: [head, ...cells], attributes: { class: floods ? 'floods' : null } }
+}
 
 const lastKeyOf = ({ lastKey }: ListedClient): Child =>
-  lastKey ? html('code', {}, oneLine(lastKey)) : lastKey === '' ? 'all keys' : ''
+  lastKey ? html('code', {}, ...breakable(oneLine(lastKey))) : lastKey === '' ? 'all keys' : ''
 
 const hasLeft = ({ connections }: ListedClient) => connections === 0 && 'has left'
 
@@ -110,51 +87,32 @@ function teamCell(follower: Follower, client: ListedClient): Child {
       ? html('span', {}, follower.hasSecret ? 'main secret' : 'no secret')
       : link({ view: 'clients', team: entry }, `${isAccount ? 'account' : 'entry'} ${entry}`)
   const slow = button('Slow…', () => askToSlowClient(follower, client), { 'aria-label': `Slow… ${nameOf(client)}` })
-  return html('div', { class: 'team' }, team, slow)
+  return html('div', { class: 'team' }, team, follower.team === null ? slow : '')
 }
 
-export class BusiestPanel {
-  private readonly follower: Follower
-  private readonly reading: ClientsReading
-
-  constructor(follower: Follower, onChange: () => void) {
-    this.follower = follower
-    this.reading = new ClientsReading(follower, onChange, CANDIDATES)
+export function showBusiest(follower: Follower, use: UseReading): void {
+  const contents = ({ clients }: RatedList) => {
+    const programs = clients.filter((client) => !isBystander(client))
+    if (programs.length === 0) return [remark(NO_PROGRAM)]
+    const flooder = flooderOf(programs)
+    const rows = programs.slice(0, BUSIEST).map((client) => {
+      const where = small(processOf(client) || client.address, client.via === 'http' && 'HTTP', hasLeft(client))
+      const cells = [teamCell(follower, client), ...rateCells(client.rates).slice(0, -1)]
+      return rowOf(client, flooder, [clientLink(client, client.name ?? 'no name'), where], cells)
+    })
+    return [table(['client', 'team', ...RATES.slice(0, -1)], rows), runbookLink(flooder && runbookAt('too-much-load'))]
   }
-
-  draw(): void {
-    const contents = ({ clients, recentMs }: ClientList) => {
-      const busiest = clients.filter((client) => !isBystander(client)).slice(0, BUSIEST)
-      if (busiest.length === 0) return [remark(NO_PROGRAM)]
-      const rows = busiest.map((client) => {
-        const who = html(
-          'div',
-          {},
-          clientLink(client, client.name ?? 'no name'),
-          small(processOf(client) || client.address, client.via === 'http' && 'HTTP', hasLeft(client)),
-        )
-        return {
-          id: idOf(client),
-          cells: [who, teamCell(this.follower, client), ...countsOf(client), lastKeyOf(client)],
-        }
-      })
-      return [
-        table(['client', 'team', ...COUNTS, 'last key'], rows),
-        remark(`The counts are of the last ${timeText(recentMs)} at most.`),
-      ]
-    }
-    patch(
-      byId('busiest'),
-      html('div', { class: 'head' }, html('h2', {}, 'The busiest clients'), link({ view: 'clients' }, 'All clients')),
-      html('div', { class: 'list clients' }, ...this.reading.shown(contents)),
-    )
-  }
+  patch(
+    byId('busiest'),
+    html('div', { class: 'head' }, html('h2', {}, 'The busiest clients'), link({ view: 'clients' }, 'All clients')),
+    html('div', { class: 'list clients' }, ...shown(use, contents)),
+  )
 }
 
 export class ClientsView {
   private readonly follower: Follower
   private readonly accounts: AccountsPanel
-  private readonly reading: ClientsReading
+  private readonly use: UseReading
   private readonly input = html('input', {
     type: 'search',
     placeholder: 'name, team, host, address or key',
@@ -173,10 +131,10 @@ export class ClientsView {
   private team: string | undefined
   private showsAll = false
 
-  constructor(follower: Follower, onChange: () => void) {
+  constructor(follower: Follower, use: UseReading, onChange: () => void) {
     this.follower = follower
-    this.accounts = new AccountsPanel(follower, onChange)
-    this.reading = new ClientsReading(follower, onChange)
+    this.accounts = new AccountsPanel(follower, use, onChange)
+    this.use = use
     this.onChange = onChange
     this.order.onchange = () => this.turnTo(0)
     this.input.oninput = () => {
@@ -193,17 +151,17 @@ export class ClientsView {
 
   open({ prefix = '', team }: Place): void {
     this.team = team
-    this.accounts.open()
+    this.use.openings += 1
     this.input.value = prefix
     this.turnTo(0)
   }
 
   draw(): void {
-    patch(this.list, ...this.reading.shown((list) => this.contents(list)))
-    this.accounts.draw(this.reading.answer, this.team)
+    patch(this.list, ...shown(this.use, (list) => this.contents(list)))
+    this.accounts.draw(this.team)
   }
 
-  private contents({ clients, recentMs, leftOut }: ClientList): Child[] {
+  private contents({ clients, leftOut }: RatedList): Child[] {
     const wanted = this.prefix.trim().toLowerCase()
     const textOf = (one: ListedClient) => [one.name, processOf(one), one.address, one.entry, one.lastKey].join('\n')
     const ofTeam = clients.filter(({ entry }) => this.team === undefined || entry === this.team)
@@ -215,10 +173,9 @@ export class ClientsView {
     if (counts === 'total') found.sort((a, b) => b.total.writtenBytes - a.total.writtenBytes)
     const last = Math.max(0, Math.ceil(found.length / ROWS) - 1)
     const page = Math.min(this.page, last)
-    const rows = found
-      .slice(page * ROWS, (page + 1) * ROWS)
-      .map((one) => ({ id: idOf(one), cells: cellsOf(this.follower, one) }))
-    const heads = ['client', 'team', ...COUNTS, 'connects', 'written in all', 'last key', 'keeps']
+    const flooder = flooderOf(clients.filter((one) => !isBystander(one)))
+    const rows = found.slice(page * ROWS, (page + 1) * ROWS).map((one) => wideRow(this.follower, one, flooder))
+    const heads = ['client', 'team', ...RATES, 'connects/s', 'sent in all', 'last key', 'holds']
     const more = leftOut === 0 ? '' : ` At least ${countText(leftOut)} more, which are less busy, are left out.`
     const toggle = button(`${this.showsAll ? 'Hide' : 'Show'} consoles and ended commands (${bystanders.size})`, () => {
       this.showsAll = !this.showsAll
@@ -230,7 +187,7 @@ export class ClientsView {
         : table(heads, rows),
       ...(bystanders.size === 0 ? [] : [html('p', { 'data-name': 'bystanders' }, toggle)]),
       remark(
-        `${countOf(clients.length, 'client')} in all.${more} The counts are of the last ${timeText(recentMs)} at most. A client chooses its name, host and process id itself, and only its address and team are proven.`,
+        `${countOf(clients.length, 'client')} in all.${more} ${COUNTED} A client chooses its name, host and process id itself, and only its address and team are proven.`,
       ),
       ...pageTurns(page, page < last, (to) => this.turnTo(to)),
     ]
@@ -242,8 +199,8 @@ export class ClientsView {
   }
 }
 
-function cellsOf(follower: Follower, client: ListedClient): Child[] {
-  const { release, via, address, priests, ageMs, total, watches, leaseCount, lockCount, locks } = client
+function wideRow(follower: Follower, client: RatedClient, flooder: ReturnType<typeof flooderOf>) {
+  const { release, via, address, priests, rates, total, watches, leaseCount, lockCount, locks } = client
   const kept = [
     watches > 0 && countOf(watches, 'watch', 'watches'),
     leaseCount > 0 && countOf(leaseCount, 'lease'),
@@ -251,19 +208,17 @@ function cellsOf(follower: Follower, client: ListedClient): Child[] {
   ]
   const keeps = kept.filter(Boolean).join(', ')
   const lockLinks = locks.map((lock) => remark(link({ view: 'locks', prefix: lock.replace(/…$/, '') }, oneLine(lock))))
-  return [
-    html(
-      'div',
-      {},
-      nameOf(client),
-      small(processOf(client), via === 'http' && 'HTTP', release !== null && `release ${release}`, hasLeft(client)),
-      small(address, `at ${priests.join(', ')}`),
-    ),
+  const who = [
+    ...breakable(nameOf(client)),
+    small(processOf(client), via === 'http' && 'HTTP', release !== null && `release ${release}`, hasLeft(client)),
+    small(address, `at ${priests.join(', ')}`),
+  ]
+  return rowOf(client, flooder, who, [
     teamCell(follower, client),
-    ...countsOf(client),
-    countText(client.recent.connects),
-    html('div', {}, bytesText(total.writtenBytes), remark(`in at least ${timeText(ageMs)}`)),
+    ...rateCells(rates),
+    countText(rates.connects),
+    html('span', { title: 'The bytes of all its writes, also of the refused ones' }, bytesText(total.writtenBytes)),
     lastKeyOf(client),
     keeps === '' ? '' : html('div', {}, keeps, ...lockLinks),
-  ]
+  ])
 }

@@ -1,9 +1,9 @@
 import { oneLine } from '../../live/value-texts.js'
-import { button, byId, type Child, html } from '../elements.js'
+import { breakable, button, byId, type Child, html } from '../elements.js'
 
 /** Opens a dialog above the page. Escape closes it, and the focus goes back to where it was. */
 export function openDialog(title: string, ...children: readonly Child[]): HTMLDialogElement {
-  const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, oneLine(title)), ...children)
+  const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, ...breakable(oneLine(title))), ...children)
   dialog.addEventListener('close', () => {
     dialog.remove()
     // The button that has opened it may be gone with its key or lock.

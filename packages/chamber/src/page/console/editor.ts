@@ -1,6 +1,7 @@
-import type { Citizen, Got } from '@paxon/citizen'
+import type { Got } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
 import { type Basis, changeKey, lineEndOf } from '../../live/keys.js'
+import { mayWrite, type Viewer } from '../../live/team.js'
 import { timeText } from '../../live/value-texts.js'
 import { button, html } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
@@ -17,7 +18,7 @@ const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, witho
 /** A dialog that creates a key, or shows its whole value and changes it. */
 class Editor {
   readonly dialog: HTMLDialogElement
-  private readonly citizen: Citizen
+  private readonly viewer: Viewer
   /** Null while a new key is being named. A text field cannot hold every key. */
   private readonly key: string | null
   private basis: Basis = { version: null }
@@ -32,8 +33,8 @@ class Editor {
   private readonly answer = html('div', { role: 'alert', class: 'bad', tabindex: -1 })
   private readonly save = html('button', { class: 'main' }, 'Save')
 
-  constructor(citizen: Citizen, key: string, got: Got | null, draft: string | null) {
-    this.citizen = citizen
+  constructor(viewer: Viewer, key: string, got: Got | null, draft: string | null) {
+    this.viewer = viewer
     this.key = got === null ? null : key
     this.name.value = key
     this.isEdited = draft !== null
@@ -45,15 +46,12 @@ class Editor {
     const fields = got
       ? [this.facts, value, this.leaseChoice]
       : [html('label', {}, 'Key', this.name), value, html('label', {}, 'Time to live, in seconds', this.ttl)]
+    const isWritable = got === null || mayWrite(viewer, key)
     const buttons = [
-      ...(got
-        ? [
-            button('Delete…', () => this.askDelete(key), { class: 'danger' }),
-            button('History', () => this.showPast(key)),
-          ]
-        : []),
-      button('Cancel', () => this.dialog.close()),
-      this.save,
+      got && isWritable ? button('Delete…', () => this.askDelete(key), { class: 'danger' }) : '',
+      got ? button('History', () => this.showPast(key)) : '',
+      button(isWritable ? 'Cancel' : 'Close', () => this.dialog.close()),
+      isWritable ? this.save : '',
     ]
     const form = html('form', {}, ...fields, this.answer, html('p', { class: 'buttons' }, ...buttons))
     form.onsubmit = (event) => {
@@ -62,7 +60,7 @@ class Editor {
     }
     this.dialog = openDialog(got ? key : 'A new key', form)
     if (got) this.restOn(got)
-    if (draft !== null && typeof got?.value === 'string')
+    if (isWritable && draft !== null && typeof got?.value === 'string')
       this.answer.append(html('p', {}, 'This key exists. Saving replaces its value:'), shown(got.value))
   }
 
@@ -71,16 +69,19 @@ class Editor {
     const lineEnd = lineEndOf(value ?? '')
     this.basis = got
     this.lineEnd = lineEnd ?? '\n'
-    this.value.readOnly = this.save.disabled = lineEnd === null
-    this.answer.textContent = lineEnd === null ? MIXED : ''
+    const isWritable = mayWrite(this.viewer, this.key ?? '')
+    this.value.readOnly = this.save.disabled = lineEnd === null || !isWritable
+    this.answer.textContent = lineEnd === null && isWritable ? MIXED : ''
     const ends = lease ? ` It ends with lease ${lease}.` : ttlMs === undefined ? '' : ` It ends in ${timeText(ttlMs)}.`
     const explain = () => {
       const isDropped = Boolean(lease) && !this.keepsLease.checked
-      const saving = ends && (isDropped ? ` ${DROPS_LEASE}` : ' Saving keeps that.')
+      const saving = !isWritable
+        ? ' Your team may only read this key.'
+        : ends && (isDropped ? ` ${DROPS_LEASE}` : ' Saving keeps that.')
       this.facts.textContent = version === null ? GONE : `Version ${version}.${ends}${saving}`
       this.facts.classList.toggle('bad', isDropped)
     }
-    this.leaseChoice.hidden = !lease
+    this.leaseChoice.hidden = !lease || !isWritable
     this.keepsLease.onchange = explain
     explain()
   }
@@ -92,9 +93,9 @@ class Editor {
     const basis = this.keepsLease.checked ? this.basis : { version: this.basis.version }
     this.save.disabled = true
     try {
-      if ((await changeKey(this.citizen, key, basis, value, ttlMs)) !== null) return this.dialog.close()
+      if ((await changeKey(this.viewer.citizen, key, basis, value, ttlMs)) !== null) return this.dialog.close()
       if (this.key === null) this.answer.textContent = 'Nothing was written: this key exists already.'
-      else this.showConflict(await this.citizen.get(key))
+      else this.showConflict(await this.viewer.citizen.get(key))
     } catch (error) {
       this.answer.textContent = Object(error).code === 'LEASE_ENDED' ? FOREIGN_LEASE : textOf(error)
     }
@@ -119,12 +120,12 @@ class Editor {
   /** The history may change the key, so this dialog stays only if it has an edit to lose. */
   private showPast(key: string): void {
     if (!this.isEdited) this.dialog.close()
-    showKeyPast(this.citizen, key)
+    showKeyPast(this.viewer, key)
   }
 
   private askDelete(key: string): void {
     askFirst('Delete this key?', key, 'Delete', async () => {
-      if ((await changeKey(this.citizen, key, this.basis, null)) === null)
+      if ((await changeKey(this.viewer.citizen, key, this.basis, null)) === null)
         return 'Nothing was deleted: somebody has changed this key meanwhile. Open it again.'
       this.dialog.close()
       return null
@@ -133,20 +134,20 @@ class Editor {
 }
 
 /** @param prefix with which its name begins */
-export const createKey = (citizen: Citizen, prefix: string): unknown => new Editor(citizen, prefix, null, null)
+export const createKey = (viewer: Viewer, prefix: string): unknown => new Editor(viewer, prefix, null, null)
 
 /**
  * Reads a key, and opens it.
  * @param draft stands in the field instead of its value
  */
 export async function editKey(
-  citizen: Citizen,
+  viewer: Viewer,
   key: string,
   level: 'linearizable' | 'local',
   draft?: string,
 ): Promise<HTMLDialogElement> {
   try {
-    return new Editor(citizen, key, await citizen.get(key, { level }), draft ?? null).dialog
+    return new Editor(viewer, key, await viewer.citizen.get(key, { level }), draft ?? null).dialog
   } catch (error) {
     const close = button('Close', () => dialog.close())
     const dialog = openDialog(key, html('p', { role: 'alert', class: 'bad' }, textOf(error)), close)

@@ -30,7 +30,7 @@ const CHARTS = [
   ['writes', 'Writes', RATE],
   ['reads', 'Reads', RATE],
   ['refusals', 'Refusals', RATE],
-  ['syncMs', 'Slowest sync', TIME],
+  ['syncMs', 'Slowest disk sync', TIME],
   ['rss', 'Memory of priests', BYTES],
   ['usedBytes', 'Memory of keys', BYTES],
 ] as const
@@ -42,6 +42,8 @@ interface Shown {
   readonly marks: Marks
   /** By the names of the priests. */
   readonly colours: ReadonlyMap<string, string>
+  /** The names that the parliament has now. */
+  readonly present: readonly string[]
 }
 
 /** The charts of the overview, and their values at the step that is pointed at, or else at the last one. */
@@ -88,7 +90,9 @@ export class HourPanel {
     }
   }
 
-  draw({ told }: HourReading, { priests }: Follower): void {
+  draw({ told }: HourReading, { priests, team }: Follower): void {
+    // The charts count the work of all teams, so they need the main secret.
+    byId('hour').hidden = team !== null
     const isEmpty = told === null || told.lives.length === 0
     this.body.hidden = this.span.hidden = isEmpty
     if (!isEmpty) this.redraw(told, priests)
@@ -102,9 +106,12 @@ export class HourPanel {
     const drawn = [told, span.value, charts.clientWidth, getComputedStyle(charts).color]
     if (drawn.every((part, at) => part === this.drawn[at])) return
     this.drawn = drawn
-    const names = new Set([...priests.map(({ name }) => name), ...told.lives.map(({ priest }) => priest)])
+    // A priest that was replaced keeps its lane, from what the others have seen of it.
+    const { sampled, terms, absences } = told.marks
+    const present = priests.map(({ name }) => name)
+    const names = new Set([...present, ...sampled.keys(), ...terms.keys(), ...absences.keys()])
     const colours = new Map([...names].map((name, at) => [name, `colour-${at % COLOURS}`]))
-    this.shown = { hour: hourOf(told.lives, told.end, Number(span.value)), marks: told.marks, colours }
+    this.shown = { hour: hourOf(told.lives, told.end, Number(span.value)), marks: told.marks, colours, present }
     this.drawCharts(this.shown)
     this.showValues(this.shown)
   }
@@ -156,7 +163,8 @@ export class HourPanel {
         const text = html('b', {}, value === null ? 'no sample' : scale.text(value))
         return name === null ? text : html('span', { class: `key ${colour}` }, `${name} `, text)
       })
-      const cause = field === 'refusals' && hour.causes[step] ? [html('span', {}, `mostly ${hour.causes[step]}`)] : []
+      const main = this.pointedAt === to ? hour.causes[step] : hour.cause
+      const cause = field === 'refusals' && main ? [html('span', {}, `mostly ${main}`)] : []
       const text = [title, ...[...cause, ...values].map(({ textContent }) => textContent)].join(', ')
       patch(caption, html('span', { class: 'title' }, title, ...cause), ...values)
       return element.hidden ? '' : `${text}.`
@@ -170,10 +178,12 @@ export class HourPanel {
   }
 }
 
-function linesOf(field: Field, { hour, colours }: Shown): (Line & { readonly name: string | null })[] {
+function linesOf(field: Field, { hour, colours, present }: Shown): (Line & { readonly name: string | null })[] {
   if (field === 'writes' || field === 'usedBytes') return [{ name: null, colour: 'colour-7', curve: hour[field] }]
   const none = hour.times.map(() => null)
-  return [...colours].map(([name, colour]) => ({ name, colour, curve: hour.priests.get(name)?.[field] ?? none }))
+  return [...colours]
+    .filter(([name]) => present.includes(name) || hour.priests.has(name))
+    .map(([name, colour]) => ({ name, colour, curve: hour.priests.get(name)?.[field] ?? none }))
 }
 
 function peakText(lines: readonly Line[], { times }: Hour, { text }: Scale): string {
@@ -196,7 +206,6 @@ function eventsIn({ elections, vacancies, terms, absences }: Marks, step: Span):
 function notesOn(priests: readonly LivePriest[], told: HourReading['told']): string[] {
   const named = (why: ReturnType<typeof whyUnasked>) =>
     priests.flatMap((priest) => (whyUnasked(priest) === why ? priest.name : [])).join(', ')
-  if (named('rights') !== '') return ['These charts count the work of all teams, so they need the main secret.']
   if (told === null) return ['The priests are being asked…']
   if (named('too old') !== '')
     return [`Priests keep samples from release 0.9 on. These are older: ${named('too old')}.`]
@@ -212,7 +221,7 @@ function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
     return whyUnasked(priest) !== 'too old' && known.filter((step) => (reads?.[step] ?? null) === null).length > 1
   })
   const names = lacking.map(({ name }) => name).join(', ')
-  const why = 'A priest that stops loses them, also the reads and refusals of its clients.'
+  const why = 'A priest has them only since its last start, also for the reads and refusals of its clients.'
   return names === '' ? [] : [`There are gaps in the samples of ${names}. ${why}`]
 }
 
@@ -220,8 +229,8 @@ const legend = (): HTMLElement =>
   html(
     'ul',
     { class: 'signs why', 'aria-label': 'Signs in the charts' },
-    html('li', { class: 'term' }, 'presides'),
+    html('li', { class: 'term' }, 'leader (presides)'),
     html('li', { class: 'away' }, 'absent'),
     html('li', { class: 'vote' }, 'election'),
-    html('li', { class: 'vacancy' }, 'no president'),
+    html('li', { class: 'vacancy' }, 'no leader'),
   )

@@ -42,7 +42,7 @@ export class KeysView extends ListView<KeyPage, string> {
     const { key, history } = this.wanted
     this.wanted = null
     if (key !== undefined) void this.openKey(key)
-    else if (history !== undefined) this.noteWhileOpen({ history }, showKeyPast(this.follower.citizen, history))
+    else if (history !== undefined) this.noteWhileOpen({ history }, showKeyPast(this.follower, history))
   }
 
   protected override narrowTo(prefix: string): void {
@@ -59,9 +59,9 @@ export class KeysView extends ListView<KeyPage, string> {
         class: 'reads',
         title: 'Read all keys of this folder, to see which take the most memory',
       }),
-      button('Folder history', () => showFolderPast(this.follower.citizen, this.prefix), { class: 'reads' }),
-      button('Deleted keys', () => showDeleted(this.follower.citizen, this.prefix), { class: 'reads' }),
-      button('New key…', () => createKey(this.follower.citizen, this.prefix)),
+      button('Folder history', () => showFolderPast(this.follower, this.prefix), { class: 'reads' }),
+      button('Deleted keys', () => showDeleted(this.follower, this.prefix), { class: 'reads' }),
+      button('New key…', () => createKey(this.follower, this.prefix), { class: 'writes' }),
     ]
   }
 
@@ -109,7 +109,7 @@ export class KeysView extends ListView<KeyPage, string> {
   }
 
   private async openKey(key: string): Promise<void> {
-    this.noteWhileOpen({ key }, await editKey(this.follower.citizen, key, this.level))
+    this.noteWhileOpen({ key }, await editKey(this.follower, key, this.level))
   }
 
   /** The address names what a dialog shows, so that it can be copied. */

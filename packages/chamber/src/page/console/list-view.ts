@@ -1,8 +1,9 @@
+import { reachesInto } from '@paxon/law'
 import { systemClock } from '@paxon/messenger'
 import type { Follower } from '../../live/follower.js'
 import { hasOwnLaw, pauseOf } from '../../live/live-scene.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
-import { topFolders } from '../../live/team.js'
+import { mayWrite, topFolders } from '../../live/team.js'
 import { oneLine } from '../../live/value-texts.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { link, notePlace, type Place } from './place.js'
@@ -63,7 +64,7 @@ export abstract class ListView<T, P> {
   protected abstract contents(answer: T): Child[]
   protected abstract nextOf(answer: T): P | null
 
-  /** Those of the class `reads` need the right to read the whole prefix. */
+  /** Those of the class `reads` need the right to read the whole prefix, and `writes` that to write in it. */
   protected tools(): Child[] {
     return []
   }
@@ -84,7 +85,9 @@ export abstract class ListView<T, P> {
     if (isOwn) return patch(this.list, remark('This parliament has a law of its own, with neither keys nor locks.'))
     if (follower.priests.every(({ status }) => status === null)) return
     const folders = topFolders(follower.team, this.prefix)
-    for (const tool of this.bar.querySelectorAll('button.reads')) tool.toggleAttribute('disabled', folders !== null)
+    for (const tool of this.bar.querySelectorAll('button.reads')) tool.toggleAttribute('hidden', folders !== null)
+    const isWritable = reachesInto(follower.team?.rights ?? { write: [''] }, this.prefix)
+    this.bar.querySelector('button.writes')?.toggleAttribute('hidden', !isWritable)
     if (folders !== null) return this.showFolders(folders)
     const applied = follower.priests.map(({ status }) => status?.applied)
     const retry = failure === null ? '' : Math.floor(systemClock.now() / RETRY_MS)
@@ -115,7 +118,7 @@ export abstract class ListView<T, P> {
       id: prefix,
       cells: [
         link({ view: this.id, prefix }, oneLine(prefix), 'link folder'),
-        team?.rights?.write.some((written) => prefix.startsWith(written)) ? 'read and write' : 'read',
+        mayWrite({ team }, prefix) ? 'read and write' : 'read',
       ],
     }))
     const said =

@@ -5,9 +5,11 @@ import type { Follower } from '../../live/follower.js'
 import { ROWS } from '../../live/keys.js'
 import { pauseOf } from '../../live/live-scene.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
+import { mayWrite } from '../../live/team.js'
+import { CLIENTS_MS } from '../../live/use-reading.js'
 import { countText, oneLine, timeText } from '../../live/value-texts.js'
-import { button, type Child, html, remark, table } from '../elements.js'
-import { CLIENTS_MS, clientLink, untoldNotes } from './clients.js'
+import { breakable, button, type Child, html, remark, table } from '../elements.js'
+import { clientLink, untoldNotes } from './clients.js'
 import { askFirst } from './dialog.js'
 import { ListView } from './list-view.js'
 
@@ -84,12 +86,21 @@ export class LocksView extends ListView<LockPage, number> {
     const rows = withClients(locks, list ?? { clients: [] }).map(({ name, holders, waiting }) => {
       const holding = named('ul', holders, (holder) => [
         `, token ${holder.token}, held for at least ${timeText(holder.heldMs + systemClock.now() - readAt)} `,
-        button('Free…', () => this.askFree(name, holder, holder.client), {
-          'aria-label': `Free ${name}, token ${holder.token}`,
-        }),
+        !mayWrite(this.follower, name)
+          ? ''
+          : button('Free…', () => this.askFree(name, holder, holder.client), {
+              'aria-label': `Free ${name}, token ${holder.token}`,
+            }),
         ...keeperOf(holder),
       ])
-      return { id: name, cells: [oneLine(name), holding, waiting.length === 0 ? '' : named('ol', waiting, keeperOf)] }
+      return {
+        id: name,
+        cells: [
+          html('span', {}, ...breakable(oneLine(name))),
+          holding,
+          waiting.length === 0 ? '' : named('ol', waiting, keeperOf),
+        ],
+      }
     })
     return [...(list === null ? [] : untoldNotes(list)), table(['lock', 'held by', 'waiting'], rows), ...stale]
   }

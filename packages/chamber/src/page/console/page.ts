@@ -1,19 +1,12 @@
 import { systemClock } from '@paxon/messenger'
-import { ballotText } from '@paxon/synod'
+import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../live/banner.js'
 import { Follower } from '../../live/follower.js'
 import { HourReading } from '../../live/hour-reading.js'
 import { type Basis, changeKey } from '../../live/keys.js'
-import {
-  absenceOf,
-  hasOwnLaw,
-  isOutOfSight,
-  type LivePriest,
-  liveScene,
-  pauseOf,
-  presidentOf,
-  seatedOf,
-} from '../../live/live-scene.js'
+import { hasOwnLaw, isBlind, liveScene } from '../../live/live-scene.js'
+import { captionOf } from '../../live/priest-rows.js'
 import { relayedNetwork } from '../../live/relayed-network.js'
+import { UseReading } from '../../live/use-reading.js'
 import type { SceneEvent } from '../../scene/events.js'
 import { asSentence, contents } from '../../scene/explain.js'
 import type { Absence, Scene } from '../../scene/scene.js'
@@ -22,7 +15,7 @@ import { byId, html, patch, remark } from '../elements.js'
 import { showLedgers } from '../panels.js'
 import { showMenu } from '../popup-menu.js'
 import { Access } from './access.js'
-import { BusiestPanel, ClientsView } from './clients.js'
+import { ClientsView, showBusiest } from './clients.js'
 import { textOf } from './dialog.js'
 import { editKey } from './editor.js'
 import { showHappenings, showStore } from './health.js'
@@ -33,7 +26,8 @@ import { hrefOf, placeNow } from './place.js'
 import { about, actionsFor } from './priest-actions.js'
 import { showMachines, showPriests } from './priests.js'
 import { ReachNotice } from './reach-notice.js'
-import { showBanner, showVerdict } from './verdict.js'
+import { showTeams } from './teams.js'
+import { showBanner, showParliament } from './verdict.js'
 import { WritesPanel } from './writes.js'
 
 /** What god or `parliament console` tells at `/parliament.json`. */
@@ -64,8 +58,6 @@ const LEARNERS_VIEWS = { picture: 'Live', overview: 'Overview', ...LISTS }
 const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
-const NO_CONSOLE =
-  'Nothing is known of the parliament, because the console does not answer this link. Run "parliament console", and open the whole link that it prints.'
 
 /** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
 class LivePage {
@@ -84,7 +76,7 @@ class LivePage {
   })
   private follower: Follower | null = null
   private writes: WritesPanel | null = null
-  private busiest: BusiestPanel | null = null
+  private use: UseReading | null = null
   private hour: HourReading | null = null
   private readonly charts = new HourPanel()
   private isConsoleGone = false
@@ -219,12 +211,12 @@ class LivePage {
     })
     this.follower = follower
     follower.troubles = this.facts.troubles ?? {}
+    this.use = new UseReading(follower, onChange)
     this.lists = {
-      clients: new ClientsView(follower, onChange),
+      clients: new ClientsView(follower, this.use, onChange),
       keys: new KeysView(follower, onChange),
       locks: new LocksView(follower, onChange),
     }
-    this.busiest = new BusiestPanel(follower, onChange)
     this.hour = new HourReading(follower, onChange)
     this.writes = new WritesPanel(follower, isDiscreet, onChange)
     this.showWriting(follower)
@@ -243,7 +235,7 @@ class LivePage {
     })
     byId('caption').replaceChildren(form)
     byId('write').replaceChildren()
-    showBanner('unknown', ['The secret is needed to ask the priests.'])
+    showBanner(unknown('No secret', 'it is needed to ask the priests'))
     this.showView()
     input.focus()
   }
@@ -259,12 +251,18 @@ class LivePage {
   }
 
   private draw(follower: Follower): void {
-    if (this.isConsoleGone) showBanner('unknown', [NO_CONSOLE])
-    else
-      showVerdict(
-        follower,
-        this.facts.priests.map(({ url }) => url),
-      )
+    const { priests, verdict } = follower
+    const isOverview = this.view === 'overview'
+    const hasClients = isOverview || this.view === 'clients'
+    this.use?.refresh(hasClients)
+    // Other tabs read neither clients nor samples, so there these warnings would be out of date.
+    const teams = (hasClients && this.use?.teams) || []
+    const told = isOverview && this.hour?.told
+    const warnings = [...slowedTeams(teams), ...(told ? slowDisks(told.lives, told.end) : [])]
+    showBanner(this.isConsoleGone ? NO_CONSOLE : bannerOf(priests, verdict, warnings))
+    showParliament(follower, this.facts.priests)
+    byId('views').classList.toggle('blind', isBlind(priests))
+    if (isOverview) showTeams(follower, teams)
     this.notice.show(follower.priests, systemClock.now())
     if (this.view === 'machines') showMachines(follower)
     else if (Object.hasOwn(LISTS, this.view)) this.lists[this.view]?.draw()
@@ -279,13 +277,13 @@ class LivePage {
       void this.hour.refresh()
       this.charts.draw(this.hour, follower)
     }
-    showHappenings(follower.history.completedBy(this.hour?.happenings ?? []), systemClock.now())
+    showHappenings(follower.history.completedBy(this.hour?.happenings ?? [], this.hour?.timeOf), systemClock.now())
     this.writes?.draw()
-    if (isAlone) this.busiest?.draw()
+    if (isAlone && this.use !== null) showBusiest(follower, this.use)
     else this.drawPicture(follower)
   }
 
-  private drawPicture({ priests, history }: Follower): void {
+  private drawPicture({ priests, history, team }: Follower): void {
     const now = systemClock.now()
     const scene = liveScene(this.writes?.priests ?? [], now - history.electedAt < ELECTED_MS)
     // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
@@ -295,7 +293,7 @@ class LivePage {
       // An empty ledger here means that nothing was heard of it.
       showLedgers({ ...scene, priests: scene.priests.filter(({ ledger }) => ledger.length > 0) })
     }
-    byId('write').hidden = hasOwnLaw(priests)
+    byId('write').hidden = hasOwnLaw(priests) || team?.rights?.write.length === 0
     const isElsewhere =
       location.origin !== (this.facts.origin ?? location.origin) && priests.every(({ silence }) => silence !== null)
     const caption = isElsewhere
@@ -304,7 +302,8 @@ class LivePage {
     patch(byId('caption'), html('p', { class: 'said' }, caption), remark(this.token === null ? '' : HINT))
   }
 
-  private showWriting({ citizen }: Follower): void {
+  private showWriting(follower: Follower): void {
+    const { citizen } = follower
     const key = html('input', { name: 'key', required: true, placeholder: 'key', 'aria-label': 'Key' })
     const value = html('input', { name: 'value', placeholder: 'value', 'aria-label': 'Value' })
     const answer = html('output', {})
@@ -316,7 +315,7 @@ class LivePage {
       const version = await changeKey(citizen, name, own?.key === name ? own : { version: null }, text)
       own = version === null ? null : { key: name, version }
       if (version !== null) return `decree ${version}`
-      await editKey(citizen, name, 'linearizable', text)
+      await editKey(follower, name, 'linearizable', text)
       return ''
     }
     form.onsubmit = async (event) => {
@@ -348,19 +347,6 @@ function news(before: Scene, { priests, letters }: Scene): SceneEvent[] {
     return lines.map(({ number, decree }) => ({ type: 'passed', priest: name, number, decree }) as const)
   })
   return [...written, ...arrived.map(({ id }) => ({ type: 'arrived', letter: id }) as const)]
-}
-
-function captionOf(priests: readonly LivePriest[]): string {
-  if (priests.every((priest) => absenceOf(priest) === 'no answer'))
-    return 'This browser reaches no priest, so it cannot tell whether they run.'
-  const president = presidentOf(priests)
-  const seated = seatedOf(priests)
-  const absent = priests.filter((one) => seated.includes(one) && absenceOf(one) !== null && !isOutOfSight(one))
-  const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'Nobody presides.'
-  const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
-  if (absent.length === 0) return asSentence(who)
-  const names = absent.map(({ name }) => name).join(', ')
-  return `${asSentence(who)} ${asSentence(names)} ${absent.length === 1 ? 'is' : 'are'} absent.`
 }
 
 async function whenSeen(): Promise<void> {
@@ -395,7 +381,7 @@ export async function startLive(): Promise<void> {
   // God needs no token, and a proxy before it may want that header for itself.
   const facts = (await readFacts(null)) ?? (await readFacts(access.token))
   if (facts !== null) return new LivePage(facts, access).start()
-  showBanner('unknown', [NO_CONSOLE])
+  showBanner(NO_CONSOLE)
   window.addEventListener('hashchange', () => location.reload())
   access.askOtherTabs(async ({ token }) => {
     if (token === access.token || (await readFacts(token)) === null) return

@@ -1,4 +1,4 @@
-import type { Citizen, Got, HistoryChange, Watched } from '@paxon/citizen'
+import type { Got, HistoryChange, Watched } from '@paxon/citizen'
 import {
   burstAround,
   byFolders,
@@ -10,6 +10,8 @@ import {
   valueBefore,
 } from '../../live/key-history.js'
 import { changeKey } from '../../live/keys.js'
+import { verbOf } from '../../live/recent-writes.js'
+import { mayWrite, type Viewer } from '../../live/team.js'
 import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, remark } from '../elements.js'
 import { askFirst } from './dialog.js'
@@ -24,20 +26,22 @@ const OUT_OF_REACH =
 const PERMANENT = 'The key comes back as a permanent one, without any lease or time to live that it had.'
 const ENDINGS: Readonly<Record<string, string>> = { ttl: 'its time to live ended', leaseEnd: 'its lease ended' }
 
-export function showKeyPast(citizen: Citizen, key: string): HTMLDialogElement {
+export function showKeyPast(viewer: Viewer, key: string): HTMLDialogElement {
   return openPast(
     `History of ${key}`,
     'changes',
-    (signal) => readKeyPast(citizen, key, signal),
+    (signal) => readKeyPast(viewer.citizen, key, signal),
     (change, place, past, { reload }) => {
       const { value, decree } = change
       const before = valueBefore(past, place)
       const putBack = (text: string) =>
-        button('Put back…', () => askPutBack(citizen, key, past.now, text, reload), {
-          title: `the value of decree ${decree}`,
-        })
+        !mayWrite(viewer, key)
+          ? ''
+          : button('Put back…', () => askPutBack(viewer, key, past.now, text, reload), {
+              title: `the value of decree ${decree}`,
+            })
       const action = value === null ? '' : value === past.now.value ? html('b', {}, 'current value') : putBack(value)
-      const undo = before === undefined ? '' : undoButton(citizen, { key }, past, place, reload)
+      const undo = before === undefined ? '' : undoButton(viewer, { key }, past, place, reload)
       return [
         html('div', { class: 'head' }, causeOf(change), html('span', {}, action, ' ', undo)),
         ...(value === null && before === undefined ? [] : [difference(before ?? null, value)]),
@@ -47,20 +51,20 @@ export function showKeyPast(citizen: Citizen, key: string): HTMLDialogElement {
   )
 }
 
-export function showFolderPast(citizen: Citizen, prefix: string): void {
+export function showFolderPast(viewer: Viewer, prefix: string): void {
   openPast(
     prefix === '' ? 'History of all keys' : `History of ${prefix}`,
     'changes',
-    (signal) => readFolderPast(citizen, prefix, signal),
+    (signal) => readFolderPast(viewer.citizen, prefix, signal),
     (change, place, past, { reload }) => {
       const { key, written, deleted } = change
       const text =
         written + deleted === 1
-          ? `${deleted === 1 ? 'delete' : 'put'} ${key}`
+          ? `${verbOf(change)} ${key}`
           : `${countText(written)} written and ${countText(deleted)} deleted, among them ${key}`
-      const name = button(oneLine(text), () => showKeyPast(citizen, key), { class: 'link' })
+      const name = button(oneLine(text), () => showKeyPast(viewer, key), { class: 'link' })
       return [
-        html('div', { class: 'head' }, name, undoButton(citizen, { prefix }, past, place, reload)),
+        html('div', { class: 'head' }, name, undoButton(viewer, { prefix }, past, place, reload)),
         causeOf(change),
       ]
     },
@@ -69,20 +73,20 @@ export function showFolderPast(citizen: Citizen, prefix: string): void {
 
 const TOO_MANY = 'This page cannot hold all of this deletion, so take it back with "parliament undo".'
 
-export function showDeleted(citizen: Citizen, prefix: string): void {
+export function showDeleted(viewer: Viewer, prefix: string): void {
   openPast(
     prefix === '' ? 'Deleted keys' : `Deleted keys in ${prefix}`,
     'deleted keys',
-    async (signal) => byFolders(await readDeleted(citizen, prefix, signal)),
+    async (signal) => byFolders(await readDeleted(viewer.citizen, prefix, signal)),
     (deletion, place, deleted, dialog) =>
       deletion.keys.length === 1
-        ? deletedKey(citizen, prefix, deletion, place, deleted, dialog)
-        : deletedFolder(citizen, prefix, deletion, dialog),
+        ? deletedKey(viewer, prefix, deletion, place, deleted, dialog)
+        : deletedFolder(viewer, prefix, deletion, dialog),
   )
 }
 
 function deletedKey(
-  citizen: Citizen,
+  viewer: Viewer,
   prefix: string,
   change: HistoryChange,
   place: number,
@@ -91,57 +95,61 @@ function deletedKey(
 ): Child[] {
   const { key } = change
   const putBack = async (signal: AbortSignal) => {
-    const past = await readKeyPast(citizen, key, signal)
+    const past = await readKeyPast(viewer.citizen, key, signal)
     const value = valueBefore(past, 0)
     if (past.now.value !== null || past.changes[0]?.value != null) return `${key} has been written again meanwhile.`
     if (typeof value !== 'string') return `${key} was deleted in decree ${change.decree}. ${OUT_OF_REACH}`
-    askPutBack(citizen, key, past.now, value, reload)
+    askPutBack(viewer, key, past.now, value, reload)
     return ''
   }
-  const name = button(oneLine(key), () => showKeyPast(citizen, key), { class: 'link' })
+  const name = button(oneLine(key), () => showKeyPast(viewer, key), { class: 'link' })
   const actions = [
-    button('Put back…', () => attempt(putBack)),
+    mayWrite(viewer, key) ? button('Put back…', () => attempt(putBack)) : '',
     ' ',
-    undoButton(citizen, { prefix }, deleted, place, reload),
+    undoButton(viewer, { prefix }, deleted, place, reload),
   ]
   return [html('div', { class: 'head' }, name, html('span', {}, ...actions)), causeOf(change)]
 }
 
 /** @param within the prefix of the list, beyond which a team may have no right */
-function deletedFolder(citizen: Citizen, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
+function deletedFolder(viewer: Viewer, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
   const prefix = deletion.folder.length > within.length ? deletion.folder : within
   const decrees = [...new Set(deletion.keys.map(({ decree }) => decree))].reverse()
   const title = `${deletion.isCut ? 'At least ' : ''}${countText(deletion.keys.length)} keys${prefix && ` in ${prefix}`}`
   const showKeys = () => {
     const read = async (signal: AbortSignal) => {
-      const past = await readDeleted(citizen, prefix, signal)
+      const past = await readDeleted(viewer.citizen, prefix, signal)
       return { ...past, changes: past.changes.filter(({ decree }) => decrees.includes(decree)) }
     }
     const title = `Keys that were deleted together${prefix && ` in ${prefix}`}`
-    const keys = openPast(title, 'deleted keys', read, (...item) => deletedKey(citizen, prefix, ...item))
+    const keys = openPast(title, 'deleted keys', read, (...item) => deletedKey(viewer, prefix, ...item))
     keys.addEventListener('close', () => reload())
   }
   const burst = { from: decrees[0] ?? 0, to: deletion.decree }
-  const undo = () => showUndo(citizen, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
+  const undo = () => showUndo(viewer.citizen, { what: { prefix }, decrees, latest: burst.to, burst, onWritten: reload })
   const name = button(oneLine(title), showKeys, { class: 'link folder' })
   if (deletion.isCut) return [html('div', { class: 'head' }, name), causeOf(deletion), remark(TOO_MANY)]
-  return [html('div', { class: 'head' }, name, button('Undo…', undo)), causeOf(deletion)]
+  return [
+    html('div', { class: 'head' }, name, mayWrite(viewer, deletion.key) ? button('Undo…', undo) : ''),
+    causeOf(deletion),
+  ]
 }
 
-function undoButton(citizen: Citizen, what: Watched, past: Past, place: number, onWritten: PastDialog['reload']) {
+function undoButton(viewer: Viewer, what: Watched, past: Past, place: number, onWritten: PastDialog['reload']) {
+  if (!mayWrite(viewer, past.changes[place]?.key ?? '')) return ''
   const [latest = 0, decree = 0] = [past.changes[0]?.decree, past.changes[place]?.decree]
   const open = () => {
     const burst = what.key === undefined ? burstAround(past, place) : { from: decree, to: decree }
-    showUndo(citizen, { what, decrees: [decree], latest, burst, onWritten })
+    showUndo(viewer.citizen, { what, decrees: [decree], latest, burst, onWritten })
   }
   return button('Undo…', open, { title: `all that decree ${decree} has changed here` })
 }
 
-function askPutBack(citizen: Citizen, key: string, now: Got, value: string, onEnd: () => void): void {
+function askPutBack(viewer: Viewer, key: string, now: Got, value: string, onEnd: () => void): void {
   const keeps = now.lease || now.ttlMs !== undefined ? ' It keeps its present lease or time to live.' : ''
   const why = now.value === null ? `${key} does not exist now. ${PERMANENT}` : `${key} changes as shown.${keeps}`
   const write = async () => {
-    const decree = await changeKey(citizen, key, now, value).finally(onEnd)
+    const decree = await changeKey(viewer.citizen, key, now, value).finally(onEnd)
     return decree === null
       ? 'Nothing was written: somebody has changed this key meanwhile. Cancel, and look again.'
       : null

@@ -1,4 +1,5 @@
-import { type Child, html } from '../elements.js'
+import { asSentence } from '../../scene/explain.js'
+import { breakable, type Child, html } from '../elements.js'
 
 /** What a link within the console leads to. It stands after the `#`, which browsers send to no server. */
 export interface Place {
@@ -33,8 +34,8 @@ export function hrefOf(place: Place): string {
 export const notePlace = (place: Place): void => history.replaceState(history.state, '', hrefOf(place))
 
 /** @param act what a plain click does instead of following the link. With Ctrl and the like, the browser decides. */
-export function link(place: Place, label: Child, style = 'link', act?: () => void): HTMLAnchorElement {
-  const element = html('a', { href: hrefOf(place), class: style }, label)
+export function link(place: Place, label: string, style = 'link', act?: () => void): HTMLAnchorElement {
+  const element = html('a', { href: hrefOf(place), class: style }, ...breakable(label))
   if (act !== undefined)
     element.onclick = (event) => {
       if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return
@@ -42,4 +43,12 @@ export function link(place: Place, label: Child, style = 'link', act?: () => voi
       act()
     }
   return element
+}
+
+/** The build puts the runbook beside the page. @param runbook as a verdict names a section */
+export function runbookLink(runbook: string | null | undefined): Child {
+  const section = runbook?.split('#')[1]
+  if (section === undefined) return ''
+  const title = `Runbook: ${asSentence(section.replaceAll('-', ' '))}`
+  return html('a', { class: 'runbook', href: `runbook.html#${section}`, target: '_blank' }, title)
 }

@@ -1,5 +1,6 @@
 import type { Problem } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
+import { isDown, type LivePriest } from '../../live/live-scene.js'
 import { rollOf, stateOf } from '../../live/priest-rows.js'
 import { bytesText, dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
@@ -14,22 +15,23 @@ export function showPriests(follower: Follower, isWide: boolean): void {
   const rows = priests.map((priest) => {
     const { name, status, silence } = priest
     const said = silence === null ? status : null
+    const problem = verdict?.problems.find((each) => each.priest === name)
+    const tone = toneOf(priest, problem !== undefined)
     const cells = [
       name,
       ...(isWide ? [follower.urlOf(name) ?? '–', places.find((row) => row.name === name)?.place ?? ''] : []),
-      stateOf(priest),
-      status === null ? '–' : html('span', { title: `decree ${status.passed}` }, shortNumber(status.passed)),
+      html('span', { class: `sign ${tone}` }, stateOf(priest)),
+      status === null ? '–' : html('span', { title: `decree ${status.applied}` }, shortNumber(status.applied)),
       `${said?.lag ?? '–'}`,
     ]
-    const problem = verdict?.problems.find((each) => each.priest === name)
-    return { id: name, cells, attributes: { title: silence ?? problem?.text ?? null, class: problem ? 'bad' : null } }
+    return { id: name, cells, attributes: { title: silence ?? problem?.text ?? null } }
   })
   const renamed = priests.flatMap(({ name, status }) =>
     status && status.incarnation > 1
       ? remark(`${name}.${status.incarnation} is ${name} with a new ledger, as after a lost disk.`)
       : [],
   )
-  const heads = ['priest', ...(isWide ? ['address', 'roll'] : []), 'state', 'passed', 'lag']
+  const heads = ['priest', ...(isWide ? ['address', 'role'] : []), 'state', 'applied', 'lag']
   patch(
     byId('priests'),
     html('h2', {}, 'Priests'),
@@ -37,6 +39,12 @@ export function showPriests(follower: Follower, isWide: boolean): void {
     ...(isWide ? waiting(change) : []),
     ...renamed,
   )
+}
+
+/** A priest that only this page cannot see is not known to be in trouble. */
+function toneOf(priest: LivePriest | undefined, hasProblem: boolean): string {
+  if (priest === undefined || (!isDown(priest) && (priest.silence !== null || priest.status === null))) return 'unsure'
+  return hasProblem || isDown(priest) ? 'bad' : 'good'
 }
 
 const waiting = (change: string | null): HTMLElement[] =>
@@ -49,16 +57,18 @@ export function showMachines(follower: Follower): void {
   const { priests, verdict, roll } = follower
   const { rows: places, change } = rollOf(roll, priests)
   const rows = places.map(({ name, place, since, state }) => {
-    const { status = null, silence = null } = priests.find((priest) => priest.name === name) ?? {}
-    const cell = (text: string, ...kinds: Problem['problem'][]) => {
-      const isBad = verdict?.problems.some((each) => each.priest === name && kinds.includes(each.problem))
-      return html(isBad ? 'b' : 'span', { class: isBad ? 'bad' : null }, text)
-    }
+    const priest = priests.find((one) => one.name === name)
+    const { status = null, silence = null } = priest ?? {}
+    const has = (...kinds: Problem['problem'][]) =>
+      verdict?.problems.some((each) => each.priest === name && kinds.includes(each.problem)) === true
+    const cell = (text: string, kind: Problem['problem']) =>
+      html('span', { class: has(kind) ? 'sign bad' : null }, text)
+    const tone = toneOf(priest, has('absent', 'cut off', 'no vote', 'no seat', 'lags', 'law', 'files'))
     const known = [
       name,
       follower.urlOf(name) ?? '–',
       html('span', {}, place, ...(since === null ? [] : [remark(`since decree ${since}`)])),
-      cell(state, 'absent', 'cut off', 'no vote', 'no seat', 'lags', 'law', 'files'),
+      html('span', { class: `sign ${tone}` }, state),
     ]
     if (status === null || silence !== null) return { id: name, cells: [...known, ...FIGURES.map(() => '')] }
     const { release = 'before 0.7', certificateEndsAt: end, historySince, historyFrom } = status
@@ -81,8 +91,10 @@ export function showMachines(follower: Follower): void {
   patch(
     byId('machines'),
     ...waiting(change),
-    html('div', { class: 'list' }, table(['priest', 'address', 'roll', 'state', ...FIGURES], rows)),
+    html('div', { class: 'list' }, table(['priest', 'address', 'role', 'state', ...FIGURES], rows)),
     ...reasons,
-    remark('The roll is the list of members: only they have a seat and vote. A learner only copies the ledger.'),
+    remark(
+      'A priest is a server. Voters have a seat on the roll, and their leader is called the president. A learner only copies the ledger.',
+    ),
   )
 }

@@ -1,29 +1,34 @@
 import { type Account, Citizen } from '@paxon/citizen'
 import type { ListedClient } from '@paxon/wire'
-import { type Circumstances, type Limits, proposedLimits, whyNoLimit } from '../../live/account-use.js'
+import { type Limits, limitsText, proposedLimits, whyNoLimit } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
-import { pauseOf } from '../../live/live-scene.js'
-import { bytesText, countOf, oneLine } from '../../live/value-texts.js'
+import { circumstancesOf } from '../../live/use-reading.js'
+import { oneLine } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
 import { hrefOf } from './place.js'
 
 // The dialogs that give an account limits and lift them. Each then leads to the account, as the president tells it.
 
-export function limitsText({ rate, bandwidth }: Limits): string {
-  const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
-  return limits.length === 0 ? 'no limit' : `${limits.join(' and ')} a second`
+const presentText = (limits: Limits): string => `It has ${limitsText(limits, 'a limit of ')} now`
+
+/** The page reloads itself when priests come or go, so the tab's storage keeps what it has replaced. */
+const memoryKey = ({ parliament }: Follower, { name }: Account): string => `limits ${parliament} ${name}`
+
+/** The limits that an account had before this tab slowed it; null if it has not, or they were changed since. */
+export function limitsBefore(follower: Follower, account: Account): Limits | null {
+  const { set, before } = JSON.parse(storage()?.getItem(memoryKey(follower, account)) ?? '{}')
+  return set?.rate === account.rate && set?.bandwidth === account.bandwidth ? before : null
 }
 
-const presentText = (limits: Limits): string =>
-  `It ${limits.rate === null && limits.bandwidth === null ? 'has' : 'is limited to'} ${limitsText(limits)} now`
-
-export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circumstances => ({
-  isTeam: team !== null,
-  hasSecret,
-  hasMajority: pauseOf(priests) !== 'no majority',
-  level: Math.max(1, ...priests.map(({ status }) => status?.level ?? 1)),
-})
+/** A browser that blocks cookies throws here. */
+function storage(): Storage | null {
+  try {
+    return sessionStorage
+  } catch {
+    return null
+  }
+}
 
 export function askToSlowClient(follower: Follower, client: ListedClient): void {
   const why = whyNoLimit(client, circumstancesOf(follower))
@@ -61,10 +66,12 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
     if (!rate.validity.valid) return 'Nothing was changed: the writes must be a whole number from 1 to a billion.'
     if (!kib.validity.valid) return 'Nothing was changed: the KiB must be a number from 0.001 to a billion.'
     if (rate.value === '' && kib.value === '') return 'Nothing was changed: give at least one limit.'
-    return await replaceLimits(follower, account, {
+    const limits = {
       rate: rate.value === '' ? null : rate.valueAsNumber,
       bandwidth: kib.value === '' ? null : Math.round(1_024 * kib.valueAsNumber),
-    })
+    }
+    const before = limitsBefore(follower, account) ?? { rate: account.rate, bandwidth: account.bandwidth }
+    return await replaceLimits(follower, account, limits, before)
   }
   askFirst(
     title,
@@ -82,14 +89,28 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
 }
 
 export function askToLift(follower: Follower, account: Account): void {
-  const why = `${presentText(account)}. Its clients will write as fast as they can.`
+  const why = `${presentText(account)}. This removes all of it, also a standing limit from before a flood. Its clients will write as fast as they can.`
   askFirst(`Lift the limits of the account ${account.name}?`, why, 'Lift the limits', () =>
     replaceLimits(follower, account, { rate: null, bandwidth: null }),
   )
 }
 
-async function replaceLimits(follower: Follower, account: Account, limits: Limits): Promise<null> {
+export function askToPutBack(follower: Follower, account: Account, before: Limits): void {
+  const why = `${presentText(account)}, and had ${limitsText(before)} before you slowed it.`
+  askFirst(`Put back the limits of the account ${account.name}?`, why, 'Put the limits back', () =>
+    replaceLimits(follower, account, before),
+  )
+}
+
+/** @param kept what this tab may put back */
+async function replaceLimits(
+  follower: Follower,
+  account: Account,
+  limits: Limits,
+  kept: Limits | null = null,
+): Promise<null> {
   await Citizen.accountLimits(follower.citizen).replace(account, limits)
+  storage()?.setItem(memoryKey(follower, account), JSON.stringify({ set: limits, before: kept }))
   const before = location.hash
   location.assign(hrefOf({ view: 'clients', team: account.name }))
   // The tab reads the accounts at once whenever it is opened.

@@ -1,41 +1,27 @@
-import type { HealthReport, Problem } from '@paxon/wire'
+import type { Banner } from '../../live/banner.js'
 import type { Follower } from '../../live/follower.js'
 import { oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
-import { byId, type Child, html, patch } from '../elements.js'
+import { byId, html, patch } from '../elements.js'
+import { runbookLink } from './place.js'
 
-/** Says above every view, and in the title of the tab, which parliament this is and how it is. */
-export function showVerdict({ verdict, parliament, priests }: Follower, urls: readonly string[]): void {
-  const hosts = [...new Set(urls.map((url) => new URL(url).hostname))].join(', ')
-  const entry = priests.find(({ status }) => status?.entry)?.status?.entry
+// Says above every view, and in the title of the tab, which parliament this is and how it is.
+
+export function showParliament({ parliament, team }: Follower, priests: readonly { readonly url: string }[]): void {
+  const hosts = [...new Set(priests.map(({ url }) => new URL(url).hostname))].join(', ')
   const id = html('b', { title: parliament }, parliament?.slice(0, 8) ?? '')
-  patch(byId('which'), 'Parliament ', id, ` at ${hosts}${entry ? `, with the rights of ${entry}` : ''}`)
-  if (verdict === null) return showBanner('unknown', ['Asking the priests…'])
-  const { health, summary, runbook, problems, code } = verdict
-  const word = asSentence(health)
-  const steps = runbook === null || problems.some((each) => each.runbook === runbook) ? '' : sectionOf(runbook)
-  showBanner(health, [html('b', {}, `${word}: `), `${summary}. `, steps], problems)
-  if (health !== 'healthy') document.title = `${code === 'NO_MAJORITY' ? 'No majority' : word}! The Chamber`
+  patch(byId('which'), 'Parliament ', id, ` at ${hosts}${team ? `, with the rights of ${team.name}` : ''}`)
 }
 
-export function showBanner(
-  health: HealthReport['health'] | 'unknown',
-  headline: readonly Child[],
-  problems: readonly Problem[] = [],
-): void {
+export function showBanner({ health, word, summary, runbook, items }: Banner): void {
   // A long list of problems scrolls, which the keyboard can do only with the focus.
-  Object.assign(byId('verdict'), { className: health, tabIndex: problems.length > 0 ? 0 : -1 })
-  document.title = 'The Chamber: live'
+  Object.assign(byId('verdict'), { className: health, tabIndex: items.length > 0 ? 0 : -1 })
+  document.title = `${word} · Paxon`
+  const headline = [html('b', { class: 'sign' }, `${word}: `), `${summary}. `, runbookLink(runbook)]
   patch(byId('alarm'), ...(health === 'unavailable' ? headline : []))
   patch(byId('summary'), ...(health === 'unavailable' ? [] : headline))
-  const items = problems.map(({ problem, text, runbook }) =>
-    html('li', { 'data-name': problem }, `${asSentence(oneLine(text))}. `, sectionOf(runbook)),
+  const lines = items.map(({ problem = 'note', text, runbook }) =>
+    html('li', { 'data-name': problem }, `${asSentence(oneLine(text))}. `, runbookLink(runbook)),
   )
-  patch(byId('problems'), ...items)
-}
-
-/** The manual is not served with the page, so this names the file. */
-function sectionOf(runbook: string): HTMLElement {
-  const [file, section = ''] = runbook.split('#')
-  return html('small', {}, `See “${asSentence(section.replaceAll('-', ' '))}” in ${file}.`)
+  patch(byId('problems'), ...lines)
 }

@@ -4,7 +4,7 @@ import { hasOwnLaw, type LivePriest, pauseOf } from '../../live/live-scene.js'
 import { type RecentWrites, readWrites, writeText } from '../../live/recent-writes.js'
 import { RefreshedAnswer } from '../../live/refreshed-answer.js'
 import { topFolders } from '../../live/team.js'
-import { authorText, dateText, oneLine } from '../../live/value-texts.js'
+import { authorText, countText, dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { button, byId, type Child, html, patch, remark } from '../elements.js'
 import { showKeyPast } from './past.js'
@@ -70,21 +70,22 @@ export class WritesPanel {
       this.onChange()
     })
     const title = html('h2', {}, showsAll ? 'Decrees' : 'Writes')
-    const head = html('div', { class: 'head' }, title, this.isDiscreet ? toggle : '')
+    const head = html('div', { class: 'head' }, title, this.isDiscreet && this.prefixes.includes('') ? toggle : '')
     patch(byId('decrees'), head, ...(showsAll ? this.decreeList() : this.writeList()))
   }
 
   private writeList(): Child[] {
     const items = this.writes.toReversed().map((write) => {
-      const { key } = write
+      const { key, times } = write
+      const count = times === 1 ? '' : `${countText(times)} times or more, last `
       const open = link({ view: 'keys', history: key }, oneLine(writeText(write)), 'link', () =>
-        showKeyPast(this.follower.citizen, key),
+        showKeyPast(this.follower, key),
       )
       return html(
         'li',
-        { 'data-name': write.decree },
+        { 'data-name': `${write.who} ${writeText(write)}` },
         open,
-        remark(`${dateText(write.time)}, by ${authorText(write.who)}`),
+        remark(`${count}${dateText(write.time)}, by ${authorText(write.who)}`),
       )
     })
     return [remark(this.whyNoWrites()), html('ul', { class: 'list', tabindex: 0, 'aria-label': 'Writes' }, ...items)]

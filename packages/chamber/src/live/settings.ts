@@ -1,0 +1,79 @@
+import type { Account, PriestStatus } from '@paxon/citizen'
+import type { RollState } from '@paxon/wire'
+import { asSentence } from '../scene/explain.js'
+import { limitsText } from './account-use.js'
+import { bytesText, oneLine } from './value-texts.js'
+
+// Puts changes of the roll, of limits and of accounts into words.
+
+/** What operators decree. A part is left out where the page has not seen it. */
+export interface Settings {
+  readonly roll?: RollState
+  readonly store?: NonNullable<PriestStatus['store']>
+  /** A team is not told the decree that has changed its account. */
+  readonly accounts?: readonly (Account & { readonly changedAt?: number })[]
+}
+
+const seated = (name: string) => asSentence(`${name} has become a voter.`)
+const removed = (name: string) => asSentence(`${name} was removed from the voters.`)
+
+export function changesBetween(before: Settings, now: Settings): string[] {
+  const quotas = ({ store }: Settings) =>
+    store && [
+      { name: 'The store', limitBytes: store.limitBytes },
+      ...(store.prefixes ?? []).map(({ prefix, limitBytes }) => ({
+        name: `The prefix ${oneLine(prefix)}`,
+        limitBytes,
+      })),
+    ]
+  return [
+    ...compared(before.roll?.seats, now.roll?.seats, (name, old, seat) => [
+      !old && seated(name),
+      !seat && removed(name),
+    ]),
+    ...compared(quotas(before), quotas(now), (name, old, quota) => {
+      const bytes = quota?.limitBytes ?? null
+      return [
+        bytes !== (old?.limitBytes ?? null) &&
+          `${name} ${bytes === null ? 'has no quota any more' : `may now take ${bytesText(bytes)}`}.`,
+      ]
+    }),
+    ...compared(before.accounts, now.accounts, (name, old, account) => {
+      const it = `The account ${name}`
+      if (!old || !account) return [`${it} was ${old ? 'removed' : 'added'}.`]
+      const differs = (...fields: (keyof Account)[]) =>
+        fields.some((at) => JSON.stringify(old[at]) !== JSON.stringify(account[at]))
+      return [
+        differs('rate', 'bandwidth') && `${it} now has ${limitsText(account, 'a limit of ')}.`,
+        differs('read', 'write') && `${it} has other rights.`,
+        differs('isRotating') && `${it} ${account.isRotating ? 'has a second secret' : 'has only its new secret'}.`,
+      ]
+    }),
+  ]
+}
+
+/** The changes whose decrees the settings name themselves. Quotas and removed accounts leave no such trace. */
+export function lastChanges({ roll, accounts = [] }: Settings): { decree: number; text: string }[] {
+  // A seat counts from the decree after the change, which an idle parliament may never reach.
+  const seats = roll?.changedAt ? roll.seats.map(({ name, since }) => ({ decree: since - 1, text: seated(name) })) : []
+  return [
+    ...seats,
+    ...(roll?.former ?? []).map(({ name, until }) => ({ decree: until, text: removed(name) })),
+    ...accounts.map(({ name, changedAt = 0, ...limits }) => ({
+      decree: changedAt,
+      text: `The account ${name} was added or changed, with ${limitsText(limits, 'a limit of ')}.`,
+    })),
+  ]
+}
+
+function compared<T extends { readonly name: string }>(
+  before: readonly T[] | undefined,
+  now: readonly T[] | undefined,
+  textsOf: (name: string, old: T | undefined, present: T | undefined) => (string | false)[],
+): string[] {
+  if (before === undefined || now === undefined) return []
+  const byName = (all: readonly T[]) => new Map(all.map((one) => [one.name, one]))
+  const [old, present] = [byName(before), byName(now)]
+  const names = new Set([...old.keys(), ...present.keys()])
+  return [...names].flatMap((name) => textsOf(name, old.get(name), present.get(name)).filter((text) => text !== false))
+}

@@ -1,0 +1,92 @@
+import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT } from '@paxon/wire'
+import { hasLimit, type Quota, type TeamUse } from '../../live/account-use.js'
+import type { Follower } from '../../live/follower.js'
+import { storeOf } from '../../live/history.js'
+import { bytesText, countText, oneLine } from '../../live/value-texts.js'
+import { byId, type Child, html, patch, remark } from '../elements.js'
+import { link } from './place.js'
+
+// Shows use against limits: the overview's panel of teams, and the figures that accounts and clients share.
+
+export const RATES = ['reads/s', 'writes/s', 'refused/s', 'written/s']
+
+export const rateCells = (rates: ClientCounts): Child[] => [
+  html('span', { title: `${bytesText(rates.sentBytes)} a second` }, countText(rates.reads)),
+  passedText(countText, rates.passed, rates.writes),
+  html('span', { class: rates.refusals > 0 ? 'bad' : null }, countText(rates.refusals)),
+  passedText(bytesText, rates.passedBytes, rates.writtenBytes),
+]
+
+/** Priests up to 0.9 count only the tries. */
+const passedText = (text: (count: number) => string, passed: number | undefined, tried: number): string =>
+  `${passed === undefined && tried > 0 ? '≤ ' : ''}${text(passed ?? tried)}`
+
+export const warning = (text: string): HTMLElement => html('b', { class: 'sign warn' }, text)
+
+function bar(name: Child, text: string, share: number, isTight: boolean): HTMLElement {
+  const meter = html('progress', { value: share, 'aria-hidden': true })
+  return html('div', { class: 'bar' }, html('span', {}, name), isTight ? warning(text) : html('span', {}, text), meter)
+}
+
+const isTight = ({ usedPercent }: Quota): boolean => usedPercent >= STORE_WARN_PERCENT
+
+export function quotaBar(quota: Quota): HTMLElement {
+  const { prefix, usedPercent, limitBytes } = quota
+  const name = link({ view: 'keys', prefix }, oneLine(prefix))
+  return bar(name, `${usedPercent}% of its quota of ${bytesText(limitBytes)}`, usedPercent / 100, isTight(quota))
+}
+
+function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
+  const limits = [
+    ['Writes a second', countText, rates.passed, rates.writes, account.rate],
+    ['Bytes a second', bytesText, rates.passedBytes, rates.writtenBytes, account.bandwidth],
+  ] as const
+  return limits.flatMap(([name, text, passed, tried, limit]) => {
+    if (limit === null) return []
+    const share = (passed ?? tried) / limit
+    return bar(
+      name,
+      `${passedText(text, passed, tried)} of ${text(limit)}`,
+      share,
+      isSlowed && 100 * share >= STORE_WARN_PERCENT,
+    )
+  })
+}
+
+const SLOWED = 'Writes beyond the limit wait, and fail at their deadline.'
+const FULL = 'New keys fail once a quota is used up. The team can delete keys, or an operator can raise the quota.'
+
+/** A team sees its own limits before all else. An operator sees the teams that have reached theirs, beside the charts. */
+export function showTeams({ team, priests }: Follower, teams: readonly TeamUse[]): void {
+  const [panel, next] = [byId('teams'), byId(team === null ? 'busiest' : 'hour')]
+  if (panel.nextElementSibling !== next) next.before(panel)
+  const all = fullestPrefixes(storeOf(priests))
+  const contents = team === null ? tightTeams(teams, all) : ownTeam(teams[0], teams[0]?.quotas ?? all)
+  panel.hidden = contents.length === 0
+  patch(panel, html('h2', {}, team === null ? 'Limits of teams' : `Your team, ${team.name}`), ...contents)
+}
+
+const ownTeam = (use: TeamUse | undefined, quotas: readonly Quota[]): Child[] => [
+  ...(quotas.length > 0
+    ? quotas.map(quotaBar)
+    : [remark('No quota is set on a prefix that your team may read and write.')]),
+  quotas.some(isTight) ? remark(FULL) : '',
+  ...(use === undefined ? [] : hasLimit(use.account) ? limitBars(use) : [remark('Its writes have no limit.')]),
+  use?.isSlowed ? remark(warning('Your team is being slowed.'), ` ${SLOWED}`) : '',
+]
+
+function tightTeams(teams: readonly TeamUse[], all: readonly Quota[]): Child[] {
+  const names = (some: readonly TeamUse[]) =>
+    some.flatMap(({ account: { name } }, at) => [at === 0 ? '' : ', ', link({ view: 'clients', team: name }, name)])
+  const slowed = teams.filter(({ isSlowed }) => isSlowed)
+  const others = teams.filter(({ account, isSlowed }) => hasLimit(account) && !isSlowed)
+  return [
+    ...slowed.flatMap((use) => [html('p', {}, ...names([use]), ' ', warning('is being slowed')), ...limitBars(use)]),
+    ...all.filter(isTight).flatMap((quota) => {
+      const writers = teams.filter(({ quotas }) => quotas.includes(quota))
+      return [quotaBar(quota), writers.length > 0 ? remark('Accounts that may write there: ', ...names(writers)) : '']
+    }),
+    ...(all.some(isTight) ? [remark(FULL)] : []),
+    ...(others.length > 0 ? [remark('Accounts with a limit on their writes: ', ...names(others))] : []),
+  ]
+}
