@@ -87,7 +87,12 @@ test('a limit is no load, and a change of it closes no connection', async () => 
 })
 
 test('a caller that has used the older token and left is remembered', async () => {
-  await admin.accounts.rotate('billing')
+  stallLaw()
+  const { decree } = await admin.accounts.rotate('billing')
+  // A priest watches the older secret only once its own law has the rotation, which may be after the answer.
+  expect(island.priest.status().applied).toBeLessThan(decree)
+  goOn()
+  await eventually('the rotation', () => island.priest.status().applied >= decree)
   const headers = [`authorization: Bearer ${island.token}`, 'user-agent: cron.py', 'connection: close']
   await (await island.raw(head('GET /v1/keys/billing/a', ...headers))).gets('HTTP/1.1 404')
   await island.metricBecomes('paxon_http_connections', 0)
