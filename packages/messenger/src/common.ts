@@ -1,5 +1,6 @@
 /** What the package has both in Node and in browsers. */
 export type { OptionNames } from '@paxon/wire'
+export * from './ask-priests.js'
 export * from './clocks.js'
 export * from './connection-rate-limit.js'
 export type * from './http-service.js'

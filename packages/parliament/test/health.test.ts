@@ -1,42 +1,44 @@
-import type { askPriest, PriestAnswer } from '@paxon/god'
+import type { Connection, DialFailure, Network } from '@paxon/messenger'
+import { type CitizenReply, type CitizenRequest, decodeRequests, encodeReplies } from '@paxon/wire'
+import { legislator } from '../../../testing/wire/status.js'
 import { accessWith } from '../src/commands/ask-all-priests.js'
 import { examine } from '../src/commands/health.js'
 import { countdown } from '../src/settings/shared-flags.js'
 
-type PriestQuestion = Parameters<typeof askPriest>[2]
-
 const PARLIAMENT = 'a'.repeat(32)
 const NAMES = ['alpha', 'beta', 'gamma']
-const NOTHING: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
 const priests = Object.fromEntries(NAMES.map((name) => [name, `ws://${name}:1`]))
 
 /** How a priest takes its nth connection: after how many ms it answers, or hangs up. */
 let mockManner: (
   name: string,
   nth: number,
-) => { readonly ms: number; readonly hangsUp?: boolean; readonly refusal?: Partial<PriestAnswer> }
+) => { readonly ms: number; readonly hangsUp?: boolean; readonly refusal?: DialFailure }
 let connections: string[]
 let decree: number
 
-async function mockAsk(url: string, { request, leftMs }: PriestQuestion): Promise<unknown> {
-  const name = new URL(url).hostname
-  const { ms, hangsUp, refusal } = mockManner(name, connections.filter((each) => each === name).length)
-  connections.push(name)
-  const isLate = ms > leftMs()
-  await new Promise((resolve) => setTimeout(resolve, Math.min(ms, leftMs())))
-  if (hangsUp || isLate || refusal) return { ...NOTHING, ...refusal }
+function replyTo({ type }: CitizenRequest, name: string, url: string): unknown {
+  const [id, parliament, president] = [1, PARLIAMENT, 'alpha']
+  if (type === 'hello') return { type: 'welcome', version: 1, parliament, name, president, priests }
+  if (type === 'session') return { type: 'answer', id, decree: ++decree, parliament, by: name, body: new Uint8Array() }
   const seats = NAMES.map((name) => ({ name, present: true }))
-  const votes = { role: 'legislator', state: 'legislator', president: 'alpha', law: null, seats }
-  const reply =
-    request?.type === 'session'
-      ? { type: 'answer', decree: ++decree, parliament: PARLIAMENT }
-      : { type: 'status', status: { name, url, present: true, pid: 1, applied: decree, ...votes } }
-  return { ...NOTHING, welcome: { parliament: PARLIAMENT, priests }, reply }
+  return { type, id, status: { ...legislator(name, { url, president, applied: decree }), seats } }
 }
-jest.mock('@paxon/god', () => ({
-  ...jest.requireActual<object>('@paxon/god'),
-  askPriest: (url: string, _: unknown, question: PriestQuestion) => mockAsk(url, question),
-}))
+
+const network: Network = {
+  listen() {},
+  dial({ url }, done) {
+    const name = new URL(url).hostname
+    const { ms, hangsUp, refusal } = mockManner(name, connections.filter((each) => each === name).length)
+    connections.push(name)
+    const send = (frame: Uint8Array[]) => {
+      const replies = decodeRequests(Buffer.concat(frame)).map((request) => replyTo(request, name, url))
+      connection.onFrame(Buffer.concat(encodeReplies(replies as CitizenReply[])))
+    }
+    const connection = { send, close() {} } as unknown as Connection
+    return clock.after(ms, () => done(hangsUp || refusal ? null : connection, refusal ?? null))
+  },
+}
 jest.mock('@paxon/messenger', () => ({
   ...jest.requireActual<object>('@paxon/messenger'),
   slowLookupText: (url: string) => (mockManner(new URL(url).hostname, 0).ms === 1e6 ? 'its lookup is slow' : null),
@@ -60,7 +62,7 @@ async function health(manner: typeof mockManner) {
   decree = 0
   const leftMs = countdown(10_000)
   const addresses = { urls: Object.values(priests), names: new Map(), guessed: false, folder: null, parliament: null }
-  const ended = examine(addresses, { ...accessWith(null, {}), clock }, leftMs).then((report) => ({
+  const ended = examine(addresses, { ...accessWith(null, {}), clock, network }, leftMs).then((report) => ({
     ...report,
     leftMs: leftMs(),
   }))
@@ -102,6 +104,9 @@ test('slow lookups are named, and the line claims neither a minority nor a presi
 })
 
 test('priests that cannot know the secret yet, as while they open their ledgers, give a report and no error', async () => {
-  const report = await health(() => ({ ms: 1, refusal: { secretError: 'not known', isUnsure: true } }))
+  const report = await health(() => ({
+    ms: 1,
+    refusal: { kind: 'rejected', message: 'this priest does not know the secret, and lags' },
+  }))
   expect(report).toMatchObject({ health: 'unavailable', text: expect.stringMatching(/wrong.*account/) })
 })

@@ -1,14 +1,18 @@
 import {
+  BadFrame,
+  type CitizenReply,
   type ClientsQuestion,
   clientListOf,
+  decodeClients,
   type ListedClient,
   type PriestClients,
   type PriestStatus,
   type Rotations,
+  tryDecode,
 } from '@paxon/wire'
-import { Caller } from '../calls/caller.js'
-import { AddressBook } from '../connection/addresses.js'
+import { askEach } from '../connection/ask-each.js'
 import type { SearchOptions } from '../connection/priest-search.js'
+import { anyOf } from '../signals.js'
 
 /** What the priests tell of their clients and of their rights files. */
 export interface Survey {
@@ -35,44 +39,34 @@ export interface SurveyQuestion {
 
 /** A priest gets the time of so many dials. */
 const PATIENCE = 2
-/** A follower hears of a decree with the next heartbeat. */
-const POLL_MS = 50
 
 /** Asks each priest by itself. The given addresses are tried too, since those of the priests may be out of reach. */
 export async function survey(search: SearchOptions, question: SurveyQuestion): Promise<Survey> {
-  const { book, clock, times } = search
-  const { priests, atLeast, signal } = question
-  const endsAt = clock.now() + PATIENCE * times.connectMsMax
+  const { priests, atLeast } = question
   const told = new Map<string, PriestClients>()
-  const answered = new Set<string>()
   const rotations = new Map<string, Rotations | undefined>()
   let furthest: PriestStatus | undefined
-  const missing = () => [...priests.keys()].filter((name) => !answered.has(name)).sort()
-  const callers = [...new Set([...book.all(), ...(search.learn ? priests.values() : [])])].map(
-    (url) => new Caller({ ...search, book: new AddressBook([url]), learn: false, followRestore: false }, 1),
-  )
-  const closeAll = () => {
-    for (const calls of callers) calls.close()
+  const missing = () => [...priests.keys()].filter((name) => !rotations.has(name)).sort()
+  const complete = new AbortController()
+  const isFinal = (reply: CitizenReply | null) => {
+    if (reply?.type !== 'status') return false
+    const clients = 'body' in reply ? tryDecode(decodeClients, reply.body) : null
+    if (clients === null || clients instanceof BadFrame) return true
+    const { status } = reply
+    told.set(status.name, clients)
+    if (status.applied < atLeast) return false
+    rotations.set(status.name, clients.rotations)
+    if (status.applied >= (furthest?.applied ?? 0)) furthest = status
+    if (missing().length === 0) complete.abort()
+    return true
   }
-  const ask = async (calls: Caller) => {
-    while (clock.now() < endsAt) {
-      const { status, clients } = await calls.glance({ signal, deadlineMs: endsAt - clock.now() }, question.clients)
-      if (clients === undefined) return
-      told.set(status.name, clients)
-      if (status.applied >= atLeast) {
-        answered.add(status.name)
-        rotations.set(status.name, clients.rotations)
-        if (status.applied >= (furthest?.applied ?? 0)) furthest = status
-        return missing().length === 0 ? closeAll() : undefined
-      }
-      await new Promise<void>((resolve) => clock.after(POLL_MS, resolve))
-    }
-  }
-  await Promise.allSettled(callers.map(ask))
-  closeAll()
+  const urls = [...new Set([...search.book.all(), ...(search.learn ? priests.values() : [])])]
+  const request = { type: 'status', id: 1, clients: question.clients } as const
+  const { signal, detach } = anyOf([question.signal, complete.signal])
+  await askEach(search, urls, { request, ms: PATIENCE * search.times.connectMsMax, signal, isFinal }).finally(detach)
   return {
     clients: clientListOf([...told].map(([priest, clients]) => ({ priest, ...clients }))).clients,
-    answered: [...answered],
+    answered: [...rotations.keys()],
     unanswered: missing(),
     rotations,
     store: furthest?.store,

@@ -12,14 +12,14 @@ import {
   Refused,
 } from '@paxon/law'
 import { badRequest, type Outcome, ParliamentError, quoted, says } from '@paxon/wire'
-import { AddressBook } from '../connection/addresses.js'
+import { askEach } from '../connection/ask-each.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { limitsIn, stepOf } from '../deadline.js'
 import { refuseFence } from '../keys/fence.js'
 import { type CallOptions, checkCall, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
 import type { Answer } from './call.js'
-import { Caller } from './caller.js'
+import type { Caller } from './caller.js'
 
 /** The functions of a law as a citizen calls them: without the state, and asynchronous. */
 export type RemoteFunctions<Functions> = {
@@ -118,16 +118,12 @@ export class NamedCalls {
     this.#checked[kind].add(name)
   }
 
-  #askAll(msMax: number): Promise<readonly (NamesAt | null)[]> {
+  async #askAll(msMax: number): Promise<readonly (NamesAt | null)[]> {
     const { book, times } = this.#search
-    const ask = (url: string) => {
-      const search = { ...this.#search, book: new AddressBook([url]), learn: false, followRestore: false }
-      const calls = new Caller(search, Math.max(1, Math.min(times.connectMsMax, msMax)))
-      return namesAt(calls, {})
-        .catch(() => null)
-        .finally(() => calls.close())
-    }
-    return Promise.all(book.all().map(ask))
+    const ms = Math.ceil(Math.min(times.connectMsMax, msMax))
+    const request = { type: 'inquiry', id: 1, level: 'local', seen: 0, left: ms, body: namesQuestion() } as const
+    const replies = await askEach(this.#search, book.all(), { request, ms })
+    return replies.map((reply) => (reply.type === 'answer' ? namesIn(reply) : null))
   }
 }
 
@@ -136,11 +132,18 @@ const NAMES_SHOWN_MAX = 20
 type NamesAt = Names & { readonly by: string }
 
 const namesAt = (calls: Caller, options: CallOptions): Promise<NamesAt> =>
-  calls.inquiry(namesQuestion, { ...limitsIn(options), level: 'local' }, ({ by, body }) => {
-    const { command, question, hasTerms } = fieldsIn(body)
-    if (Array.isArray(command) && Array.isArray(question)) return { by, command, question, hasTerms: hasTerms === true }
-    throw otherLawError('none')
+  calls.inquiry(namesQuestion, { ...limitsIn(options), level: 'local' }, (answer) => {
+    const names = namesIn(answer)
+    if (names === null) throw otherLawError('none')
+    return names
   })
+
+function namesIn({ by, body }: Pick<Answer, 'by' | 'body'>): NamesAt | null {
+  const { command, question, hasTerms } = fieldsIn(body)
+  return Array.isArray(command) && Array.isArray(question)
+    ? { by, command, question, hasTerms: hasTerms === true }
+    : null
+}
 
 /** It is made at once, since the caller may change its arguments while the name is checked. */
 function bodyOf(kind: CallKind, name: string, args: unknown[]): Uint8Array {

@@ -1,9 +1,8 @@
 import { limitBody, limitPrefixBody, readLimitAnswer, readPrefixLimitAnswer } from '@paxon/law'
 import { warn } from '@paxon/messenger'
-import { badRequest, ParliamentError, type PriestStatus, quoted } from '@paxon/wire'
+import { badRequest, ParliamentError, quoted } from '@paxon/wire'
 import { checkKeys, checkText, decode, encode, type LawCalls } from '../calls/law-calls.js'
-import { type CallLimits, PendingCalls } from '../calls/sending-and-retries.js'
-import { AddressBook } from '../connection/addresses.js'
+import { askStatuses } from '../connection/ask-each.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { type CallOptions, checkCall } from '../options.js'
 
@@ -71,22 +70,14 @@ export async function limitMemory(
     options,
     ({ decree, body }) => ({ decree, ...decode(readLimitAnswer, body, 'unknown') }),
   )
-  const limits = { signal: options?.signal, deadlineMs: Math.min(times.connectMsMax, endsAt - clock.now()) }
-  const statuses = await Promise.all(book.all().map((url) => statusAt(url, search, limits)))
+  const limits = { signal: options?.signal, ms: Math.min(times.connectMsMax, endsAt - clock.now()) }
+  const statuses = await askStatuses(search, book.all(), limits)
   const [smallest] = statuses
-    .flatMap((status) => (status?.heapLimitBytes ? [{ name: status.name, heap: status.heapLimitBytes }] : []))
+    .flatMap((status) => (status.heapLimitBytes ? [{ name: status.name, heap: status.heapLimitBytes }] : []))
     .sort((a, b) => a.heap - b.heap)
   if (smallest === undefined || limited.limit <= smallest.heap / 2) return limited
   const heapMiB = Math.floor(smallest.heap / 2 ** 20)
   const warning = `The memory limit is more than half of the heap of ${smallest.name}, ${heapMiB} MiB, and a priest with a full heap ends. Set at most ${Math.floor(heapMiB / 2)} MiB, or start it with NODE_OPTIONS=--max-old-space-size=MIB.`
   warn('PAXON_MEMORY_LIMIT', warning)
   return { ...limited, warning }
-}
-
-/** The status of the priest at this address, or null if it does not answer. */
-function statusAt(url: string, search: SearchOptions, limits: CallLimits): Promise<PriestStatus | null> {
-  const calls = new PendingCalls({ ...search, book: new AddressBook([url]), learn: false, followRestore: false })
-  return new Promise<PriestStatus | null>((done) =>
-    calls.add({ kind: 'status', done: ({ status }) => done(status) }, limits, () => done(null)),
-  ).finally(() => calls.close())
 }

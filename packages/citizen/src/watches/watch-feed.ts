@@ -10,12 +10,12 @@ import {
   WINDOW_BYTES,
 } from '@paxon/wire'
 import { PendingCalls, type Watching } from '../calls/sending-and-retries.js'
+import { askStatuses } from '../connection/ask-each.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
 import { closedError } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
-import { askForReach } from './furthest-reach.js'
 import { newsIn, type Served } from './news.js'
 import { OtherPriests } from './other-priests.js'
 import { askedBy, confirms, type Subscriber } from './subscriber.js'
@@ -110,7 +110,16 @@ export class WatchFeed implements Watching {
 
   /** Finds out how far back the histories of the other priests go. @returns cancels that */
   askForReach(done: (from: number) => void): () => void {
-    return askForReach(this.#options, this.#calls.link.elsewhere, done)
+    const { times } = this.#options
+    const asking = new AbortController()
+    // Each priest gets one attempt, so that a frozen one costs no more than that.
+    const how = { ms: times.firstTimeoutMs + times.graceMs, signal: asking.signal, isFinal: () => true }
+    void askStatuses(this.#options, this.#calls.link.elsewhere, how).then((statuses) => {
+      // Priests name their release from 0.7 on, and earlier ones cannot tell a history.
+      const starts = statuses.flatMap(({ release, historyFrom }) => (release === undefined ? [] : (historyFrom ?? [])))
+      if (!asking.signal.aborted) done(Math.min(...starts))
+    })
+    return () => asking.abort()
   }
 
   leave(subscriber: Subscriber): void {

@@ -1,6 +1,20 @@
 import { type Access, askPriest, type PriestAnswer, readIsland } from '@paxon/god'
-import { learntAddress, slowLookupText, systemClock, TlsNetwork, type TlsOptions } from '@paxon/messenger'
-import { type ClientWords, ParliamentError, type ParliamentUrl, type PriestStatus } from '@paxon/wire'
+import {
+  askEachPriest,
+  isShutOut,
+  learntAddress,
+  slowLookupText,
+  systemClock,
+  TlsNetwork,
+  type TlsOptions,
+} from '@paxon/messenger'
+import {
+  type ClientsQuestion,
+  type ClientWords,
+  ParliamentError,
+  type ParliamentUrl,
+  type PriestStatus,
+} from '@paxon/wire'
 import { warningsOnStderr } from '../reloading/certificates.js'
 import { godEnvironment } from '../settings/god.js'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
@@ -41,22 +55,13 @@ export async function survey(
   addresses: PriestAddresses,
   ask: (url: string) => Promise<StatusAnswer | 'absent' | null>,
 ): Promise<StatusLine[]> {
-  const asked = new Set<string>()
   const reached = new Map<string, StatusLine>()
   /** Who should be at an address, as `island.json` or another priest says. */
   const expected = new Map<string, Identity>(
     [...addresses.names].map(([url, name]) => [url, { parliament: null, name }]),
   )
-  /** Where no status was told, and whether a priest there is absent. */
-  const untold = new Map<string, boolean>()
-  const visit = async (url: string): Promise<void> => {
-    if (asked.has(url)) return
-    asked.add(url)
-    const answer = await ask(url)
-    if (answer === null || answer === 'absent') {
-      untold.set(url, answer === 'absent')
-      return
-    }
+  const answers = await askEachPriest(addresses.urls, ask, (answer) => {
+    if (answer === null || answer === 'absent') return []
     const { status, parliament, priests } = answer
     // A priest may answer at several addresses. It reports the same URL at each of them.
     reached.set(`${parliament} ${status.name} ${status.url}`, { ...status, absent: !status.present, parliament })
@@ -66,11 +71,12 @@ export async function survey(
       .filter(([name]) => !isReached(name))
       .map(([name, named]) => [name, learntAddress(addresses.urls, named)] as const)
     for (const [name, otherUrl] of others) expected.set(otherUrl, { parliament, name })
-    await Promise.all(others.map(([, otherUrl]) => visit(otherUrl)))
-  }
-  await Promise.all(addresses.urls.map(visit))
+    return others.map(([, otherUrl]) => otherUrl)
+  })
   const known: Identity[] = [...reached.values()]
-  const missing = [...untold].flatMap(([url, absent]) => {
+  const missing = [...answers].flatMap(([url, answer]) => {
+    const absent = answer === 'absent'
+    if (answer !== null && !absent) return []
     const identity = expected.get(url) ?? { parliament: null, name: nameInUrl(url, expected) }
     // A priest that answers at another address is not missing. Nor is anybody at an address that was only guessed.
     if (identity.name === null ? addresses.guessed && !absent : known.some((other) => mayBeSame(other, identity)))
@@ -161,23 +167,20 @@ export function accessWith(
 }
 
 /** @param parliament priests of any other parliament refuse to answer; null: any may answer */
-export const askStatus = (url: string, parliament: string | null, access: Access, leftMs: () => number) =>
-  persist(leftMs, () =>
-    askPriest(url, access, { request: { type: 'status', id: 1, rights: true }, parliament, leftMs }),
-  )
-
-/** A failure within this time is an answer, such as a refused connection. No limit of a handshake is as short. */
-const AT_ONCE_MS = 1_000
-
-/** Asks until the time is over. A priest ends a handshake that takes seconds, as it may on a busy machine. */
-export async function persist(leftMs: () => number, ask: () => Promise<PriestAnswer>): Promise<PriestAnswer> {
-  for (;;) {
-    const before = leftMs()
-    const answer = await ask()
-    const isAnswered = answer.reply !== null || answer.isAbsent || answer.secretError !== null || 'tlsError' in answer
-    if (isAnswered || isOver(leftMs) || before - leftMs() < AT_ONCE_MS) return answer
-  }
+export function askStatus(
+  url: string,
+  parliament: string | null,
+  access: Access,
+  leftMs: () => number,
+  clients?: ClientsQuestion,
+) {
+  const request = { type: 'status', id: 1, ...(clients ? { clients } : { rights: true as const }) } as const
+  return askPriest(url, access, { request: () => request, parliament, leftMs, isFinal: isAnswered })
 }
+
+/** Only a slow try is repeated. A priest ends a handshake that takes seconds, as it may on a busy machine. */
+export const isAnswered = (answer: PriestAnswer, isAtOnce: boolean): boolean =>
+  isAtOnce || answer.reply !== null || answer.isAbsent || isShutOut(answer)
 
 /** A timer may fire a little early. */
 export const isOver = (leftMs: () => number): boolean => leftMs() < 10

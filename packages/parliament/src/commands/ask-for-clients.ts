@@ -1,4 +1,3 @@
-import { askPriest } from '@paxon/god'
 import {
   type ClientList,
   type ClientsAnswer,
@@ -19,19 +18,18 @@ import { timesOf } from '../scaled-timeouts.js'
 import { type citizenSettings, priestAddresses } from '../settings/priests.js'
 import type { Values } from '../settings/settings.js'
 import { countdown } from '../settings/shared-flags.js'
-import { accessWith, persist, surveyPriests } from './ask-all-priests.js'
+import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
 type Where = Values<typeof citizenSettings>
 
 /** Finds all priests, and asks each for its clients. @throws ParliamentError as {@link surveyPriests} */
 export async function askForClients(values: Where, question: ClientsQuestion, ms: number): Promise<ClientList> {
   const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)
-  const request = { type: 'status', id: 1, clients: question } as const
   const leftMs = countdown(ms)
   // By the address that a priest reports, since it may answer at several.
   const answers = new Map<string, ClientsAnswer>()
   const lines = await surveyPriests(await priestAddresses(values), async (url, parliament) => {
-    const answer = await persist(leftMs, () => askPriest(url, access, { request, parliament, leftMs }))
+    const answer = await askStatus(url, parliament, access, leftMs, question)
     const { reply } = answer
     if (reply?.type === 'status') {
       const told = 'body' in reply ? decodeClients(reply.body) : undefined

@@ -13,7 +13,7 @@ import { countdown, networkDefault, roundTrip, secretFile } from '../settings/sh
 import { tlsCa } from '../settings/tls.js'
 import { parliamentUrl } from '../settings/url.js'
 import { duration } from '../settings/value-parsers.js'
-import { accessWith, askStatus, isOver, persist, statusIn, surveyPriests } from './ask-all-priests.js'
+import { accessWith, askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-all-priests.js'
 
 /** After this part of the deadline without a result, another priest is asked for the decree too. */
 const TURN_SHARE = 1 / 5
@@ -154,11 +154,9 @@ async function passDecree(
   access: Access,
   leftMs: () => number,
 ): Promise<Trial | null> {
-  const { reply } = await persist(leftMs, () => {
-    // The priest gives up first, so that its reason arrives.
-    const request = { type: 'session', id: 1, left: Math.ceil(leftMs() * 0.8), ownId: true } as const
-    return askPriest(url, access, { request, parliament, leftMs })
-  })
+  // The priest gives up first, so that its reason arrives.
+  const request = () => ({ type: 'session', id: 1, left: Math.ceil(leftMs() * 0.8), ownId: true }) as const
+  const { reply } = await askPriest(url, access, { request, parliament, leftMs, isFinal: isAnswered })
   if (reply?.type === 'answer') return { passed: true, decree: reply.decree, parliament: reply.parliament }
   return reply?.type === 'error' ? { passed: false, code: reply.code, why: reply.message } : null
 }
@@ -177,7 +175,7 @@ async function statusAfter(
   if (trial.passed && known !== null && progressOf(known) >= trial.decree) return answer
   while (!isOver(leftMs)) {
     const next = await ask()
-    if (next.reply !== null || !isOver(leftMs)) answer = next
+    if (!next.isLate) answer = next
     const status = statusIn(next)
     // Waiting would not change what is said of a priest without a vote, or of another parliament.
     const isAwaited = trial.passed && status?.state === 'legislator' && next.welcome?.parliament === trial.parliament

@@ -1,5 +1,5 @@
 import type { PriestAnswer } from '@paxon/god'
-import { learntAddress } from '@paxon/messenger'
+import { askEachPriest, learntAddress } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 
@@ -46,16 +46,8 @@ export class KnownPriests {
 
   private async search(): Promise<Answers> {
     this.searchAt = Number.POSITIVE_INFINITY
-    const answers = new Map<string, PriestAnswer>()
-    const asked = new Set<string>()
-    const visit = async (url: string): Promise<void> => {
-      if (asked.has(url)) return
-      asked.add(url)
-      const answer = await this.ask(url)
-      answers.set(url, answer)
-      await Promise.all(this.namedIn(answer).map(([, named]) => visit(named)))
-    }
-    await Promise.all([...this.given.urls, ...this.urls.values()].map(visit))
+    const leadsTo = (answer: PriestAnswer) => this.namedIn(answer).map(([, url]) => url)
+    const answers = await askEachPriest([...this.given.urls, ...this.urls.values()], this.ask, leadsTo)
     this.learn(new Map([...answers].sort(([a], [b]) => a.localeCompare(b))))
     this.searchAt = performance.now() + SEARCH_PAUSE_MS
     return answers
