@@ -99,14 +99,21 @@ export interface DialOptions {
   readonly authorities?: readonly string[] | undefined
 }
 
-/** What a door knows of the secret of an entry or an account. */
+/** A main secret. It is the same object for as long as it is accepted. */
+export interface MainSecret {
+  readonly isRevoked: boolean
+}
+
+/** What a door knows of the secret that a connection has proved. */
 export interface ProvedSecret {
-  /** Of the account; undefined for an entry. */
+  /** Of the account; undefined for any other secret. */
   readonly version: number | undefined
   /** Whether there is a newer secret now. */
   readonly isOlder: boolean
   /** Whether it is derived from a main secret that is only accepted now. */
   readonly isOfOtherMain: boolean
+  /** The main secret that it is, or is derived from; undefined for an entry. */
+  readonly main?: MainSecret | undefined
 }
 
 /** One endpoint of a listener: it receives all connections that dial its path, such as `/peer`. */
@@ -118,7 +125,7 @@ export interface Door {
    * Asked once for each new connection, with the address it comes from. False rejects it in the handshake (HTTP 503).
    */
   admits?(address: string): boolean
-  onConnection(connection: Connection): void
+  onConnection(connection: Connection, secret?: ProvedSecret): void
   /**
    * Gets the connections that have proved the secret of an entry of the rights or of an account. Such a secret does not
    * open a door that lacks this.

@@ -7,6 +7,7 @@ import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { EXIT, printText } from './output/print-and-exit-codes.js'
 import { wrap } from './output/wrap.js'
 import { runCommand } from './run-command.js'
+import { runningCommand } from './running-command.js'
 import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
 import { shownPath } from './settings/value-parsers.js'
 
@@ -40,6 +41,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
   if (command === null) throw wrongUse('a command is missing', path)
   const args = [..._, ...(behind as string[])].map(String)
   refuseWrongCount(args, command, path)
+  runningCommand.name = path.split(' ', 2).join(' ')
   return await runCommand(command, flags, args, program)
 }
 

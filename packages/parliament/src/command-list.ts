@@ -256,6 +256,12 @@ export const COMMANDS: readonly Row[] = [
     load: async () => (await import('./commands/roll.js')).rollCommands,
   },
   {
+    usage: 'charter',
+    describe: 'check that every priest has loaded the charter',
+    section: 'operating',
+    load: async () => (await import('./commands/charter.js')).charter,
+  },
+  {
     usage: 'preside <name>',
     describe: 'make a priest the president',
     section: 'repairs',

@@ -14,13 +14,13 @@ export { endProcess } from './output/print-and-exit-codes.js'
  */
 export async function run(argv: readonly string[]): Promise<number> {
   handleOutputErrors()
-  // Arguments may be secrets, so only the name of a command is taken.
-  const names = COMMANDS.map(commandName)
-  runningCommand.name = ['parliament', ...argv.filter((word) => names.includes(word)).slice(0, 1)].join(' ')
   runningCommand.reach = {}
   try {
     const plain = await plainCall(argv)
-    if (plain !== null) return await runCommand(plain.command, plain.flags, plain.args, plain.program)
+    if (plain !== null) {
+      runningCommand.name = `parliament ${argv[0]}`
+      return await runCommand(plain.command, plain.flags, plain.args, plain.program)
+    }
     const { runCommandLine } = await import('./command-line.js')
     return await runCommandLine(argv)
   } catch (error) {

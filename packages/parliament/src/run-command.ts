@@ -40,7 +40,8 @@ export async function runCommand(
   }
   for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
   // For other commands, such as `serve`, the same flags mean something else.
-  if ('url' in resolved.values || command.usage === 'found') runningCommand.reach = reachingFlags(flags, resolved)
+  if ('url' in resolved.values || ['found', 'charter'].includes(command.usage))
+    runningCommand.reach = reachingFlags(flags, resolved)
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]
     return arg === undefined ? [] : [[name, arg] as const]

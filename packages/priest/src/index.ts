@@ -12,6 +12,7 @@ export { lawObjection, OPTIONS as PRIEST_OPTIONS, type OwnGod, type PriestOption
 export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
 export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
 export type { Here } from './requests/in-process.js'
+export { digestOf as rightsDigestOf } from './rights/access.js'
 export { LimitedRoom, type RoomSize } from './rights/limited-room.js'
 export {
   ACCEPTED_SECRETS_MAX,

@@ -45,10 +45,12 @@ import { logOpened, openLedgerOf } from './open-ledger.js'
 import { type CheckFacts, checkPeerHello, helloOf, KnownBatches, peerMetEvent, wrongLawReason } from './peer-hello.js'
 import { claimLaw, type PriestOptions, priestOptionsFrom, releaseLaw } from './priest-options.js'
 import { CitizensDoor, carrierOver } from './requests/citizens-door.js'
+import type { ClientRecord } from './requests/client-record.js'
 import { Entrances } from './requests/entrances.js'
 import { type Life, lifeOf } from './requests/forwarding.js'
 import { type Here, reachableHere } from './requests/in-process.js'
 import { Access } from './rights/access.js'
+import { loadedCharter, NO_CHARTER } from './rights/loaded-charter.js'
 import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
 import { type Times, timesFor } from './scaled-timeouts.js'
@@ -196,6 +198,8 @@ export class Priest {
       counts: this.counts,
       samples: () => this.samples.told(environment.clock.now()),
       access: this.access,
+      charter: (asker) => this.charterFor(asker),
+      oldSecret: () => this.access.beingReplaced(this.charterSource.oldSecret()),
       onForbidden: (refusal) => this.faultLog.forbidden(refusal),
       onLoad: (how, busiest) => logBusiestClients(this.log, how, busiest),
       onReply: () => this.scheduleFlush(),
@@ -387,6 +391,8 @@ export class Priest {
 
   /** @internal Whoever reads its secrets and certificates from files replaces this. */
   hasUnusableFiles = (): boolean => false
+  /** @internal `serve` replaces this. */
+  charterSource = NO_CHARTER
 
   /** @internal What a logger prints. Its fields have secrets and keys. */
   toJSON(): object {
@@ -460,6 +466,22 @@ export class Priest {
       onRefused: (error, account) => this.counts.refusedAtDoor(error, account),
       ...httpLog(this.log, clock),
     }
+  }
+
+  private charterFor(asker: ClientRecord) {
+    const { access, tls, parts, door, environment, charterSource: source } = this
+    const urls = parts?.godClient.addresses.peerUrls ?? new Map<Name, string>()
+    const names = new Set([...urls.keys(), ...(parts?.messenger.incomingHellos ?? []).map(({ name }) => name)])
+    const isConnected = (name: Name) => name === this.name || parts?.messenger.hasGreeted(name) === true
+    const peers = [...names].map((name) => ({ name, url: urls.get(name) ?? null, isConnected: isConnected(name) }))
+    return loadedCharter(asker, {
+      access,
+      tls,
+      source,
+      peers,
+      records: door.clients.records,
+      now: environment.clock.now(),
+    })
   }
 
   private peersFor(after: number): ReturnType<HttpHost['peersFor']> {

@@ -94,6 +94,8 @@ const clientsQuestionSchema = () =>
     leases: leasesSchema().optional(),
     /** Asks only for connected clients of this kind. Priests up to 0.8 ignore it. */
     only: z.enum(['accounts', 'older secrets']).optional(),
+    /** The main secret is also told what the priest has loaded of its charter. Priests up to 0.9 ignore it. */
+    charter: z.literal(true).optional(),
   })
 export type ClientsQuestion = z.infer<ReturnType<typeof clientsQuestionSchema>>
 
@@ -162,7 +164,7 @@ const requestSchema = () =>
       clients: clientsQuestionSchema().optional(),
       /** The answer has a body with the priest's samples instead. It needs the main secret, and version 5. */
       samples: z.literal(true).optional(),
-      /** With limited rights, the status tells them. Priests up to 0.8 drop this field. */
+      /** The status tells a team its rights, and the main secret `oldSecretClients`. Priests up to 0.8 drop this. */
       rights: z.literal(true).optional(),
     }),
     /**
@@ -365,6 +367,11 @@ const makeStatusSchema = () =>
      * there are any, the old secret is still needed. Priests without a secret and older ones leave it out.
      */
     onOtherSecrets: numberSchema.optional(),
+    /**
+     * During a change of the main secret, how many other programs are connected with that of `accepted-old`, also
+     * through an account. Only commands and the console ask for it, and priests up to 0.9 do not tell it.
+     */
+    oldSecretClients: numberSchema.optional(),
     /** True while a file with its secrets, rights or certificates cannot be used, so that its next start would fail. */
     unusableFiles: z.boolean().optional(),
     /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */

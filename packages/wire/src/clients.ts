@@ -87,6 +87,8 @@ export interface PriestClients {
   readonly entries?: readonly string[] | undefined
   /** Told to the main secret, if it asks with `only`. Priests up to 0.9 do not tell them. */
   readonly rotations?: Rotations | undefined
+  /** Told to the main secret, if it asks for it. */
+  readonly charter?: LoadedCharter | undefined
 }
 
 /** The last use of a secret by one program. */
@@ -107,6 +109,31 @@ export interface Rotations {
   }[]
   /** The other priests that it has met, and when each was last connected. They may have seen other uses. */
   readonly peers: readonly { readonly name: string; readonly agoMs: number }[]
+}
+
+const CHARTER_FILES = ['secret', 'accepted-*', 'rights.json', 'ca.crt', 'ca.key'] as const
+export type CharterFile = (typeof CHARTER_FILES)[number]
+
+/** What a priest has loaded of its charter. Nothing in it is derived from a secret. */
+export interface LoadedCharter {
+  /** Whether it dials with the secret that has asked, and how many main secrets it accepts besides its own. */
+  readonly isOwnSecret: boolean
+  readonly otherSecrets: number
+  /** The fingerprints of the authorities that it trusts, and of the one that has issued its certificate. */
+  readonly authorities: readonly string[]
+  readonly issuer: string | null
+  /** The files in whose place it was given others. */
+  readonly ignored: readonly CharterFile[]
+  /** The priests that it knows, itself included, with the addresses that priests dial. */
+  readonly peers: readonly { readonly name: string; readonly url: string | null; readonly isConnected: boolean }[]
+  readonly uses: readonly CharterUse[]
+  /** Whether uses of another secret, or over HTTP, were left out. */
+  readonly hasMoreUses: boolean
+}
+
+export interface CharterUse extends SecretUse, Pick<ClientIdentity, 'entry'> {
+  /** `this`: the main secret that has asked, or an account from it. `other`: another that the priest accepts. */
+  readonly secret: 'this' | 'other' | 'entry'
 }
 
 const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
@@ -148,20 +175,31 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
     secrets: z.array(z.object({ account: z.string(), watchedMs: count, uses: z.array(use) })),
     peers: z.array(z.object({ name: z.string(), agoMs: count })),
   })
+  const charter = z.object({
+    isOwnSecret: z.boolean(),
+    otherSecrets: count,
+    authorities: z.array(z.string()),
+    issuer: text,
+    ignored: z.array(z.enum(CHARTER_FILES)),
+    peers: z.array(z.object({ name: z.string(), url: text, isConnected: z.boolean() })),
+    uses: z.array(z.object({ ...use.shape, entry: text, secret: z.enum(['this', 'other', 'entry']) })),
+    hasMoreUses: z.boolean(),
+  })
   return z.object({
     clients: z.array(row),
     recentMs: count,
     leftOut: count,
     entries: z.array(z.string()).optional(),
     rotations: rotations.optional(),
+    charter: charter.optional(),
   })
 })
 
 /** Leaves out the last clients where they would take more than `bytesMax`. */
 export function encodeClients(told: PriestClients, bytesMax: number): Uint8Array {
-  const { clients, recentMs, leftOut, entries, rotations } = told
+  const { clients, recentMs, leftOut, entries, rotations, charter } = told
   const rows: string[] = []
-  const rotating = rotations === undefined ? '' : `"rotations":${JSON.stringify(rotations)},`
+  const rotating = (rotations ?? charter) ? `${JSON.stringify({ rotations, charter }).slice(1, -1)},` : ''
   let bytes = utf8(rotating).length
   for (const client of clients) {
     const row = JSON.stringify(client)

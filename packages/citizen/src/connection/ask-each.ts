@@ -1,5 +1,5 @@
 import { askOnePriest, isShutOut, type PriestAnswer } from '@paxon/messenger'
-import type { CitizenReply, CitizenRequest } from '@paxon/wire'
+import type { CitizenReply, CitizenRequest, PriestStatus } from '@paxon/wire'
 import { settleable, whenAborted } from '../signals.js'
 import type { SearchOptions } from './priest-search.js'
 
@@ -12,7 +12,11 @@ interface Question {
 }
 
 /** Asks the priests of a client's parliament beside its link. @returns the final replies that have come in time */
-export async function askEach(search: SearchOptions, urls: readonly string[], question: Question) {
+export async function askEach(
+  search: SearchOptions,
+  urls: readonly string[],
+  question: Question,
+): Promise<CitizenReply[]> {
   const { network, clock, book, lastSeen, first } = search
   const { request, ms, signal, isFinal = (reply) => reply !== null && reply.type !== 'error' } = question
   const asker = { network, clock, client: search.introduce?.().client }
@@ -39,7 +43,11 @@ export async function askEach(search: SearchOptions, urls: readonly string[], qu
   return replies
 }
 
-export const askStatuses = async (search: SearchOptions, urls: readonly string[], how: Omit<Question, 'request'>) =>
+export const askStatuses = async (
+  search: SearchOptions,
+  urls: readonly string[],
+  how: Omit<Question, 'request'>,
+): Promise<PriestStatus[]> =>
   (await askEach(search, urls, { request: { type: 'status', id: 1 }, ...how })).flatMap((reply) =>
     reply.type === 'status' ? reply.status : [],
   )

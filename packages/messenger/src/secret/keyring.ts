@@ -11,6 +11,8 @@ export interface OtherSecret {
   readonly isOlder?: boolean
   /** It is derived from a main secret that is not the own one. */
   readonly isOfOtherMain?: boolean
+  /** For an account: the main secret that it is derived from. */
+  readonly derivedFrom?: Secret
 }
 
 /** From this and each main secret, one secret of an account is derived. */
@@ -28,6 +30,8 @@ export class AcceptedSecret {
   /** These two are as in {@link OtherSecret}, and change while connections rest on it. */
   isOlder = false
   isOfOtherMain = false
+  /** The main secret that it is, or is derived from. */
+  main: AcceptedSecret | undefined
   readonly proofs: SecretProofs
   /** Of the same lines with other line ends, as Windows or git change them. They let nobody in, but explain why not. */
   readonly withOtherLineEnds: readonly SecretProofs[]
@@ -37,6 +41,7 @@ export class AcceptedSecret {
   constructor({ secret, name, version }: OtherSecret, mac: Mac) {
     this.name = name
     this.version = version
+    if (name === null) this.main = this
     this.proofs = new SecretProofs(secret, mac)
     const text = secretText(secret)
     this.withOtherLineEnds = ['\n', '\r\n']
@@ -106,6 +111,11 @@ export class Keyring {
     return [...this.byIdentity.values()]
   }
 
+  /** Undefined unless it is accepted with all rights. */
+  mainOf(secret: Secret): AcceptedSecret | undefined {
+    return this.byIdentity.get(identityOf({ secret, name: null }))
+  }
+
   /** How many connections rest on a main secret that is not the own one, or on one that is derived from it. */
   get connectionsOnOthers(): number {
     const others = this.accepted.slice(1).filter(({ name, isOfOtherMain }) => name === null || isOfOtherMain)
@@ -132,8 +142,9 @@ export class Keyring {
       after.set(identityOf(each), before.get(identityOf(each)) ?? made)
     }
     for (const each of others) {
-      const { isOlder = false, isOfOtherMain = false } = each
-      Object.assign(after.get(identityOf(each)) ?? {}, { isOlder, isOfOtherMain })
+      const { isOlder = false, isOfOtherMain = false, derivedFrom = each.secret } = each
+      const main = after.get(identityOf({ secret: derivedFrom, name: null }))
+      Object.assign(after.get(identityOf(each)) ?? {}, { isOlder, isOfOtherMain, main })
     }
     this.given = [own, given]
     this.byIdentity = after
@@ -155,7 +166,7 @@ export class Keyring {
       const proofs = new SecretProofs(main, this.mac)
       for (const { salt, ...account } of this.salts)
         proofs.secretOfAccount(account.name, salt, (secret) =>
-          derived.push({ ...account, secret, isOfOtherMain: at > 0 }),
+          derived.push({ ...account, secret, isOfOtherMain: at > 0, derivedFrom: main }),
         )
     }
     return derived

@@ -185,7 +185,7 @@ export class VerifyingDoor implements Door {
     connection.limitIncoming(null)
     connection.onClose = () => {}
     connection.send(encodeProofMessage({ type: 'proof', mac }))
-    if (secret.name === null) door.onConnection(connection)
+    if (secret.name === null) door.onConnection(connection, secret)
     else door.onNamedConnection?.(connection, secret.name, secret)
   }
 

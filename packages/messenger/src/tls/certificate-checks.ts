@@ -16,6 +16,8 @@ export interface Credentials {
   readonly endsAt: number | null
   /** As clean PEM. Undefined: those that Node knows. */
   readonly authorities: readonly string[] | undefined
+  /** The fingerprint of the one among them that the certificate leads to. */
+  readonly issuer?: string | undefined
 }
 
 /** @internal The key is of another certificate, as it is for a moment while both are renewed. */
@@ -68,7 +70,8 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
   } catch (error) {
     throw unusable(ofCert, `is refused by OpenSSL (${(error as { reason?: string }).reason}): get another certificate`)
   }
-  return { identity, endsAt: Math.min(...path.map(endOf)), authorities }
+  const issuer = trusted && signers.at(-1)?.fingerprint256
+  return { identity, endsAt: Math.min(...path.map(endOf)), authorities, issuer }
 }
 
 function authoritiesIn(ca: Pem | readonly Pem[], origin: string): X509Certificate[] {

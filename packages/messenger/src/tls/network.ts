@@ -53,6 +53,11 @@ export class TlsNetwork implements Network {
     return this.#credentials.authorities
   }
 
+  /** The fingerprint of the one among them that its certificate leads to. */
+  get issuer(): string | null {
+    return this.#credentials.issuer ?? null
+  }
+
   /** When the first of the certificate and its authorities ends, in ms of the time of day; null without one. */
   get endsAt(): number | null {
     return this.#credentials.endsAt

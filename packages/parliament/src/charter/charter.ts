@@ -19,6 +19,10 @@ export const charterFiles = (dir: string) => ({
   config: join(dir, 'config.json'),
 })
 
+/** The files with the two main secrets during a change. */
+export const OLD_SECRET = 'accepted-old'
+export const NEW_SECRET = 'accepted-new'
+
 /** A charter as it was when it was read. */
 export interface Charter {
   readonly dir: string
@@ -80,7 +84,7 @@ function isFolder(dir: string): boolean {
  * @param make may throw a RangeError that ends a sentence which begins with the path
  * @throws ParliamentError USAGE
  */
-function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
+export function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
   try {
     return make(fileBytes(path, bytesMax))
   } catch (error) {

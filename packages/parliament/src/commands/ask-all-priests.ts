@@ -131,6 +131,7 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   diskFreeBytes: null,
   roll: null,
   onOtherSecrets: null,
+  oldSecretClients: null,
   unusableFiles: null,
   entry: null,
   rights: null,

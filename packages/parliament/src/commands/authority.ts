@@ -2,6 +2,7 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import { readCharter } from '../charter/charter.js'
 import { writeAllOrNone } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
 import { charterDir } from '../settings/charter.js'
 
@@ -16,15 +17,16 @@ export const authority = command({
     const { files } = readCharter(charter)
     const [cert, key] = [`${files.ca}.new`, `${files.caKey}.new`]
     const made = (await import('../charter/x509.js')).newAuthority(Date.now())
-    const advice = 'so a change of the authority has begun: finish it, as docs/operations/SECURITY.md says'
-    await writeAllOrNone(charter, advice, { [cert]: made.cert, [key]: made.key })
+    const check = advice('charter', [], { charter })
+    const begun = `so a change of the authority has begun: "${check}" prints its next step`
+    await writeAllOrNone(charter, begun, { [cert]: made.cert, [key]: made.key })
     print(
       json,
       { cert, key },
       [
         `The new authority is in ${cert} and ${key}. Let all priests and clients trust it before it is used:`,
         `  cat ${shellWord(cert)} >> ${shellWord(files.ca)}`,
-        'docs/operations/SECURITY.md has all steps, under "Change the main secret and the authority".',
+        `Then copy the charter to all machines. "${check}" checks them, and prints each further step.`,
       ].join('\n'),
     )
     return EXIT.DONE

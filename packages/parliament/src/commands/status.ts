@@ -1,5 +1,5 @@
 import type { Name } from '@paxon/synod'
-import { holdTexts, ParliamentError, standingOf } from '@paxon/wire'
+import { holdTexts, ParliamentError, secretTexts, standingOf } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { lawTexts } from '../output/law-lines.js'
 import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
@@ -7,7 +7,6 @@ import {
   changeText,
   disputeText,
   lastResortText,
-  otherSecretsText,
   prefixTexts,
   problemTexts,
   redrawn,
@@ -94,7 +93,7 @@ export const status = command({
         rightsText(lines),
         ...prefixTexts(lines),
         ...lawTexts(lines),
-        otherSecretsText(lines),
+        ...secretTexts(lines).map((text) => `The ${text}.`),
         ...problemTexts(lines, founders),
       ].filter((note) => note !== null)
       if (json) for (const line of lines) print(json, { ...line, standing: standingOf(line, lines) }, '')

@@ -224,13 +224,6 @@ export function problemTexts(lines: readonly StatusLine[], founders?: readonly s
 const problemText = ({ text, runbook }: Pick<Problem, 'text' | 'runbook'>): string =>
   withoutControls(`Problem: ${text} (${runbook}).`)
 
-/** Says where an old secret is still in use, while the secret is being changed; null where none is. */
-export function otherSecretsText(lines: readonly StatusLine[]): string | null {
-  const counts = lines.filter((line) => line.onOtherSecrets).map((line) => `${line.onOtherSecrets} at ${line.name}`)
-  if (counts.length === 0) return null
-  return `Connections that rest on another secret than the priest's own: ${counts.join(', ')}.`
-}
-
 /** Says whose state is not that of a majority, and what follows from it; null where all are. */
 export function disputeText(lines: readonly StatusLine[]): string | null {
   const names = lines.filter(({ snapshot }) => snapshot?.state === 'disputed').map(({ name }) => name)

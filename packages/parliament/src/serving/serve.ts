@@ -1,12 +1,12 @@
 import cluster from 'node:cluster'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { addressesFrom, Citizen } from '@paxon/citizen'
 import { httpDoor } from '@paxon/http'
 import { checkOptionsOf, isLoopback, type OptionNames, TlsNetwork, WebSocketNetwork } from '@paxon/messenger'
 import { nodeEnvironment, PRIEST_OPTIONS, Priest, type PriestOptions, silentLog } from '@paxon/priest'
 import { badRequest, checkMs, nameValue, ParliamentError } from '@paxon/wire'
-import { type Charter, readCharter } from '../charter/charter.js'
+import { type Charter, OLD_SECRET, readCharter } from '../charter/charter.js'
 import { ownCertificate } from '../charter/own-certificate.js'
 import { type TlsFiles, tlsFilesFrom } from '../reloading/certificates.js'
 import { followFiles } from '../reloading/follow-files.js'
@@ -92,6 +92,15 @@ const FILES: OptionNames<NonNullable<ServeOptions['files']>> = {
   acceptSecrets: true,
   rights: true,
 }
+
+/** The file of the charter that each of these replaces. */
+const REPLACED = [
+  ['secret', 'secret'],
+  ['acceptSecrets', 'accepted-*'],
+  ['rights', 'rights.json'],
+  ['ca', 'ca.crt'],
+  ['cert', 'ca.key'],
+] as const
 
 export const DATA = './data'
 const TAKE_OVER_MS = 60_000
@@ -203,6 +212,10 @@ export async function prepareServing(options: ServeOptions) {
     environment: nodeEnvironment(watched),
     ownGod: door,
   })
+  priest.charterSource = {
+    ignored: REPLACED.flatMap(([option, file]) => (files[option] === undefined ? [] : file)),
+    oldSecret: () => secrets?.value.ofFolder[resolve(files.acceptSecrets ?? folder, OLD_SECRET)],
+  }
   const done = priest.done.then(() => (failure === null ? undefined : Promise.reject(failure)))
   done.catch(() => {})
   /** The others may start or become reachable later than this priest, and a ledger may be copied while it runs. */

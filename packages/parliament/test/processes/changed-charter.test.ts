@@ -3,7 +3,7 @@ import { copyFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { run } from '../../../../testing/processes/command-server.js'
+import { run, runShort } from '../../../../testing/processes/command-server.js'
 import type { Process } from '../../../../testing/processes/process.js'
 
 // One priest of `serve`, whose charter is changed while it runs.
@@ -30,6 +30,11 @@ test('git takes nothing of a charter, a priest, backups or a restore', async () 
   expect(
     execFileSync('sh', ['-ec', 'git init -q; git add --dry-run . :!alpha.log'], { cwd: file(), encoding: 'utf8' }),
   ).toBe('')
+})
+
+test('a command is not taken for "charter" because its first flag names that folder', async () => {
+  await runShort({ args: ['--charter', 'charter', 'increment', 'count'], cwd: file() })
+  expect(JSON.stringify((await ask('clients', '--all')).said)).toContain('parliament increment')
 })
 
 test('running commands follow a change of the secret', async () => {

@@ -1,15 +1,15 @@
-import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { connect } from 'node:tls'
-import { promisify } from 'node:util'
 import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
-import { PROGRAM, runShort } from '../../../../testing/processes/command-server.js'
-import { type Json, ownEnvironment, type Wanted } from '../../../../testing/processes/process.js'
+import { runShort } from '../../../../testing/processes/command-server.js'
+import type { Json, Wanted } from '../../../../testing/processes/process.js'
+import type { CharterReport } from '../../src/charter/checking/report.js'
+import { copyCharter, recipes, runLines } from './charter-steps.js'
 
 /**
  * The life of one parliament of `serve` processes, by the steps of DEPLOYMENT, ROLL, SECURITY and BACKUP in docs/. Each
@@ -48,30 +48,9 @@ const addMachines = (names: readonly string[]) =>
 const portOf = (name: string) => Number(new URL(cluster.urlOf(name)).port)
 const logs = (name: string, wanted: Wanted) => cluster.processOf(name).says(wanted, TEST_MS)
 
-/** As `rsync -a --delete` does. */
-function copyCharter(to: string): void {
-  const names = readdirSync(cluster.charter)
-  mkdirSync(to, { recursive: true })
-  for (const name of names) {
-    copyFileSync(join(cluster.charter, name), join(to, '.part'))
-    renameSync(join(to, '.part'), join(to, name))
-  }
-  for (const name of readdirSync(to)) if (!names.includes(name)) rmSync(join(to, name))
-}
-
 async function start(name: string, ...flags: readonly string[]): Promise<void> {
-  copyCharter(charterOf(name))
+  copyCharter(cluster.charter, charterOf(name))
   await cluster.startPriest(name, { flags }).says('listening', TEST_MS)
-}
-
-/** Copies the charter, and waits until these files are in force. */
-async function takes(name: string, changes: readonly string[]): Promise<void> {
-  const { said } = cluster.processOf(name)
-  const before = new Set(said)
-  copyCharter(charterOf(name))
-  for (const what of changes)
-    await logs(name, (line) => line.event === 'files changed' && !before.has(line) && line.what === what)
-  expect(said.filter(({ event }) => event === 'files unusable')).toEqual([])
 }
 
 /** When the certificate ends that it shows now. @throws unless the operator's charter accepts it */
@@ -181,28 +160,22 @@ async function replaceAndRenew(founders: readonly string[], heirs: readonly stri
   }
 }
 
-const [SECRETS, CERTIFICATES] = ['the secrets', 'the certificates']
-const CHANGES = [[SECRETS, CERTIFICATES], [SECRETS], [SECRETS, CERTIFICATES], [CERTIFICATES]]
-
-/** Runs the lines of the manual. One machine is ahead in each step, and a restart makes new connections meanwhile. */
+/** One machine is ahead in each step, and a restart makes new connections meanwhile. */
 async function changeSecretAndAuthority(all: readonly string[]): Promise<void> {
-  const manual = readFileSync(join(__dirname, '../../../../docs/operations/SECURITY.md'), 'utf8')
-  const [, recipe = ''] = manual
-    .slice(manual.indexOf('## Change the main secret and the authority'))
-    .split(/```(?:sh)?\n/)
-  const steps = recipe.split(/^(?=# \d)/m)
-  expect(steps).toHaveLength(CHANGES.length)
-  for (const [index, step] of steps.entries()) {
-    const script = `parliament() { "$NODE" "$PROGRAM" "$@"; }\n${step}`
-    const env = { ...ownEnvironment(), NODE: process.execPath, PROGRAM }
-    await promisify(execFile)('sh', ['-ec', script], { cwd: file(), env })
+  let lines = recipes().secret + recipes().authority
+  for (let index = 0; lines !== ''; index++) {
+    await runLines(lines, file())
     const [ahead = '', ...behind] = [...all.slice(index % all.length), ...all.slice(0, index % all.length)]
     await cluster.stopPriest(ahead)
     await start(ahead)
     await until(`${ahead} is ready`, async () => (await fetch(`http://127.0.0.1:${portOf(ahead)}/ready`)).ok)
-    await Promise.all(behind.map((machine) => takes(machine, CHANGES[index] ?? [])))
+    for (const machine of behind) copyCharter(cluster.charter, charterOf(machine))
     await program?.goesOn()
-    if (step.includes('new URL')) await giveProgramItsUrl(...at(all))
+    if (lines.endsWith('charter/secret')) await giveProgramItsUrl(...at(all))
+    const report = (await operator('charter', '--wait', '60s', ...at(all))) as unknown as CharterReport
+    expect(report.removed.toSorted()).toEqual(FOUNDERS)
+    expect(report.config?.at.toSorted()).toEqual(all.map((name) => cluster.urlOf(name)).sort())
+    lines = report.next.flatMap((step) => step.lines).join('\n')
   }
 }
 

@@ -1,5 +1,5 @@
 import { CHAINS_LEVEL } from '@paxon/law'
-import type { Clock, CloseReason, Connection, Door, ProvedSecret } from '@paxon/messenger'
+import type { Clock, CloseReason, Connection, Door, MainSecret, ProvedSecret } from '@paxon/messenger'
 import type { Identity, Name } from '@paxon/synod'
 import {
   CITIZEN_FRAME_BYTES_MAX,
@@ -10,6 +10,7 @@ import {
   commonVersion,
   encodeClients,
   encodeSamples,
+  type LoadedCharter,
   ParliamentError,
   type PriestSamples,
   type PriestStatus,
@@ -30,6 +31,7 @@ import {
 import { errorReply } from '../requester.js'
 import type { Access } from '../rights/access.js'
 import type { AccountCatchUp } from '../rights/account-catch-up.js'
+import { programsOn } from '../rights/loaded-charter.js'
 import type { Rights } from '../rights/rights.js'
 import { forbidden, objectionTo, type Request, statusFor } from '../rights/rules.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -37,6 +39,7 @@ import { SENDING_MS_MAX } from '../scheduler.js'
 import type { BackupSender } from '../snapshots/backup-sender.js'
 import type { Store } from '../store/store.js'
 import { CitizenConnection } from './citizen-connection.js'
+import type { ClientRecord } from './client-record.js'
 import { Clients, type ClientsOptions, type StoreFacts } from './clients.js'
 import { decodeForwarded, ForwardingPriest, type Life, vouchOf } from './forwarding.js'
 import { pendingRequest, type RequestMessage } from './request.js'
@@ -89,6 +92,9 @@ export interface DoorOptions {
   readonly counts: Pick<Counts, 'requested' | 'sentError'>
   readonly samples: () => PriestSamples
   readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule' | 'entries'>
+  readonly charter?: (asker: ClientRecord) => LoadedCharter
+  /** The main secret that a change is about to end. */
+  readonly oldSecret?: () => MainSecret | undefined
   readonly onForbidden: (refusal: Refusal) => void
   readonly onLoad: ClientsOptions['onLoad']
   /** Replies wait to be flushed, so a turn has to end. */
@@ -137,8 +143,8 @@ export class CitizensDoor implements Door {
     options.access.onChange(() => this.closeChanged())
   }
 
-  onConnection(connection: Connection): void {
-    this.admit(connection, null, true)
+  onConnection(connection: Connection, secret?: ProvedSecret): void {
+    this.admit(connection, null, true, secret)
   }
 
   onNamedConnection(connection: Connection, name: string, secret: ProvedSecret): void {
@@ -416,7 +422,11 @@ export class CitizensDoor implements Door {
       // Prefixes can make a status long, so those of one turn could fill the memory.
       if ((this.status.store?.prefixes || asked.rights) && citizen.isCongested)
         return refuse(citizen, asked, errorReply(asked.id, repliesUnread(me)))
-      const shown = rights === null ? this.status : statusFor(rights, this.status, asked.rights)
+      const old = rights === null && asked.rights && this.options.oldSecret?.()
+      const whole = old
+        ? { ...this.status, oldSecretClients: programsOn(old, this.clients.records, citizen.record) }
+        : this.status
+      const shown = rights === null ? whole : statusFor(rights, this.status, asked.rights)
       const ledger = asked.decrees && rights === null ? { decrees: member?.lastDecrees.lines ?? [] } : {}
       return citizen.reply({ type: 'status', id: asked.id, status: shown, ...ledger })
     }
@@ -471,7 +481,8 @@ export class CitizensDoor implements Door {
     const { rights } = citizen
     const list = this.clients.list(asked.clients ?? {}, rights?.name)
     const entries = rights === null ? this.options.access.entries : undefined
-    const body = encodeClients({ ...list, entries }, CLIENT_LIST_BYTES_MAX)
+    const charter = rights === null && asked.clients?.charter ? this.options.charter?.(citizen.record) : undefined
+    const body = encodeClients({ ...list, entries, charter }, CLIENT_LIST_BYTES_MAX)
     citizen.reply({ type: 'status', id: asked.id, status: rights ? statusFor(rights, status()) : status(), body })
   }
 

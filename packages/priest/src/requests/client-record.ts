@@ -1,5 +1,5 @@
 import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, startsWith } from '@paxon/law'
-import type { ProvedSecret } from '@paxon/messenger'
+import type { MainSecret, ProvedSecret } from '@paxon/messenger'
 import {
   type CitizenReply,
   type ClientCounts,
@@ -44,7 +44,6 @@ export const isStoreRefusal = (answer: Uint8Array): boolean =>
 export class ClientRecord {
   readonly via: ClientIdentity['via']
   readonly entry: string | null
-  /** That of its entry or account. */
   secret: ProvedSecret | undefined
   name: string | null = null
   host: string | null = null
@@ -52,12 +51,15 @@ export class ClientRecord {
   release: string | null = null
   address: string
   isConnected = true
+  isIntroduced = false
   /** The open watches of a caller over HTTP. */
   watches = 0
   /** The list of all clients changes this. */
   leases: Set<number> | null = null
   lastAt: number
   private since: number
+  /** Once it has left: when it last had each main secret, where undefined stands for the secret of an entry. */
+  private lastMains: Map<MainSecret | undefined, number> | null = null
   private counts = { ...NO_COUNTS, connects: 1 }
   /** The counts when the period before this one began, and when this one did. */
   private beforeRecent = NO_COUNTS
@@ -80,6 +82,7 @@ export class ClientRecord {
   }
 
   introduce({ name, host, pid, release }: ClientWords): void {
+    this.isIntroduced = true
     this.name = clientWord(name)
     this.host = clientWord(host)
     this.pid = pid ?? null
@@ -176,6 +179,16 @@ export class ClientRecord {
     this.keeper.left(this)
   }
 
+  /** A connection uses its secret until it ends, also while it is idle. */
+  leftAt(now: number): void {
+    this.lastMains = new Map(this.isIntroduced ? this.mainsUsed(now) : [])
+  }
+
+  /** When it has last used each main secret that is still accepted. */
+  mainsUsed(now: number): (readonly [MainSecret | undefined, number])[] {
+    return [...(this.lastMains ?? [[this.secret?.main, now] as const])].filter(([main]) => !main?.isRevoked)
+  }
+
   get total(): ClientCounts {
     return this.counts
   }
@@ -198,6 +211,8 @@ export class ClientRecord {
     this.beforeRecent = sumOfCounts(this.beforeRecent, other.beforeRecent)
     this.beforePeriod = sumOfCounts(this.beforePeriod, other.beforePeriod)
     this.since = Math.min(this.since, other.since)
+    this.isIntroduced ||= other.isIntroduced
+    this.lastMains = new Map([this, other].flatMap((each) => each.mainsUsed(each.lastAt)).sort((a, b) => a[1] - b[1]))
     if (this.pid !== other.pid) this.pid = null
     if (other.lastAt < this.lastAt) return
     this.lastAt = other.lastAt

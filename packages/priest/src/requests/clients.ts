@@ -85,6 +85,7 @@ export class Clients implements RecordKeeper {
   left(record: ClientRecord): void {
     if (!this.connected.delete(record)) return
     this.olderSecrets.left(record)
+    record.leftAt(this.options.clock.now())
     this.dropEndedLeases(record)
     this.remember(record)
     if (this.gone.size > LEFT_CLIENTS_MAX) this.forgetLeastBusy()
@@ -122,14 +123,16 @@ export class Clients implements RecordKeeper {
     for (const record of gone) if (record.leases !== null || now - record.lastAt < LEFT_KEPT_MS) this.remember(record)
   }
 
+  get records(): ClientRecord[] {
+    return [...this.connected.keys(), ...this.gone.values()]
+  }
+
   /** @param team only the clients of the account or entry with this name, which share their leases too */
   list({ most, leases: wanted, only }: ClientsQuestion, team?: string): PriestClients {
     const now = this.options.clock.now()
     const store = this.options.store()
     const asked = wanted && new Set(wanted)
-    const records = asked
-      ? new Set([...asked].flatMap((lease) => this.keepers.get(lease) ?? []))
-      : [...this.connected.keys(), ...this.gone.values()]
+    const records = asked ? new Set([...asked].flatMap((lease) => this.keepers.get(lease) ?? [])) : this.records
     const isWanted = ({ isConnected, secret }: ClientRecord) =>
       only === undefined || (isConnected && secret?.version !== undefined && (only === 'accounts' || secret.isOlder))
     const visible = [...records].filter(({ entry }) => team === undefined || entry === team)

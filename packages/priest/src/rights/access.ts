@@ -37,6 +37,16 @@ export class Access {
     return this.keyring?.connectionsOnOthers ?? null
   }
 
+  /** The own one comes first. */
+  get mainSecrets(): AcceptedSecret[] {
+    return this.secrets.filter(({ name }) => name === null)
+  }
+
+  /** This main secret, while it is one of several that are accepted. */
+  beingReplaced(secret: string | undefined): AcceptedSecret | undefined {
+    return secret !== undefined && this.mainSecrets.length > 1 ? this.keyring?.mainOf(secret) : undefined
+  }
+
   /** The names of the entries of the rights file. */
   get entries(): string[] {
     return [...this.byName.keys()]
@@ -87,7 +97,7 @@ export class Access {
 }
 
 /** The main secrets are left out, since they rightly differ while they are being changed. So is any order. */
-function digestOf({ others, rights }: CheckedSecrets): string {
+export function digestOf({ others, rights }: CheckedSecrets): string {
   const secretsOf = (entry: string) => new Set(others.flatMap(({ name, secret }) => (name === entry ? [secret] : [])))
   const entries = rights.map(({ name, read, write }) =>
     JSON.stringify([name, read, write, [...secretsOf(name)].sort()]),

@@ -185,8 +185,25 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
   const unseated = founders.filter((name) => !answers(name) && standingOf({ name }, all) === 'no seat')
   return [
     ...(change === null ? [] : [note(`a ${change.text}`, 'a-change-of-the-roll-waits')]),
-    ...holdTexts(all).map((hold) => note(`the ${hold}`)),
+    ...[...holdTexts(all), ...secretTexts(all)].map((text) => note(`the ${text}`)),
     ...(unseated.length === 0 ? [] : [note(`the charter also names ${unseated.join(', ')}, but the roll does not`)]),
     ...prefixNotes(toldIn(all).find((one) => one.store)?.store).map((text) => note(text, 'a-full-prefix')),
   ]
+}
+
+/** Who still has the old main secret during a change, as the rest of a sentence that begins with "the". */
+export function secretTexts(all: readonly Sighting[]): string[] {
+  const told = all.filter((one) => one.pid !== null)
+  const clients = told.reduce((sum, { oldSecretClients = 0 }) => sum + oldSecretClients, 0)
+  const have = clients === 1 ? '1 connected client has' : `${clients} connected clients have`
+  // Without the file accepted-old, and up to 0.9, a priest cannot tell which of its secrets is the old one.
+  const unsure = told.filter(
+    (one) => one.oldSecretClients === undefined && one.onOtherSecrets && one.entry === undefined,
+  )
+  const counts = unsure.map(({ name, onOtherSecrets }) => `${onOtherSecrets} at ${name}`).join(', ')
+  const facts = [
+    ...(told.some((one) => one.oldSecretClients !== undefined) ? [`${have} the old one`] : []),
+    ...(unsure.length > 0 ? [`some connections have another one than their priest (${counts})`] : []),
+  ]
+  return facts.length === 0 ? [] : [`main secret is being changed, and ${facts.join(', and ')}`]
 }

@@ -1,0 +1,73 @@
+import { join } from 'node:path'
+import { type LoadedCharter, shellWord } from '@paxon/wire'
+import { NEW_SECRET } from '../charter.js'
+import { usesCaKey } from './differences.js'
+import type { Authority, LocalCharter } from './local-charter.js'
+
+// Where a change of the secret or the CA stands, and how it goes on once every priest has the charter.
+
+export type SecretStage = 'settled' | 'new accepted' | 'old accepted' | 'files left'
+export type AuthorityStage = 'settled' | 'new written' | 'new trusted' | 'old trusted' | 'key missing'
+
+export interface Step {
+  readonly does: 'trust new' | 'use new secret' | 'end old secret' | 'tidy' | 'use new key' | 'end old authority'
+  /** For a POSIX shell. */
+  readonly lines: readonly string[]
+}
+
+export function secretStageOf({ awaitsNewSecret, otherSecrets, accepted }: LocalCharter): SecretStage {
+  if (awaitsNewSecret) return 'new accepted'
+  if (otherSecrets.length > 0) return 'old accepted'
+  return accepted.size > 0 ? 'files left' : 'settled'
+}
+
+export function authorityStageOf({ newAuthority, trusted, issuer, hasNewKey }: LocalCharter): AuthorityStage {
+  if (newAuthority === null) return 'settled'
+  if (!hasNewKey) return issuer === newAuthority.id ? 'old trusted' : 'key missing'
+  return trusted.some(({ id }) => id === newAuthority.id) ? 'new trusted' : 'new written'
+}
+
+/** Only authorities that Paxon has made are ever removed. Others may serve what no priest knows of. */
+const isOld = ({ id, isOwn }: Authority, { newAuthority }: LocalCharter): boolean => isOwn && id !== newAuthority?.id
+
+/** Whether a priest was given a certificate of the old CA, which a new `ca.key` does not replace. */
+export const needsOldAuthority = (loaded: LoadedCharter, local: LocalCharter): boolean =>
+  authorityStageOf(local) === 'old trusted' &&
+  !usesCaKey(loaded) &&
+  local.trusted.some((each) => each.id === loaded.issuer && isOld(each, local))
+
+/** The new key waits for the new secret, so that one new URL gives a client both. */
+export function nextSteps(local: LocalCharter, loaded: readonly LoadedCharter[]): Step[] {
+  const [secret, authority] = [secretStageOf(local), authorityStageOf(local)]
+  const path = (name: string) => shellWord(join(local.dir, name).replace(/^-/, './-'))
+  const [ca, newCa, part] = [path('ca.crt'), path('ca.crt.new'), path('ca.crt.part')]
+  const trustOnly = (authorities: readonly Authority[]) => [
+    `cat > ${part} <<'END'`,
+    ...authorities.flatMap(({ pem }) => pem.trim().split('\n')),
+    'END',
+    `mv ${part} ${ca}`,
+  ]
+  if (authority === 'new written') {
+    const all = local.trusted.concat(local.newAuthority ?? [])
+    return [{ does: 'trust new', lines: local.canAppend ? [`cat ${newCa} >> ${ca}`] : trustOnly(all) }]
+  }
+  if (secret === 'new accepted')
+    return [{ does: 'use new secret', lines: [`cp ${path(NEW_SECRET)} ${path('secret')}`] }]
+
+  const steps: Step[] = []
+  if (secret !== 'settled') {
+    const lines = [`rm ${[...local.accepted.keys()].map(path).join(' ')}`]
+    steps.push({ does: secret === 'files left' ? 'tidy' : 'end old secret', lines })
+  }
+  if (authority === 'new trusted')
+    steps.push({ does: 'use new key', lines: [`mv ${path('ca.key.new')} ${path('ca.key')}`] })
+  if (authority === 'old trusted' && !loaded.some((each) => needsOldAuthority(each, local))) {
+    const kept = local.trusted.filter((each) => !isOld(each, local))
+    const isPlain = local.canAppend && kept.every(({ isOwn }) => isOwn)
+    steps.push({
+      does: 'end old authority',
+      lines: isPlain ? [`mv ${newCa} ${ca}`] : [...trustOnly(kept), `rm ${newCa}`],
+    })
+  }
+  return steps
+}

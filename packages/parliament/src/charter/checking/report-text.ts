@@ -1,0 +1,150 @@
+import { withoutControls } from '@paxon/law'
+import { timeText } from '@paxon/wire'
+import { advice } from '../../output/advice.js'
+import { counted } from '../../output/print-and-exit-codes.js'
+import type { Charter } from '../charter.js'
+import type { Compared } from './differences.js'
+import type { AuthorityStage, SecretStage, Step } from './next-step.js'
+import type { CharterReport, OldSecretUser } from './report.js'
+
+const STATES: Readonly<Record<Compared['state'], string>> = {
+  same: 'has this charter',
+  differs: 'lacks this charter',
+  'no answer': 'does not answer',
+  'too old': 'is too old to tell',
+}
+
+const SECRET: Readonly<Record<SecretStage, string>> = {
+  settled: 'This charter has one main secret.',
+  'new accepted': 'This charter accepts the new secret, and still uses the old one.',
+  'old accepted': 'This charter still accepts an old secret besides its main one.',
+  'files left': 'This charter has one main secret, which its files accepted-* only repeat.',
+}
+
+const AUTHORITY: Readonly<Record<AuthorityStage, string>> = {
+  settled: 'It has no unfinished change of the CA.',
+  'new written': 'It has a new CA, which it does not trust yet.',
+  'new trusted': 'It trusts the new CA, and still issues certificates from the old one.',
+  'old trusted': 'It issues certificates from the new CA, and still trusts the old one.',
+  'key missing': 'It has ca.crt.new but not the key of that CA, so go on in a copy that has all files.',
+}
+
+const STEPS: Readonly<Record<Step['does'], string>> = {
+  'trust new': 'Trust the new CA too.',
+  'use new secret': 'Use the new secret. Clients with the old one go on working.',
+  'end old secret': 'End the old secret, and with it the old URLs and tokens of all accounts.',
+  tidy: 'Remove the files that are left over.',
+  'use new key': 'Issue certificates from the new CA.',
+  'end old authority':
+    'Stop trusting the old CA. Clients go on working, and trust it until they get a new URL or ca.crt.',
+}
+
+const HOW_TO_COPY = 'Removed files must go there too; docs/operations/SECURITY.md has the lines.'
+
+/** The report for people. It ends with what to do next. */
+export function reportText(report: CharterReport, { files }: Charter): string {
+  const paragraphs = [
+    [`${SECRET[report.secret]} ${AUTHORITY[report.authority]}`],
+    report.priests.map(
+      ({ name, state, reasons }) => `${name} ${STATES[state]}${reasons[0] ? ': ' : ''}${reasons.join('; ')}.`,
+    ),
+    othersLines(report),
+    configLines(report, files.config),
+    usersLines(report),
+    trustLines(report, files.ca),
+    nextLines(report),
+  ]
+  return withoutControls(paragraphs.flatMap((lines) => (lines.length > 0 ? lines.join('\n') : [])).join('\n\n'), '\n')
+}
+
+/** Why a report is not ready. */
+export function obstacleIn({ priests, isRollKnown, oldSecretUsers }: CharterReport): string {
+  const connected = oldSecretUsers.filter(({ isConnected }) => isConnected).length
+  return [
+    ...priests.flatMap(({ name, state }) => (state === 'same' ? [] : `${name} ${STATES[state]}`)),
+    ...(isRollKnown ? [] : ['the priests that answer are not those of one founded parliament']),
+    ...(connected > 0 ? [`the old secret is still used by ${counted(connected, 'connected client')}`] : []),
+  ].join(', and ')
+}
+
+const othersLines = ({ removed, away }: CharterReport): string[] => [
+  ...removed.map((name) => `${name} was removed from the roll, and does not count. Give its machine no copy.`),
+  ...away.map((name) => `${name} has no seat and is not connected, so it was not checked.`),
+]
+
+function configLines({ config }: CharterReport, file: string): string[] {
+  if (config === null) return []
+  const unknown = config.priests.filter((_, place) => config.at[place] === null)
+  return unknown.length > 0
+    ? [`${file} should name ${config.priests.join(', ')}, but no priest tells the address of ${unknown.join(', ')}.`]
+    : [`${file} differs from the roll. On every machine it should be:`, JSON.stringify(config, null, 2)]
+}
+
+function usersLines({ oldSecretUsers: users, secret, hasMoreClients }: CharterReport): string[] {
+  const named = (heading: string, some: readonly OldSecretUser[]) => [
+    ...(some.length > 0 ? [heading] : []),
+    ...[...new Set(some.map(({ line }) => line))].flatMap((line) => [
+      ...some
+        .filter((user) => user.line === line)
+        .map(({ label, isConnected, agoMs }) => `  ${label}${isConnected ? '' : `, ${timeText(agoMs)} ago`}`),
+      `    ${line}`,
+    ]),
+  ]
+  const moved = users.filter(({ hasMoved }) => hasMoved)
+  return [
+    ...named(
+      'These clients are connected with the old secret. Give each the URL or token that the line below it prints:',
+      users.filter(({ isConnected }) => isConnected),
+    ),
+    ...named(
+      'These have used the old secret lately, and their next run fails once it has ended. Unless one reads an up-to-date charter, give it what the line below it prints:',
+      users.filter(({ isConnected, hasMoved }) => !isConnected && !hasMoved),
+    ),
+    ...(moved.length > 0
+      ? ['These seem to be done, since the same name and machine have used the new secret since:']
+      : []),
+    ...moved.map(({ label }) => `  ${label}`),
+    ...(hasMoreClients && users.length > 0 ? ['The priests know more clients than these lists can show.'] : []),
+    ...(secret === 'old accepted'
+      ? ['A priest forgets a client after a day, or when it restarts, so think of jobs that run rarely.']
+      : []),
+  ]
+}
+
+function trustLines({ mustTrust, config, oldCertificates }: CharterReport, ca: string): string[] {
+  if (mustTrust === null)
+    return oldCertificates.map((name) => `The old CA must stay until ${name} has a --tls-cert from another one.`)
+  return [
+    'Once ca.key is swapped, a client that does not trust the new CA fails at its next connection. No priest can see what a client trusts, so first give every client a URL that was printed since ca.crt has both CAs:',
+    `  for the main secret: ${advice('url', [], { present: config !== null })}`,
+    `  for each account: ${advice('account url', ['NAME'])}`,
+    ...mustTrust.entries.map(({ name, line }) => `  for the entry ${name}: ${line}`),
+    `Give ${ca} to proxies, to monitoring and to all callers over HTTP${mustTrust.http.length > 0 ? ', such as:' : '.'}`,
+    ...mustTrust.http.map((label) => `  ${label}`),
+  ]
+}
+
+function nextLines(report: CharterReport): string[] {
+  const { isReady, priests, next, authority, oldSecretUsers, secret, mustTrust } = report
+  const again = advice('charter', [], { wait: '2m' })
+  if (!isReady) {
+    const lacking = priests.flatMap(({ name, state }) => (state === 'differs' ? name : [])).join(', ')
+    const cutsOff = secret !== 'old accepted' && oldSecretUsers.some(({ isConnected }) => isConnected)
+    const when = cutsOff ? 'A copy cuts off the clients above. If you want that' : 'If this is the newest charter'
+    return [
+      `No further step is safe yet, since ${obstacleIn(report)}.`,
+      ...(lacking === '' ? [] : [`${when}, copy it to ${lacking}. ${HOW_TO_COPY}`]),
+      `Check again with: ${again}`,
+    ]
+  }
+  if (next.length === 0) return authority === 'settled' ? ['No step is left.'] : []
+  const needsCare = mustTrust !== null || oldSecretUsers.some(({ hasMoved }) => !hasMoved)
+  return [
+    `${needsCare ? 'See to the clients above first. Then run' : 'Run'} the next step where you edit the charter:`,
+    '',
+    ...next.flatMap(({ does, lines }) => [`# ${STEPS[does]}`, ...lines]),
+    '',
+    `Then copy the charter to ${priests.map(({ name }) => name).join(', ')}, and to machines that only run commands. ${HOW_TO_COPY}`,
+    `Check again with: ${again}`,
+  ]
+}

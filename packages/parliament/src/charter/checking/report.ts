@@ -1,0 +1,124 @@
+import { type CharterUse, changeOf, clientLabel, programOf } from '@paxon/wire'
+import { statusIn } from '../../commands/ask-all-priests.js'
+import { advice } from '../../output/advice.js'
+import { type Compared, compareAll, loadedIn, usesCaKey } from './differences.js'
+import type { Found } from './find-priests.js'
+import { type LocalCharter, strayKey } from './local-charter.js'
+import {
+  type AuthorityStage,
+  authorityStageOf,
+  needsOldAuthority,
+  nextSteps,
+  type SecretStage,
+  type Step,
+  secretStageOf,
+} from './next-step.js'
+
+/** A program that uses the old main secret or an account from it, or has done so. */
+export interface OldSecretUser {
+  readonly label: string
+  readonly account: string | null
+  readonly isConnected: boolean
+  readonly agoMs: number
+  /** A program of this name and machine has used the new secret since. */
+  readonly hasMoved: boolean
+  /** Prints its new URL, or its token. */
+  readonly line: string
+}
+
+/** What `parliament charter --json` prints. */
+export interface CharterReport {
+  /** Whether every priest has the charter, and no connected client has the old secret. */
+  readonly isReady: boolean
+  readonly isRollKnown: boolean
+  readonly secret: SecretStage
+  readonly authority: AuthorityStage
+  readonly priests: readonly Compared[]
+  readonly removed: readonly string[]
+  readonly away: readonly string[]
+  readonly oldSecretUsers: readonly OldSecretUser[]
+  readonly hasMoreClients: boolean
+  /** Those who need the new CA before the next step, although their secret may not show that. */
+  readonly mustTrust: { readonly entries: readonly { name: string; line: string }[]; readonly http: string[] } | null
+  /** The priests whose `--tls-cert` is from the old CA. */
+  readonly oldCertificates: readonly string[]
+  /** `config.json` as it should be, if it differs. An address is null if no priest tells it. */
+  readonly config: { readonly priests: readonly string[]; readonly at: readonly (string | null)[] } | null
+  readonly next: readonly Step[]
+}
+
+export function reportOn(local: LocalCharter, found: Found): CharterReport {
+  const priests = compareAll(local, found)
+  const loaded = loadedIn(found)
+  if (local.hasStrayKey && loaded.some(usesCaKey)) throw strayKey(local.files.caKey, local.files.ca)
+  const config = configFor(local, found)
+  const urlLine = (entry: string | null) => advice('url', [], { for: entry, present: config !== null })
+  // A priest sorts the uses by the secret that has asked, so only answers to the main one count.
+  const uses = [...found.priests.values()]
+    .flatMap((visit) => (visit?.answers[0] && statusIn(visit.answers[0]) && visit.loaded?.uses) || [])
+    .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
+  const oldSecretUsers = local.awaitsNewSecret ? [] : oldUsersIn(uses, urlLine(null))
+  const isLoaded = found.roll !== null && priests.every(({ state }) => state === 'same')
+  const isReady = isLoaded && !oldSecretUsers.some(({ isConnected }) => isConnected)
+  const steps = isLoaded ? nextSteps(local, loaded) : []
+  const changesCertificates = steps.some(({ does }) => does === 'use new key') && loaded.some(usesCaKey)
+  const entries = local.entries.map((name) => ({ name, line: urlLine(name) }))
+  const http = firstOfEach(
+    uses.filter(({ via }) => via === 'http'),
+    userOf,
+  ).map(labelOf)
+  return {
+    isReady,
+    isRollKnown: found.roll !== null,
+    secret: secretStageOf(local),
+    authority: authorityStageOf(local),
+    priests,
+    removed: found.removed,
+    away: found.away,
+    oldSecretUsers,
+    hasMoreClients: loaded.some(({ hasMoreUses }) => hasMoreUses),
+    mustTrust: changesCertificates ? { entries, http } : null,
+    oldCertificates: [...found.priests].flatMap(([name, visit]) =>
+      visit?.loaded && needsOldAuthority(visit.loaded, local) ? name : [],
+    ),
+    config,
+    next: isReady ? steps : [],
+  }
+}
+
+/** @param uses the connected ones first, and then the latest */
+function oldUsersIn(uses: readonly CharterUse[], urlLine: string): OldSecretUser[] {
+  const latest = new Map(firstOfEach(uses, userOf).map((use) => [userOf(use), use]))
+  const old = uses.filter(({ secret }) => secret === 'other')
+  const connected = firstOfEach(
+    old.filter(({ isConnected }) => isConnected),
+    (use) => `${userOf(use)}\n${use.pid}`,
+  )
+  return [...connected, ...firstOfEach(old, userOf).filter(({ isConnected }) => !isConnected)].map((use) => {
+    const { via, entry, isConnected, agoMs } = use
+    const forLibrary = entry === null ? urlLine : advice('account url', [entry])
+    const line = via === 'http' ? advice('token', [], { for: entry }) : forLibrary
+    const hasMoved = !isConnected && latest.get(userOf(use))?.secret === 'this'
+    return { label: labelOf(use), account: entry, isConnected, agoMs, hasMoved, line }
+  })
+}
+
+const userOf = (use: CharterUse): string => `${programOf(use)}\n${use.entry}`
+
+const labelOf = (use: CharterUse): string =>
+  clientLabel({ ...use, release: null, connections: 1, isAccount: use.secret !== 'entry' || undefined })
+
+function firstOfEach(uses: readonly CharterUse[], keyOf: (use: CharterUse) => string): CharterUse[] {
+  const seen = new Set<string>()
+  return uses.filter((use) => !seen.has(keyOf(use)) && seen.add(keyOf(use)))
+}
+
+function configFor({ founders }: LocalCharter, { roll, addresses }: Found): CharterReport['config'] {
+  if (roll === null || changeOf(roll) !== null) return null
+  const written = new Map<string, string>(founders.map(({ name, url }) => [name, url]))
+  const seats: string[] = roll.seats.map(({ name }) => name)
+  const priests = [...new Set([...written.keys(), ...seats])].filter((name) => seats.includes(name))
+  const at = priests.map((name) => addresses.get(name) ?? written.get(name) ?? null)
+  const isSame = priests.length === written.size && priests.every((name, place) => written.get(name) === at[place])
+  return isSame ? null : { priests, at }
+}

@@ -1,0 +1,58 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { TlsNetwork, withTls } from '@paxon/messenger'
+import { findPriests } from '../charter/checking/find-priests.js'
+import { readLocalCharter } from '../charter/checking/local-charter.js'
+import { reportOn } from '../charter/checking/report.js'
+import { obstacleIn, reportText } from '../charter/checking/report-text.js'
+import { command } from '../define-command.js'
+import { EXIT, print, printNote } from '../output/print-and-exit-codes.js'
+import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
+import { charterPath, requiredCharter } from '../settings/charter.js'
+import { godEnvironment } from '../settings/god.js'
+import { at } from '../settings/priests.js'
+import { value } from '../settings/settings.js'
+import { countdown, networkDefault, roundTrip } from '../settings/shared-flags.js'
+import { duration } from '../settings/value-parsers.js'
+import { askStatus, isOver } from './ask-all-priests.js'
+
+const LOOK_AGAIN_MS = 1_000
+
+export const charter = command({
+  usage: 'charter',
+  describe:
+    'say whether every priest has loaded this charter, and print the next step of a change of the secret or the CA. It changes nothing, and exits with 7 until that step is safe',
+  settings: {
+    charter: charterPath,
+    at: { ...at, defaultText: 'those of the charter' },
+    deadline: value('how long each priest may take', duration, networkDefault(5_000, STATUS_ROUND_TRIPS)),
+    wait: value<number | null>('try again for so long, until it can exit with 0', duration, { default: null }),
+    'round-trip': roundTrip,
+  },
+  examples: [['charter --charter charter --wait 2m', 'after you have copied a changed charter to the machines']],
+  run: async ({ values, json }) => {
+    const dir = requiredCharter(values)
+    const waitMs = countdown(values.wait ?? 0)
+    const environment = godEnvironment()
+    let reached: string[] = []
+    for (let told = ''; ; await sleep(Math.min(LOOK_AGAIN_MS, waitMs()))) {
+      // In a pod the local copy changes too.
+      const local = await readLocalCharter(dir)
+      const network = new TlsNetwork(environment.network, { ca: local.authorities }, environment)
+      const given = values.at?.map(withTls) ?? local.founders.map(({ url }) => url)
+      const found = await findPriests(local, [...reached, ...given], (url, secret) =>
+        askStatus(url, null, { ...environment, network, secret }, countdown(values.deadline), {
+          most: 0,
+          charter: true,
+        }),
+      )
+      const report = reportOn(local, found)
+      if (report.isReady || isOver(waitMs)) {
+        print(json, report, reportText(report, local))
+        return report.isReady ? EXIT.DONE : EXIT.DEGRADED
+      }
+      reached = [...found.priests.values()].flatMap((visit) => (visit?.status ? visit.url : []))
+      if (obstacleIn(report) !== told) printNote(`waiting, since ${obstacleIn(report)}`)
+      told = obstacleIn(report)
+    }
+  },
+})

@@ -1,0 +1,79 @@
+import { X509Certificate } from 'node:crypto'
+import type { MainSecret, TlsNetwork } from '@paxon/messenger'
+import { type CharterFile, type CharterUse, type LoadedCharter, programOf } from '@paxon/wire'
+import type { ClientRecord } from '../requests/client-record.js'
+import type { Access } from './access.js'
+
+// What a priest tells the main secret about its secrets and certificates, and about who depends on them.
+
+/** What only the reader of a priest's files knows. */
+export interface CharterSource {
+  /** The files of the charter in whose place it has others. */
+  readonly ignored: readonly CharterFile[]
+  /** The secret that is being replaced. */
+  oldSecret(): string | undefined
+}
+
+export const NO_CHARTER: CharterSource = {
+  ignored: ['secret', 'accepted-*', 'rights.json', 'ca.crt', 'ca.key'],
+  oldSecret: () => undefined,
+}
+
+const USES_MAX = 500
+
+interface Facts {
+  readonly access: Access
+  readonly tls: Pick<TlsNetwork, 'authorities' | 'issuer'>
+  readonly source: CharterSource
+  readonly peers: LoadedCharter['peers']
+  readonly records: readonly ClientRecord[]
+  readonly now: number
+}
+
+export function loadedCharter(asker: ClientRecord, { access, tls, source, peers, records, now }: Facts): LoadedCharter {
+  const [own, ...others] = access.mainSecrets
+  const uses = usesIn(records, asker.secret?.main, now)
+  return {
+    isOwnSecret: own === asker.secret?.main,
+    otherSecrets: others.length,
+    authorities: (tls.authorities ?? []).map((pem) => new X509Certificate(pem).fingerprint256),
+    issuer: tls.issuer,
+    ignored: source.ignored,
+    peers,
+    uses: uses.slice(0, USES_MAX),
+    hasMoreUses: uses.slice(USES_MAX).some(({ secret, via }) => secret === 'other' || via === 'http'),
+  }
+}
+
+/** How many programs besides the asker are connected with this secret, or with that of an account from it. */
+export function programsOn(main: MainSecret, records: readonly ClientRecord[], asker: ClientRecord): number {
+  const using = records.filter((record) => record.isConnected && record.secret?.main === main && isUser(record))
+  const programs = new Set(using.map(processOf))
+  programs.delete(processOf(asker))
+  return programs.size
+}
+
+/** `parliament charter` dials with every secret, and before its hello a connection could be one of those. */
+const isUser = ({ isIntroduced, name }: ClientRecord): boolean => isIntroduced && name !== 'parliament charter'
+
+/** Without a process id, only the port tells two clients of the library on one machine apart. */
+const processOf = (who: ClientRecord | CharterUse): string =>
+  `${programOf(who)}\n${who.entry}\n${who.isConnected && who.via === 'socket' ? (who.pid ?? who.address) : ''}`
+
+/** The last use of each secret by each program. Those that a change would cut off come first. */
+function usesIn(records: readonly ClientRecord[], asked: MainSecret | undefined, now: number): CharterUse[] {
+  const latest = new Map<string, CharterUse>()
+  for (const record of records.filter(isUser)) {
+    const { via, name, host, pid, address, entry, isConnected } = record
+    for (const [main, at] of record.mainsUsed(now)) {
+      const secret = main === undefined ? 'entry' : main === asked ? 'this' : 'other'
+      const agoMs = Math.max(0, Math.floor(now - at))
+      const use: CharterUse = { via, name, host, pid, address, entry, isConnected, secret, agoMs }
+      const key = `${processOf(use)}\n${secret}`
+      if (agoMs <= (latest.get(key)?.agoMs ?? agoMs)) latest.set(key, use)
+    }
+  }
+  const rank = ({ secret, isConnected, via }: CharterUse) =>
+    secret === 'other' ? Number(!isConnected) : via === 'http' ? 2 : 3
+  return [...latest.values()].sort((a, b) => rank(a) - rank(b) || a.agoMs - b.agoMs)
+}
