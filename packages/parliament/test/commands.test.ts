@@ -274,5 +274,6 @@ test('each command that is given an address takes --tls-ca', async () => {
   const all = (await Promise.all(COMMANDS.map(({ load }) => load()))).flat()
   const dialling = all.filter(({ settings }) => 'at' in settings || 'god' in settings)
   expect(dialling.length).toBeGreaterThan(10)
-  expect(dialling.filter(({ settings }) => !('tls-ca' in settings)).map(({ usage }) => usage)).toEqual([])
+  // `charter` checks that the charter's own CAs suffice, so others would make its answer false.
+  expect(dialling.filter(({ settings }) => !('tls-ca' in settings)).map(({ usage }) => usage)).toEqual(['charter'])
 })

@@ -71,6 +71,7 @@ import {
   stopReasonOf,
 } from './stopping.js'
 import { hasKeys, memoryOfLaw } from './store/store.js'
+import { citizensUrls, knownPeers, peersWithHistory } from './told-addresses.js'
 
 /** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
 const READY_CHECK_MS = 10
@@ -191,7 +192,7 @@ export class Priest {
       clock: environment.clock,
       carrier: carrierOver(() => this.parts?.messenger ?? null),
       parliament: () => this.parts?.godClient.founding?.parliament ?? null,
-      citizensUrls: () => this.citizensUrls(),
+      citizensUrls: () => citizensUrls(this.name, this.parts, this.member),
       status: () => this.status(),
       member: () => this.member,
       openingText: this.openingText,
@@ -469,38 +470,18 @@ export class Priest {
   }
 
   private charterFor(asker: ClientRecord) {
-    const { access, tls, parts, door, environment, charterSource: source } = this
-    const urls = parts?.godClient.addresses.peerUrls ?? new Map<Name, string>()
-    const names = new Set([...urls.keys(), ...(parts?.messenger.incomingHellos ?? []).map(({ name }) => name)])
-    const isConnected = (name: Name) => name === this.name || parts?.messenger.hasGreeted(name) === true
-    const peers = [...names].map((name) => ({ name, url: urls.get(name) ?? null, isConnected: isConnected(name) }))
-    return loadedCharter(asker, {
-      access,
-      tls,
-      source,
-      peers,
-      records: door.clients.records,
-      now: environment.clock.now(),
-    })
+    const { access, tls, charterSource: source } = this
+    const [peers, now] = [knownPeers(this.name, this.parts), this.environment.clock.now()]
+    return loadedCharter(asker, { access, tls, source, peers, records: this.door.clients.records, now })
   }
 
   private peersFor(after: number): ReturnType<HttpHost['peersFor']> {
-    const { parts, member } = this
-    if (parts === null || !member?.store?.history.lacksAfter(after)) return null
-    const at = parts.messenger.connectedNames().flatMap((name) => parts.godClient.addresses.peerUrls.get(name) ?? [])
-    return at.length === 0 ? null : { at, network: this.environment.network }
+    return peersWithHistory(after, this.parts, this.member, this.environment.network)
   }
 
   /** Who this priest is: the core knows that best, and until there is one, the ledger tells. */
   private get identity(): Identity | undefined {
     return this.member?.core.me ?? this.parts?.ledger.opened.me
-  }
-
-  /** Where citizens find the priests. They are not sent to others that were removed, since these may end at any time. */
-  private citizensUrls(): Map<Name, string> {
-    const urls = this.parts?.godClient.addresses.citizensUrls ?? new Map<Name, string>()
-    for (const { name } of this.member?.lawKeeper.roll.former ?? []) if (name !== this.name) urls.delete(name)
-    return urls
   }
 
   private health(): Health {

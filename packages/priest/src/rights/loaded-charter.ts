@@ -19,7 +19,7 @@ export const NO_CHARTER: CharterSource = {
   oldSecret: () => undefined,
 }
 
-const USES_MAX = 500
+const TOLD_USES_MAX = 500
 
 interface Facts {
   readonly access: Access
@@ -40,8 +40,8 @@ export function loadedCharter(asker: ClientRecord, { access, tls, source, peers,
     issuer: tls.issuer,
     ignored: source.ignored,
     peers,
-    uses: uses.slice(0, USES_MAX),
-    hasMoreUses: uses.slice(USES_MAX).some(({ secret, via }) => secret === 'other' || via === 'http'),
+    uses: uses.slice(0, TOLD_USES_MAX),
+    hasMoreUses: uses.slice(TOLD_USES_MAX).some(({ secret, via }) => secret === 'other' || via === 'http'),
   }
 }
 

@@ -1,0 +1,36 @@
+import type { Messenger, Network } from '@paxon/messenger'
+import type { Name } from '@paxon/synod'
+import type { LoadedCharter } from '@paxon/wire'
+import type { GodClient } from './god/god-client.js'
+import type { Member } from './member.js'
+
+// What a priest tells its clients about where the other priests are.
+
+/** Null until the ledger is open. */
+type Parts = { readonly messenger: Messenger; readonly godClient: GodClient } | null
+
+/** Citizens are not sent to other priests that were removed, since these may end at any time. */
+export function citizensUrls(me: Name, parts: Parts, member: Member | null): Map<Name, string> {
+  const urls = parts?.godClient.addresses.citizensUrls ?? new Map<Name, string>()
+  for (const { name } of member?.lawKeeper.roll.former ?? []) if (name !== me) urls.delete(name)
+  return urls
+}
+
+/** Whom the door for HTTP can ask for the changes after this decree, if the priest's own history lacks them. */
+export function peersWithHistory(after: number, parts: Parts, member: Member | null, network: Network) {
+  if (parts === null || !member?.store?.history.lacksAfter(after)) return null
+  const at = parts.messenger.connectedNames().flatMap((name) => parts.godClient.addresses.peerUrls.get(name) ?? [])
+  return at.length === 0 ? null : { at, network }
+}
+
+export function knownPeers(me: Name, parts: Parts): LoadedCharter['peers'] {
+  if (parts === null) return []
+  const { messenger, godClient } = parts
+  const urls = godClient.addresses.peerUrls
+  const names = new Set([...urls.keys(), ...messenger.incomingHellos.map(({ name }) => name)])
+  return [...names].map((name) => ({
+    name,
+    url: urls.get(name) ?? null,
+    isConnected: name === me || messenger.hasGreeted(name),
+  }))
+}
