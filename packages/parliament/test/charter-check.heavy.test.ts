@@ -191,6 +191,20 @@ describe.each(['beta', 'learner'])('%s is named', (name) => {
   })
 })
 
+test('a learner that is cut off by its old secret counts, and one that has ended does not', async () => {
+  const seats = everywhere({ peers: [{ name: 'learner', url: urlOf('learner'), isConnected: false }] })
+  expect(await check({ ...seats, learner: { secrets: [THIRD] } })).toMatchObject({ isReady: false, away: [] })
+  expect(await check({ ...seats, learner: { fails: {} } })).toMatchObject({ isReady: true, away: ['learner'] })
+})
+
+test.each([
+  [BOTH_CAS, { authority: 'unused trusted' }],
+  [{ 'accepted-new': NEW }, { secret: 'unclear' }],
+])('a change with a missing file is not called finished, and no step is guessed: %#', async (files, stage) => {
+  write(files)
+  expect(await check()).toMatchObject({ ...stage, next: [], text: expect.not.stringContaining('No step is left') })
+})
+
 test('priests of no parliament, or of two, are not ready', async () => {
   expect(await check(everywhere({ status: { roll: undefined } }))).toMatchObject({ isReady: false })
   expect(await check({ beta: { status: { parliament: 'two' } } })).toMatchObject({ isReady: false })
@@ -213,6 +227,20 @@ describe('after a change of the roll', () => {
     expect(report).toMatchObject({ isReady: true, removed: ['beta'], dialled: ['alpha', 'delta', 'gamma'], config })
     expect(report.text).toContain(JSON.stringify(config, null, 2))
     expect(report.text.match(/beta/g)).toHaveLength(1)
+  })
+
+  test('no copy is advised by name while nobody tells the roll, or a priest is about to be removed', async () => {
+    write(BOTH_SECRETS)
+    const leaving = { wanted: ['alpha', 'gamma'] }
+    expect((await check(everywhere({ secrets: [THIRD] }), roll)).text).not.toMatch(/copy.*beta/i)
+    expect((await check({ beta: { secrets: [OLD] } }, leaving)).text).not.toMatch(/copy.*beta/i)
+    expect(await check({}, leaving)).toMatchObject({ isReady: false, next: [], leaving: ['beta'] })
+  })
+
+  test('a priest without a president is not believed about who has a seat', async () => {
+    const stale = { seats: SEATS.map((name) => ({ name })), wanted: SEATS, changedAt: 0, isSettled: true, former: [] }
+    const machines = { alpha: { status: { roll: stale, president: null } }, beta: { status: { applied: 9 } } }
+    expect((await check(machines, { seats: ['alpha', 'beta'], removed: ['gamma'] })).dialled).toEqual(['alpha', 'beta'])
   })
 
   test('what a removed priest says does not count, if it had to be asked first', async () => {
@@ -252,7 +280,7 @@ describe('a client with the old secret', () => {
       beta: use({ isConnected: true }),
     })
     expect(report).toMatchObject({ isReady: false, next: [], oldSecretUsers: [{ hasMoved: false }] })
-    expect(report.text).toMatch(/job .*account shop\)\n +parliament account url shop/)
+    expect(report.text).toMatch(/job .*account shop\)\n.*parliament account url shop/)
   })
 
   test.each([
@@ -261,6 +289,10 @@ describe('a client with the old secret', () => {
   ])('is named after it has left; a use of the new one %d ms ago clears it: %s', async (agoMs, hasMoved) => {
     const report = await check({ alpha: use({ secret: 'this', agoMs }), beta: use({}) })
     expect(report).toMatchObject({ steps: ['end old secret'], oldSecretUsers: [{ hasMoved }] })
+  })
+
+  test('is not a priest that has asked the others at its start', async () => {
+    expect(await check({ beta: use({ name: 'parliament serve' }) })).toMatchObject({ oldSecretUsers: [] })
   })
 
   test('is named before a copy that would cut it off', async () => {

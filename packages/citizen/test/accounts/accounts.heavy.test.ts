@@ -1,4 +1,4 @@
-import { type AccountSettings, askClients, type Citizen, type CitizenOptions } from '@paxon/citizen'
+import { type AccountSettings, askClients, Citizen, type CitizenOptions } from '@paxon/citizen'
 import {
   ACCOUNTS_MAX,
   defineLaw,
@@ -147,6 +147,17 @@ describe('access', () => {
       1,
       [false, true],
     ])
+    // Only the main secret is told who has the old one.
+    at.priest.charterSource = { ignored: [], oldSecret: () => SECRET }
+    const toldTo = async (citizen: Citizen) => [
+      (await done(Citizen.glance(citizen, {}))).status.oldSecretClients,
+      (await done(Citizen.glance(citizen, {}, { charter: true }))).clients?.charter?.uses[0],
+    ]
+    expect(await toldTo(island.as('next', at))).toMatchObject([
+      1,
+      { entry: 'billing', secret: 'other', isConnected: true },
+    ])
+    expect(await toldTo(fresh)).toEqual([undefined, undefined])
     setSecrets([])
     await done(fresh.put('billing/a', '4'))
     expect(await failed(old.get('billing/a', SOON))).toEqual(said('WRONG_SECRET', 'none'))

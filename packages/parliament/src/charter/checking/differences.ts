@@ -36,7 +36,7 @@ export function compareAll(local: LocalCharter, found: Found): Compared[] {
 }
 
 function compare(name: string, visit: Visit | undefined, local: LocalCharter): [Compared['state'], ...string[]] {
-  if (visit === undefined) return ['no answer', 'its address is not known, so give it with --at']
+  if (visit === undefined) return ['no answer', 'it was not asked, so give its address with --at']
   const { url, answers, status, loaded } = visit
   const failed = answers.find((answer) => statusIn(answer) === null && answer.secretError === null)
   if (failed?.tlsCause === 'unknown authority') return ['differs', 'its certificate is from no authority in ca.crt']

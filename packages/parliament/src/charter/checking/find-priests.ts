@@ -1,4 +1,4 @@
-import { askEachPriest, type PriestAnswer, withTls } from '@paxon/messenger'
+import { askEachPriest, isShutOut, type PriestAnswer, withTls } from '@paxon/messenger'
 import { decodeClients, type LoadedCharter, neededNames, type RollState, rollOf, type Told } from '@paxon/wire'
 import { statusIn } from '../../commands/ask-all-priests.js'
 import type { LocalCharter } from './local-charter.js'
@@ -23,7 +23,7 @@ export interface Found {
   /** The addresses at which priests dial each other, by name. */
   readonly addresses: ReadonlyMap<string, string>
   readonly removed: readonly string[]
-  /** Learners that priests still know of, but that are not connected. */
+  /** Learners that priests still know of, but that neither are connected nor answer. */
   readonly away: readonly string[]
 }
 
@@ -54,6 +54,8 @@ async function visitAt(url: string, { secret, otherSecrets }: LocalCharter, ask:
   return { url, answers, status, loaded: ('body' in reply && decodeClients(reply.body).charter) || null }
 }
 
+const isShutOutAt = (visit: Visit | undefined): boolean => visit?.answers.some(isShutOut) === true
+
 function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: readonly string[]) {
   const roll = rollOf(visits.flatMap(({ status }) => status ?? []))
   const needed = new Set<string>(roll === null ? founders.map(({ name }) => name) : neededNames(roll))
@@ -72,23 +74,28 @@ function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: 
 
   const connected = peers.flatMap(({ name, isConnected }) => (isConnected ? name : []))
   const answering: string[] = heard.flatMap(({ status }) => status?.name ?? [])
-  const names = [...new Set([...needed, ...connected, ...answering])].filter((name) => !removed.includes(name)).sort()
   const visitOf = (name: string) => {
     const own = urlsOf(name).flatMap((url) => visits.filter((visit) => visit.url === url))
-    const refused = own.find(({ answers }) => answers.some((each) => each.secretError ?? each.tlsError))
+    const refused = own.find(isShutOutAt)
     return [...own, ...heard].find(({ status }) => status?.name === name) ?? refused ?? own[0]
   }
   const isShunned = (url: string) => removed.some((name) => urlsOf(name).includes(url))
-  const missing = names.filter((name) => !answering.includes(name))
+  const all = [...new Set([...needed, ...connected, ...answering, ...addresses.keys()])].filter(
+    (name) => !removed.includes(name),
+  )
+  // A learner may have lost its connection just because it lacks the charter.
+  const counts = (name: string) => [...needed, ...connected, ...answering].includes(name) || isShutOutAt(visitOf(name))
+  const names = all.filter(counts).sort()
+  const missing = all.filter((name) => !answering.includes(name))
   return {
     roll,
     priests: new Map(names.map((name) => [name, visitOf(name)])),
     addresses,
     removed,
-    away: [...addresses.keys()].filter((name) => !names.includes(name) && !removed.includes(name)),
+    away: all.filter((name) => !counts(name)),
     isShunned,
     /** A priest without a president may not have heard of a removal. */
     isCurrent: roll !== null && heard.some(({ status }) => status?.president != null),
-    unasked: [...given.filter((url) => !isShunned(url)), ...missing.flatMap(urlsOf)],
+    unasked: [...given.filter((url) => !isShunned(url)), ...(roll === null ? [] : missing.flatMap(urlsOf))],
   }
 }

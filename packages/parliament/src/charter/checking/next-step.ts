@@ -1,13 +1,19 @@
 import { join } from 'node:path'
 import { type LoadedCharter, shellWord } from '@paxon/wire'
-import { NEW_SECRET } from '../charter.js'
+import { NEW_SECRET, OLD_SECRET } from '../charter.js'
 import { usesCaKey } from './differences.js'
 import type { Authority, LocalCharter } from './local-charter.js'
 
 // Where a change of the secret or the CA stands, and how it goes on once every priest has the charter.
 
-export type SecretStage = 'settled' | 'new accepted' | 'old accepted' | 'files left'
-export type AuthorityStage = 'settled' | 'new written' | 'new trusted' | 'old trusted' | 'key missing'
+export type SecretStage = 'settled' | 'new accepted' | 'old accepted' | 'files left' | 'unclear'
+export type AuthorityStage =
+  | 'settled'
+  | 'new written'
+  | 'new trusted'
+  | 'old trusted'
+  | 'key missing'
+  | 'unused trusted'
 
 export interface Step {
   readonly does: 'trust new' | 'use new secret' | 'end old secret' | 'tidy' | 'use new key' | 'end old authority'
@@ -15,14 +21,15 @@ export interface Step {
   readonly lines: readonly string[]
 }
 
-export function secretStageOf({ awaitsNewSecret, otherSecrets, accepted }: LocalCharter): SecretStage {
+export function secretStageOf({ secret, awaitsNewSecret, otherSecrets, accepted }: LocalCharter): SecretStage {
   if (awaitsNewSecret) return 'new accepted'
+  if (!accepted.has(OLD_SECRET) && (accepted.get(NEW_SECRET) ?? secret) !== secret) return 'unclear'
   if (otherSecrets.length > 0) return 'old accepted'
   return accepted.size > 0 ? 'files left' : 'settled'
 }
 
 export function authorityStageOf({ newAuthority, trusted, issuer, hasNewKey }: LocalCharter): AuthorityStage {
-  if (newAuthority === null) return 'settled'
+  if (newAuthority === null) return trusted.filter(({ isOwn }) => isOwn).length > 1 ? 'unused trusted' : 'settled'
   if (!hasNewKey) return issuer === newAuthority.id ? 'old trusted' : 'key missing'
   return trusted.some(({ id }) => id === newAuthority.id) ? 'new trusted' : 'new written'
 }
@@ -47,6 +54,7 @@ export function nextSteps(local: LocalCharter, loaded: readonly LoadedCharter[])
     'END',
     `mv ${part} ${ca}`,
   ]
+  if (secret === 'unclear') return []
   if (authority === 'new written') {
     const all = local.trusted.concat(local.newAuthority ?? [])
     return [{ does: 'trust new', lines: local.canAppend ? [`cat ${newCa} >> ${ca}`] : trustOnly(all) }]

@@ -19,6 +19,8 @@ const SECRET: Readonly<Record<SecretStage, string>> = {
   'new accepted': 'This charter accepts the new secret, and still uses the old one.',
   'old accepted': 'This charter still accepts an old secret besides its main one.',
   'files left': 'This charter has one main secret, which its files accepted-* only repeat.',
+  unclear:
+    'This charter has accepted-new without accepted-old. To change to that secret, copy the file secret to accepted-old; otherwise delete accepted-new.',
 }
 
 const AUTHORITY: Readonly<Record<AuthorityStage, string>> = {
@@ -27,6 +29,8 @@ const AUTHORITY: Readonly<Record<AuthorityStage, string>> = {
   'new trusted': 'It trusts the new CA, and still issues certificates from the old one.',
   'old trusted': 'It issues certificates from the new CA, and still trusts the old one.',
   'key missing': 'It has ca.crt.new but not the key of that CA, so go on in a copy that has all files.',
+  'unused trusted':
+    'It trusts more than one CA of Paxon, as after a change that was given up. A new change of the CA ends all earlier ones.',
 }
 
 const STEPS: Readonly<Record<Step['does'], string>> = {
@@ -39,14 +43,15 @@ const STEPS: Readonly<Record<Step['does'], string>> = {
     'Stop trusting the old CA. Clients go on working, and trust it until they get a new URL or ca.crt.',
 }
 
-const HOW_TO_COPY = 'Removed files must go there too; docs/operations/SECURITY.md has the lines.'
+const HOW_TO_COPY = 'The copy must also delete files that you have removed, as "rsync --delete" does.'
 
 /** The report for people. It ends with what to do next. */
 export function reportText(report: CharterReport, { files }: Charter): string {
   const paragraphs = [
     [`${SECRET[report.secret]} ${AUTHORITY[report.authority]}`],
     report.priests.map(
-      ({ name, state, reasons }) => `${name} ${STATES[state]}${reasons[0] ? ': ' : ''}${reasons.join('; ')}.`,
+      ({ name, url, state, reasons }) =>
+        `${name}${url === null ? '' : ` at ${url}`} ${STATES[state]}${reasons[0] ? ': ' : ''}${reasons.join('; ')}.`,
     ),
     othersLines(report),
     configLines(report, files.config),
@@ -58,18 +63,19 @@ export function reportText(report: CharterReport, { files }: Charter): string {
 }
 
 /** Why a report is not ready. */
-export function obstacleIn({ priests, isRollKnown, oldSecretUsers }: CharterReport): string {
+export function obstacleIn({ priests, isRollKnown, leaving, oldSecretUsers }: CharterReport): string {
   const connected = oldSecretUsers.filter(({ isConnected }) => isConnected).length
   return [
     ...priests.flatMap(({ name, state }) => (state === 'same' ? [] : `${name} ${STATES[state]}`)),
-    ...(isRollKnown ? [] : ['the priests that answer are not those of one founded parliament']),
+    ...leaving.map((name) => `the removal of ${name} from the roll is not finished`),
+    ...(isRollKnown ? [] : ['no priest tells the roll, or priests of several parliaments answer']),
     ...(connected > 0 ? [`the old secret is still used by ${counted(connected, 'connected client')}`] : []),
   ].join(', and ')
 }
 
 const othersLines = ({ removed, away }: CharterReport): string[] => [
   ...removed.map((name) => `${name} was removed from the roll, and does not count. Give its machine no copy.`),
-  ...away.map((name) => `${name} has no seat and is not connected, so it was not checked.`),
+  ...away.map((name) => `${name} has no seat and does not answer, so it does not count.`),
 ]
 
 function configLines({ config }: CharterReport, file: string): string[] {
@@ -87,17 +93,17 @@ function usersLines({ oldSecretUsers: users, secret, hasMoreClients }: CharterRe
       ...some
         .filter((user) => user.line === line)
         .map(({ label, isConnected, agoMs }) => `  ${label}${isConnected ? '' : `, ${timeText(agoMs)} ago`}`),
-      `    ${line}`,
+      `    The new access is printed by: ${line}`,
     ]),
   ]
   const moved = users.filter(({ hasMoved }) => hasMoved)
   return [
     ...named(
-      'These clients are connected with the old secret. Give each the URL or token that the line below it prints:',
+      'These clients are connected with the old secret, and need a new URL or token:',
       users.filter(({ isConnected }) => isConnected),
     ),
     ...named(
-      'These have used the old secret lately, and their next run fails once it has ended. Unless one reads an up-to-date charter, give it what the line below it prints:',
+      'These have used the old secret lately. If they run again, they need a new URL or token, or the new charter:',
       users.filter(({ isConnected, hasMoved }) => !isConnected && !hasMoved),
     ),
     ...(moved.length > 0
@@ -115,7 +121,7 @@ function trustLines({ mustTrust, config, oldCertificates }: CharterReport, ca: s
   if (mustTrust === null)
     return oldCertificates.map((name) => `The old CA must stay until ${name} has a --tls-cert from another one.`)
   return [
-    'Once ca.key is swapped, a client that does not trust the new CA fails at its next connection. No priest can see what a client trusts, so first give every client a URL that was printed since ca.crt has both CAs:',
+    'Once ca.key is swapped, a client that does not trust the new CA fails at its next connection. No priest can see what a client trusts, so check that yourself. A URL is good if it was printed after the new CA was added to ca.crt. These lines print one:',
     `  for the main secret: ${advice('url', [], { present: config !== null })}`,
     `  for each account: ${advice('account url', ['NAME'])}`,
     ...mustTrust.entries.map(({ name, line }) => `  for the entry ${name}: ${line}`),
@@ -125,22 +131,30 @@ function trustLines({ mustTrust, config, oldCertificates }: CharterReport, ca: s
 }
 
 function nextLines(report: CharterReport): string[] {
-  const { isReady, priests, next, authority, oldSecretUsers, secret, mustTrust } = report
+  const { isReady, priests, next, authority, oldSecretUsers, secret, mustTrust, isRollKnown, leaving } = report
   const again = advice('charter', [], { wait: '2m' })
   if (!isReady) {
-    const lacking = priests.flatMap(({ name, state }) => (state === 'differs' ? name : [])).join(', ')
+    const lacking = priests
+      .flatMap(({ name, state }) => (state === 'differs' && !leaving.includes(name) ? name : []))
+      .join(', ')
+    const targets = isRollKnown ? lacking : 'the present priests, since config.json may also name removed ones'
     const cutsOff = secret !== 'old accepted' && oldSecretUsers.some(({ isConnected }) => isConnected)
     const when = cutsOff ? 'A copy cuts off the clients above. If you want that' : 'If this is the newest charter'
     return [
       `No further step is safe yet, since ${obstacleIn(report)}.`,
-      ...(lacking === '' ? [] : [`${when}, copy it to ${lacking}. ${HOW_TO_COPY}`]),
+      ...(lacking === ''
+        ? []
+        : [`${when}, copy it to ${targets}. Give no copy to a machine that you no longer trust. ${HOW_TO_COPY}`]),
       `Check again with: ${again}`,
     ]
   }
-  if (next.length === 0) return authority === 'settled' ? ['No step is left.'] : []
+  if (next.length === 0)
+    return authority === 'settled' && secret === 'settled'
+      ? ['No step is left. If you have replaced the CA, clients trust the old one until they get a new URL or ca.crt.']
+      : []
   const needsCare = mustTrust !== null || oldSecretUsers.some(({ hasMoved }) => !hasMoved)
   return [
-    `${needsCare ? 'See to the clients above first. Then run' : 'Run'} the next step where you edit the charter:`,
+    `${needsCare ? 'The priests are ready. Once you have checked the clients above, run' : 'Run'} the next step where you edit the charter:`,
     '',
     ...next.flatMap(({ does, lines }) => [`# ${STEPS[does]}`, ...lines]),
     '',

@@ -1,4 +1,4 @@
-import { type CharterUse, changeOf, clientLabel, programOf } from '@paxon/wire'
+import { type CharterUse, changeOf, clientLabel, neededNames, programOf } from '@paxon/wire'
 import { statusIn } from '../../commands/ask-all-priests.js'
 import { advice } from '../../output/advice.js'
 import { type Compared, compareAll, loadedIn, usesCaKey } from './differences.js'
@@ -28,13 +28,15 @@ export interface OldSecretUser {
 
 /** What `parliament charter --json` prints. */
 export interface CharterReport {
-  /** Whether every priest has the charter, and no connected client has the old secret. */
+  /** Whether every priest has the charter, none is leaving, and no connected client has the old secret. */
   readonly isReady: boolean
   readonly isRollKnown: boolean
   readonly secret: SecretStage
   readonly authority: AuthorityStage
   readonly priests: readonly Compared[]
   readonly removed: readonly string[]
+  /** Those that an unfinished change of the roll removes. They are still needed, but should get no new secret. */
+  readonly leaving: readonly string[]
   readonly away: readonly string[]
   readonly oldSecretUsers: readonly OldSecretUser[]
   readonly hasMoreClients: boolean
@@ -59,7 +61,9 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
     .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
   const oldSecretUsers = local.awaitsNewSecret ? [] : oldUsersIn(uses, urlLine(null))
   const isLoaded = found.roll !== null && priests.every(({ state }) => state === 'same')
-  const isReady = isLoaded && !oldSecretUsers.some(({ isConnected }) => isConnected)
+  const leaving =
+    found.roll === null ? [] : [...neededNames(found.roll)].filter((name) => !found.roll?.wanted.includes(name))
+  const isReady = isLoaded && leaving.length === 0 && !oldSecretUsers.some(({ isConnected }) => isConnected)
   const steps = isLoaded ? nextSteps(local, loaded) : []
   const changesCertificates = steps.some(({ does }) => does === 'use new key') && loaded.some(usesCaKey)
   const entries = local.entries.map((name) => ({ name, line: urlLine(name) }))
@@ -74,6 +78,7 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
     authority: authorityStageOf(local),
     priests,
     removed: found.removed,
+    leaving,
     away: found.away,
     oldSecretUsers,
     hasMoreClients: loaded.some(({ hasMoreUses }) => hasMoreUses),
@@ -86,10 +91,15 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
   }
 }
 
+/** These commands always take their secret from a charter, and connect only for a moment. */
+const READ_CHARTER: ReadonlySet<string | null> = new Set(['parliament serve', 'parliament found'])
+
 /** @param uses the connected ones first, and then the latest */
 function oldUsersIn(uses: readonly CharterUse[], urlLine: string): OldSecretUser[] {
   const latest = new Map(firstOfEach(uses, userOf).map((use) => [userOf(use), use]))
-  const old = uses.filter(({ secret }) => secret === 'other')
+  const old = uses.filter(
+    ({ secret, name, isConnected }) => secret === 'other' && (isConnected || !READ_CHARTER.has(name)),
+  )
   const connected = firstOfEach(
     old.filter(({ isConnected }) => isConnected),
     (use) => `${userOf(use)}\n${use.pid}`,
