@@ -70,10 +70,10 @@ function lifeWith(missedTo: number | null, more: (step: number) => Partial<Sampl
   }
 }
 
-function quota(limitBytes: number | null): LivePriest[] {
+function quota(limitBytes: number | null, more: Partial<PriestStatus> = {}): LivePriest[] {
   const prefixes =
     limitBytes === null ? [] : [{ prefix: 'billing/', usedBytes: 116, limitBytes, usedPercent: 11_600 / limitBytes }]
-  return answering({ store: { keys: 1, usedBytes: 116, limitBytes: 2 ** 20, usedPercent: 0, prefixes } })
+  return answering({ ...more, store: { keys: 1, usedBytes: 116, limitBytes: 2 ** 20, usedPercent: 0, prefixes } })
 }
 
 const WELL = answering()
@@ -86,6 +86,19 @@ const LEADERLESS = { president: null, ballot: null }
 const ALONE = answering(LEADERLESS, ['beta', 'gamma'])
 const BILLING = { name: 'billing', read: [], write: ['billing/'], rate: 40, bandwidth: null, isRotating: false }
 const asTeam = (rate: number) => answering({ entry: 'billing', rights: { ...BILLING, isAccount: true, rate } })
+const reading = (read: string[], isAccount = true) => ({
+  entry: 'audit',
+  rights: { ...BILLING, isAccount, read, write: [] },
+})
+const RESEATED = answering({
+  roll: {
+    seats: NAMES.map((name) => ({ name: nameOf(name), incarnation: 1, since: name === 'gamma' ? 50 : 1 })),
+    wanted: NAMES.map(nameOf),
+    changedAt: 47,
+    isSettled: true,
+    former: [],
+  },
+})
 const OUTAGE = /no write can pass|No majority|has a majority|absent|is back|there again/
 
 function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), clients = [] }: Scene): string {
@@ -144,6 +157,12 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     /voter/,
   ],
   [
+    'it was removed, and later got a seat again',
+    { looks: [RESEATED], life: lifeWith(33_000) },
+    /Gamma is absent.*Gamma has become/,
+    /back/,
+  ],
+  [
     'the priests elect',
     { looks: [WELL, answering(LEADERLESS)] },
     /^Unavailable.*election begins.*hears no leader/,
@@ -154,6 +173,12 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   [
     'god has killed all',
     { looks: [NAMES.map((name) => silent(name, { trouble: 'killed' }))] },
+    /^Unavailable.*killed/,
+    /Either/,
+  ],
+  [
+    'god has killed one of two, and the other is silent',
+    { looks: [[silent('alpha'), silent('beta', { trouble: 'killed' })]] },
     /^Unavailable.*killed/,
     /Either/,
   ],
@@ -176,12 +201,42 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   ['it was changed earlier', { accounts: [[{ ...BILLING, changedAt: 20 }]] }, /changed, with a limit of 40/, /slowed/],
   ['a team sees its new limit', { looks: [asTeam(40), asTeam(7)] }, /now has a limit of 7/, /added/],
   [
+    'a team may read a prefix with an old quota',
+    { looks: [quota(null, reading(['cfg/'])), quota(200, reading(['billing/']))] },
+    /other rights/,
+    /may now/,
+  ],
+  [
+    'a team that read all keys may read none',
+    { looks: [quota(200, reading([''])), quota(null, reading([]))] },
+    /other rights/,
+    /no quota/,
+  ],
+  [
+    'an entry of the rights file loses a prefix',
+    { looks: [quota(200, reading(['billing/'], false)), quota(null, reading(['cfg/'], false))] },
+    /^Healthy/,
+    /no quota/,
+  ],
+  [
+    'a team sees its new quota',
+    { looks: [quota(100, reading([''])), quota(200, reading(['']))] },
+    /take 200 B/,
+    /rights/,
+  ],
+  [
     'the limit refuses writes',
     { accounts: [[BILLING]], clients: [clientOf({ limited: 9 })] },
     /slowed.*#a-team-is-limited/,
     /load/,
   ],
   ['only the store does', { accounts: [[BILLING]], clients: [clientOf({ refusals: 9 })] }, /^Healthy: /, /slowed/],
+  [
+    'a limit that refused writes has just been lifted',
+    { accounts: [[{ ...BILLING, rate: null }]], clients: [clientOf({ limited: 9 })] },
+    /^Healthy: /,
+    /slowed/,
+  ],
   [
     'one client floods',
     { clients: [clientOf({ reads: 1e3 }), clientOf({ writes: 9e3 })] },

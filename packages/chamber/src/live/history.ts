@@ -40,6 +40,8 @@ export class PageHistory {
   /** Each part as it was seen first, and last. */
   private first: Settings = {}
   private last: Settings = {}
+  /** The prefixes that a team could read at the last look, as JSON. */
+  private readable = ''
 
   add(at: number, priests: readonly LivePriest[]): void {
     if (!areAllAsked(priests)) return
@@ -79,8 +81,9 @@ export class PageHistory {
     const own = entry !== undefined &&
       rights?.isAccount && { accounts: [{ ...rights, name: entry, isRotating: false }] }
     // A team sees only the quotas that it may read, so other rights must not pass for other quotas.
-    if (own && `${rights.read}` !== `${this.last.accounts?.[0]?.read}`)
-      this.last = { ...this.last, ...(store && { store }) }
+    const readable = JSON.stringify(rights?.read ?? null)
+    if (readable !== this.readable) this.last = { ...this.last, ...(store && { store }) }
+    this.readable = readable
     this.compare(at, { ...(roll && { roll }), ...(store && { store }), ...own })
   }
 
