@@ -4,6 +4,7 @@ import { asSentence } from '../scene/explain.js'
 import {
   absenceOf,
   areAllAsked,
+  blindText,
   furthestOf,
   isBlind,
   type LivePriest,
@@ -45,9 +46,8 @@ export class PageHistory {
 
   add(at: number, priests: readonly LivePriest[]): void {
     if (!areAllAsked(priests)) return
-    const seen = 'This page reaches the priests again.'
-    if (isBlind(priests))
-      return void this.note('sight', { at, kind: 'unseen', text: 'This page gets no status from any priest.' }, seen)
+    const seen = 'This page reaches the priests now.'
+    if (isBlind(priests)) return void this.note('sight', { at, kind: 'unseen', text: `${blindText(priests)}.` }, seen)
     this.note('sight', { at, kind: 'return', text: seen }, seen)
     this.looks++
     this.openedAt = Math.min(this.openedAt, at)

@@ -110,11 +110,15 @@ export const isDown = (priest: LivePriest): boolean =>
 export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
   priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)
 
-/** No priest answers, and too few are known to be down for that to prove an outage. */
+/** No priest answers, and too few are known to be down for that to prove an outage; or a majority refuses the page. */
 export function isBlind(priests: readonly LivePriest[]): boolean {
   const seated = seatedOf(priests)
+  if (2 * seated.filter(({ refusesSecret }) => refusesSecret).length > seated.length) return true
   return priests.every(({ silence }) => silence !== null) && 2 * seated.filter(isDown).length < seated.length
 }
+
+export const blindText = (priests: readonly LivePriest[]): string =>
+  `This page gets no status from ${priests.some(({ silence }) => silence === null) ? 'most priests' : 'any priest'}`
 
 /** The last status of the priest whose law has got furthest. */
 export const furthestOf = (priests: readonly LivePriest[]): PriestStatus | undefined =>

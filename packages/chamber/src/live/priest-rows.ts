@@ -5,6 +5,7 @@ import { compareNames } from '../scene/labels.js'
 import {
   absenceOf,
   areAllAsked,
+  blindText,
   furthestOf,
   isBlind,
   type LivePriest,
@@ -74,7 +75,7 @@ export function rollOf(
 
 /** The sentence below the ring. */
 export function captionOf(priests: readonly LivePriest[]): string {
-  if (isBlind(priests)) return 'This page gets no status from any priest, so it cannot tell how they are.'
+  if (isBlind(priests)) return `${blindText(priests)}, so it cannot tell how they are.`
   if (!areAllAsked(priests) && presidentOf(priests) === null) return 'The priests are being asked…'
   const president = presidentOf(priests)
   const absent = seatedOf(priests).filter((one) => ![null, 'no answer', 'out of sight'].includes(absenceOf(one)))
