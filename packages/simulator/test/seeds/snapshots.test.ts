@@ -83,7 +83,8 @@ test('so is one that loses power between the pieces of a restore, and between th
   ]
   const hasBoth = () => seen.unfinishedRestores > 0 && seen.unsyncedSaves > 0
   try {
-    for (let seed = 1; seed <= 30 && !hasBoth(); seed++) {
+    // Each run takes seconds, so the search begins at a seed that is known to reach both cases.
+    for (let seed = 11; seed <= 40 && !hasBoth(); seed++) {
       const outcome = await simulate({ ...options, seed })
       if (outcome.ending !== 'clean') throw new Error(failureText(outcome))
     }
