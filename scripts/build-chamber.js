@@ -60,7 +60,7 @@ if (given !== undefined) {
   console.log(`The chamber page has ${Math.round(bytes / 1_000)} kB, compressed.`)
 }
 
-/** Headings get the anchors that verdicts name. The rest of the manual is not served, so a link to it names its file. */
+/** Headings get the anchors that verdicts name. Other pages are not served, so a link to one names its file. */
 function runbookPage() {
   const anchorOf = (title) =>
     title

@@ -5,7 +5,7 @@ import type { Sandbox } from './sandbox.js'
 
 /** The longest time for the boot or for one script. It is only reached if that hangs. */
 const DEADLINE_MS = 400_000
-/** The kernel needs no initial RAM disk here, but its package asks for a program that makes one. This is the quickest. */
+/** The kernel needs no initial RAM disk here, but its package asks for a program that makes one. */
 const PACKAGES = 'systemd-sysv,dbus,passwd,libstdc++6,libatomic1,linux-image-cloud-amd64,tiny-initramfs'
 
 /** Reads scripts from the second serial port, and answers each with a line of JSON. */

@@ -56,7 +56,7 @@ function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
 const SLOWED = 'Writes beyond the limit wait, and fail at their deadline.'
 const FULL = 'New keys fail once a quota is used up. The team can delete keys, or an operator can raise the quota.'
 
-/** A team sees its own limits before all else. An operator sees the teams that have reached theirs, beside the charts. */
+/** A team sees its own limits first. An operator sees the teams that have reached theirs, beside the charts. */
 export function showTeams({ team, priests }: Follower, teams: readonly TeamUse[]): void {
   const [panel, next] = [byId('teams'), byId(team === null ? 'busiest' : 'hour')]
   if (panel.nextElementSibling !== next) next.before(panel)
