@@ -203,7 +203,7 @@ export function secretTexts(all: readonly Sighting[]): string[] {
   const counts = unsure.map(({ name, onOtherSecrets }) => `${onOtherSecrets} at ${name}`).join(', ')
   const facts = [
     ...(told.some((one) => one.oldSecretClients !== undefined) ? [`${have} the old one`] : []),
-    ...(unsure.length > 0 ? [`some connections have another one than their priest (${counts})`] : []),
+    ...(unsure.length > 0 ? [`some connections use another secret than their priest: ${counts}`] : []),
   ]
   return facts.length === 0 ? [] : [`main secret is being changed, and ${facts.join(', and ')}`]
 }
