@@ -23,7 +23,7 @@ import { followFiles } from '../reloading/follow-files.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { timesOf } from '../scaled-timeouts.js'
 import { refuseWrongCopy } from '../serving/folder-checks.js'
-import { tuneGarbageCollector } from '../serving/garbage-collector.js'
+import { freeYoungBuffersSooner } from '../serving/young-buffers.js'
 import { optionsOf, priestSettings as settings } from '../settings/priest-settings.js'
 import { type Setting, type Settings, textsFor, type Values } from '../settings/settings.js'
 import { refuseExposure } from '../settings/shared-flags.js'
@@ -79,7 +79,7 @@ export async function runPriest(
   const { log, flush } = await openLog(values, { priest: name }, values['log-file'])
   // Only the log and a law write to stdout, so the priest goes on if nobody reads it.
   outliveReaders()
-  tuneGarbageCollector()
+  freeYoungBuffersSooner()
   const stop = (code: number): never => {
     flush()
     process.exit(code)

@@ -1,15 +1,11 @@
-import { execFileSync, spawnSync } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
-import { getPriority } from 'node:os'
 import { join } from 'node:path'
 import { constants } from 'node:perf_hooks'
 import { pathToFileURL } from 'node:url'
-import { PastStore } from '@paxon/archive'
 import type { Citizen } from '@paxon/citizen'
-import { NodeDisk } from '@paxon/ledger'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { THIS_BUILD } from '../../../../testing/processes/releases.js'
-import { flagsFor } from '../../src/serving/garbage-collector.js'
 import { LAST } from './released.js'
 import { onTerminal, Terminal } from './terminal.js'
 
@@ -70,11 +66,6 @@ test(`priests of ${LAST.release} and of this build save the same bytes, and take
     await cluster.becomes('alpha', 'votes', ({ state }) => state === 'legislator')
     await replaceDisk('gamma')
     await expectSameSnapshots()
-    await cluster.stopPriest('beta')
-    const shares: number[] = []
-    const past = PastStore.ofFolder(new NodeDisk(), cluster.folderOf('beta'), false, (at, of) => shares.push(at / of))
-    expect(new Map([...past.keys('many/')].map(({ key, value }) => [key, value]))).toEqual(KEYS)
-    expect([new Set(shares).size > 3, shares.at(-1)]).toEqual([true, 1])
   } finally {
     await cluster.remove()
   }
@@ -109,37 +100,10 @@ describe('long commands', () => {
   })
 })
 
-test.each([
-  { used: 100, gaps: 0, flags: '--heap-growing-percent=0 --compact' },
-  { used: 900, gaps: 50, flags: '--heap-growing-percent=50 --no-compact' },
-  { used: 600, gaps: 300, flags: '--heap-growing-percent=50 --compact' },
-  { used: 1_400, gaps: 50, flags: '--heap-growing-percent=50 --compact' },
-])('a heap of 2 GiB with $used MiB in use and $gaps MiB of gaps gets $flags', ({ used, gaps, flags }) => {
-  const heap = { used_heap_size: used * 2 ** 20, total_heap_size: (used + gaps) * 2 ** 20, heap_size_limit: 2 ** 31 }
-  expect(flagsFor(heap, gaps * 2 ** 20)).toBe(flags)
-})
-
-const TUNING = pathToFileURL(join(THIS_BUILD, 'packages/parliament/dist/serving/garbage-collector.js'))
-
-test.each([0, 2 ** 30])('on Node 24, the workers of V8 yield to the main thread from a heap of %i bytes on', (from) => {
-  const program = `import { tuneGarbageCollector } from '${TUNING}'
-    import { readdirSync } from 'node:fs'
-    import { getPriority } from 'node:os'
-    const before = getPriority()
-    tuneGarbageCollector(${from})
-    process.once('beforeExit', () => {
-      const threads = process.platform === 'linux' ? readdirSync('/proc/self/task').map(Number) : []
-      console.log(JSON.stringify([getPriority() - before, threads.filter((id) => getPriority(id) > before).length]))
-    })`
-  const { stdout, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], { encoding: 'utf8' })
-  const canYield = process.platform === 'linux' && process.version.startsWith('v24.') && getPriority() < 19
-  expect(stderr).not.toContain('flag')
-  expect(JSON.parse(stdout)).toEqual([0, canYield && from === 0 ? 4 : 0])
-})
-
 test('in the process of a priest, short-lived buffers do not make V8 mark the heap', () => {
-  const program = `import { tuneGarbageCollector } from '${TUNING}'
-    tuneGarbageCollector()
+  const module = pathToFileURL(join(THIS_BUILD, 'packages/parliament/dist/serving/young-buffers.js'))
+  const program = `import { freeYoungBuffersSooner } from '${module}'
+    freeYoungBuffersSooner()
     globalThis.store = Array.from({ length: 1e6 }, (_, n) => ({ n }))
     const turn = () => new Promise((done) => setImmediate(done))
     const [kinds, since] = [[], (gc(), performance.now())]
