@@ -1,6 +1,6 @@
 import { utf8 } from './bytes.js'
 import { ParliamentError } from './error-codes.js'
-import { cleanText, listOf } from './user-text.js'
+import { cleanText, listOf } from './user-input/user-text.js'
 
 /**
  * The URL of a parliament, which has all that a citizen needs:

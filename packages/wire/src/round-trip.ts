@@ -1,5 +1,5 @@
 import { TIMING } from '@paxon/synod'
-import { checkMs } from './options.js'
+import { checkMs } from './user-input/options.js'
 
 // All times that wait for the network are written for ROUND_TRIP_MS, and grow with a longer round trip. The user sets
 // it. If it were measured, one frozen priest that answers late would lengthen the next election.

@@ -1,5 +1,5 @@
-import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from './error-codes.js'
-import { nearestName } from './user-text.js'
+import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from '../error-codes.js'
+import { nearestName } from './spelling.js'
 
 // Checks of what programs hand over, for those that are written without types. Each error names the argument.
 

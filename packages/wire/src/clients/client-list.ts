@@ -1,7 +1,7 @@
 import { withoutControls } from '@paxon/law'
-import type { PriestStatus } from './citizen-messages.js'
+import type { PriestStatus } from '../citizen-messages.js'
+import { LEASES_NAMED_MAX } from '../limits.js'
 import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.js'
-import { LEASES_NAMED_MAX } from './limits.js'
 
 /** Makes one list of what priests tell of their clients, and joins it with locks. Commands and the console share it. */
 

@@ -1,9 +1,9 @@
 import { withoutControls } from '@paxon/law'
 import * as z from 'zod'
-import { textOf, utf8 } from './bytes.js'
-import { BadFrame } from './frame.js'
-import { CLIENT_WORD_CHARS_MAX } from './limits.js'
-import { numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
+import { textOf, utf8 } from '../bytes.js'
+import { BadFrame } from '../frame.js'
+import { CLIENT_WORD_CHARS_MAX } from '../limits.js'
+import { numberSchema, onFirstUse, parseHeadAs } from '../schemas.js'
 
 /** What a priest tells of its clients, in the body of a status. `client-list.ts` makes one list of several. */
 
