@@ -27,6 +27,8 @@ export const SINCE_BACKUPS: readonly Release[] = [
   ...RELEASES,
 ]
 export const LAST = RELEASES.at(-1) as Release
+/** The oldest release to which this build can go back without a held level; the last one if there is none. */
+export const FIRST_OF_THIS_LEVEL = RELEASES.find(({ level }) => level === LATEST_LEVEL) ?? LAST
 /** The last release whose level an upgrade to this build raises. */
 export const LAST_OF_LOWER_LEVEL = RELEASES.findLast(({ level }) => level < LATEST_LEVEL) as Release
 
