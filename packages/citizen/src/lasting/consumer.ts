@@ -243,10 +243,7 @@ export class Consumer {
   /** Names the one change of a batch, and ends the call with its error. */
   #giveUp(first: Change, batch: Batch, cause: Cause): void {
     const { name } = this.#term.order
-    const line = commandLine(`decree cas --if ${shellWord(this.#stored.text ?? '')}`, [
-      name,
-      textOfProgress(batch.progress),
-    ])
+    const line = commandLine(`cas --if ${shellWord(this.#stored.text ?? '')}`, [name, textOfProgress(batch.progress)])
     this.#tell(
       `stops at ${nameOf(first, batch)}`,
       cause,

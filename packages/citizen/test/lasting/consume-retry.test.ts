@@ -43,7 +43,7 @@ test('after that time the call rejects as without the option', async () => {
   await expect(soon(consuming)).rejects.toBe(thrown)
   expect((tries.at(-1) ?? 0) - (tries[0] ?? 0)).toBeCloseTo(4_000, -2)
   expect(errors).toHaveLength(tries.length)
-  expect(errors.at(-1)).toMatchObject({ reason: 'function-threw', message: expect.stringContaining('decree cas') })
+  expect(errors.at(-1)).toMatchObject({ reason: 'function-threw', message: expect.stringContaining('parliament cas') })
 })
 
 test('each change gets the whole time', async () => {

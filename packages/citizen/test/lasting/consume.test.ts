@@ -350,7 +350,7 @@ describe('a change that the handler throws at', () => {
     expect(new Set(onError.mock.calls.map(([{ cause }]) => cause))).toEqual(new Set([malformed]))
     const { message } = onError.mock.calls.at(-1)[0]
     expect(message).toContain(`"o/${at}" in decree ${(await soon(bob.get(`o/${at}`))).version}`)
-    const [, was = '', to = ''] = /parliament decree cas --if (\S+) c (\S+)$/.exec(message) ?? []
+    const [, was = '', to = ''] = /parliament cas --if (\S+) c (\S+)$/.exec(message) ?? []
     expect(await soon(bob.cas('c', { if: was, to }))).toMatchObject({ ok: true })
     void consume(failsAt(`o/${at}`))
     await comesTo('count', `${length - 1}`)
