@@ -207,7 +207,7 @@ test.each([
 
 test('Jest runs a client and a priest, and a client with fake timers or jsdom as the pages say', async () => {
   const folder = join(fromTarball, 'jest')
-  const [timers = 'nothing'] = read('docs/programs/TESTING.md').match(/jest\.useFakeTimers\(\{.*?\}\)/) ?? []
+  const [timers = 'nothing'] = page.match(/jest\.useFakeTimers\(\{.*?\}\)/) ?? []
   const [codec = 'nothing'] = page.match(/^Object\.assign\(globalThis.*$/m) ?? []
   const jsdom = `/**\n * @jest-environment jsdom\n * @jest-environment-options ${JSON.stringify({ url: origin })}\n */\n`
   const testOf = (name: string) => `test('${name}', async () => expect(await main('${parliament.url}')).toBe('blue'))\n`

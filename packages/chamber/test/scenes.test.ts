@@ -12,7 +12,7 @@ import { captionOf, stateOf } from '../src/live/priest-rows.js'
 import type { Settings } from '../src/live/settings.js'
 import { clientOf, listOf } from './listed-clients.js'
 
-/** From states to sentences. CHAMBER.md lists the fact on which each sentence rests. */
+/** From states to sentences. COMMANDS.md lists the fact on which each sentence rests. */
 
 interface Scene {
   /** What the priests have answered, round by round. */

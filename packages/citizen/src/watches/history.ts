@@ -35,7 +35,7 @@ export interface KeyHistory extends AsyncIterable<HistoryChange> {
   reach(): Promise<HistoryReach>
 }
 
-/** Options of `history`. Its loop throws `BAD_REQUEST` at a priest before 0.7. */
+/** Options of `history`. */
 export interface HistoryOptions {
   /**
    * Only the changes after this decree, or after this cursor of a watch or a consumer. If some of them are older than

@@ -17,7 +17,7 @@ export interface PastEntry {
   readonly lifetime: 'permanent' | 'lease' | 'ttl' | 'unknown'
 }
 
-/** Options of `past`. Its loop throws `BAD_REQUEST` if the priests run a release before 0.8. */
+/** Options of `past`. */
 export interface PastOptions {
   /** The keys are as they were just before this decree. It may be the one after the last, for the present. */
   readonly before: number
