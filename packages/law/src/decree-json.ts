@@ -11,7 +11,7 @@ import { isFarewell } from './executor/sessions.js'
 import { KEY_VALUE } from './law.js'
 import type { Fields } from './operations/fields.js'
 import { OPERATIONS, type Operation, readOperation } from './operations/operations.js'
-import { isPlainPut } from './operations/put-json-writer.js'
+import { isPlainPut } from './operations/plain-put.js'
 import { type GetQuestion, QUESTION_NAMES, type Question, readQuestion } from './operations/questions.js'
 import type { Shown } from './operations/row.js'
 
@@ -89,9 +89,13 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
 
 /** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
 export function decreeJsonString(decree: Uint8Array, law: string): string {
-  const envelope = law === KEY_VALUE ? decodeEnvelope(decree) : null
-  if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body))
-    return JSON.stringify(decreeJson(decree, law))
+  return (law === KEY_VALUE ? plainPutJson(decree) : null) ?? JSON.stringify(decreeJson(decree, law))
+}
+
+/** Null unless the decree is a plain put without an owner. */
+export function plainPutJson(decree: Uint8Array): string | null {
+  const envelope = decodeEnvelope(decree)
+  if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body)) return null
   const { session, seq, acked, time, body } = envelope
   return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${decodeUtf8(body)}}`
 }

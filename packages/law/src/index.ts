@@ -157,7 +157,6 @@ export {
   rowOfOperation,
 } from './operations/operations.js'
 export { hasMore, isPageOfLocks } from './operations/page-marks.js'
-export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './operations/put-json-writer.js'
 export {
   attachedQuestion,
   EMPTY_QUESTION,
@@ -195,4 +194,5 @@ export {
   type TransactResult,
 } from './operations/transactions.js'
 export type { Pieces } from './piece-reader.js'
+export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './put-json-writer.js'
 export { shortLivedBytes } from './short-lived-bytes.js'

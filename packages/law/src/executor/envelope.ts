@@ -223,9 +223,7 @@ const UNIQUE_ID_AT = SHORT_HEAD_BYTES
 const HEAD_WITH_ID_BYTES = UNIQUE_ID_AT + INTEGER_BYTES
 const SEQ_AT = SESSION_AT + INTEGER_BYTES
 const ACKED_AT = SEQ_AT + INTEGER_BYTES
-export const DECREE_HEAD_BYTES = ACKED_AT + INTEGER_BYTES
-/** The offsets of session, seq, acked and time in the envelope of a petition. */
-export const INTEGERS_AT = [SESSION_AT, SEQ_AT, ACKED_AT, TIME_AT] as const
+const DECREE_HEAD_BYTES = ACKED_AT + INTEGER_BYTES
 
 /** Decrees about the roll have words in ASCII after their version and kind. */
 type RollEnvelope = ReadmitEnvelope | WantEnvelope | EnrolEnvelope | SettleEnvelope
@@ -565,8 +563,5 @@ function isEnvelope(bytes: Uint8Array): boolean {
       return false
   }
 }
-
-/** Whether these bytes are the envelope of a citizen's petition. */
-export const isDecree = (bytes: Uint8Array): boolean => bytes[1] === DECREE && isEnvelope(bytes)
 
 const holdsInteger = (bytes: Uint8Array, at: number): boolean => readInteger(bytes, at) <= Number.MAX_SAFE_INTEGER

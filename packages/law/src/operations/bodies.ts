@@ -3,7 +3,7 @@ import { LATEST_LEVEL } from '../feature-level.js'
 import { encodeChecked, type Fields, isKey, isValue } from './fields.js'
 import type { LockRequest, ShareRequest } from './lease-operations.js'
 import { type CasCondition, OPERATIONS, type Operation } from './operations.js'
-import { isPlainPut } from './put-json-writer.js'
+import { isPlainPut } from './plain-put.js'
 import { opFor, type Transact, type Transaction } from './transactions.js'
 
 /** How clients write operations. The package exports all that this file does. */

@@ -56,7 +56,7 @@ test.each([
   expect([executor.apply(2, dated(put(1))).kind, executor.time]).toEqual([kind, time])
 })
 
-test('dated puts take the fast way into a messagebook, also among others', () => {
+test('dated puts are written as plain puts, also among others', () => {
   const decrees = [...encodeDated([put(1), put(2)], NOTE), ...encodeEnvelopes([put(3)]), dated(put(4))]
   const target = Buffer.alloc(2_000)
   const writer = new PutJsonWriter(target)

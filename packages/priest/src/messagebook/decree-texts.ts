@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import { decreeJsonString, isBytesInBook, KeyValueLaw, PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from '@paxon/law'
+import { decreeJsonString, isBytesInBook } from '@paxon/law'
 import type { Decree, Run } from '@paxon/synod'
 
 /** How decrees are written in a messagebook: whole, or as the SHA-256 of their bytes. */
@@ -28,9 +28,7 @@ export class DecreeTexts {
   ofRun({ from, decrees }: Run): Uint8Array {
     const known = this.kept.get(decrees)
     if (known?.from === from) return known.text
-    const text =
-      (this.form === 'whole' && this.law === KeyValueLaw.NAME ? textOfPlainPuts(from, decrees) : null) ??
-      Buffer.from(decrees.map((decree, i) => `[${from + i},${this.ofDecree(decree)}]`).join(','))
+    const text = Buffer.from(decrees.map((decree, i) => `[${from + i},${this.ofDecree(decree)}]`).join(','))
     if (this.keptBytes >= KEPT_BYTES_MAX) {
       this.kept = new WeakMap()
       this.keptBytes = 0
@@ -45,17 +43,4 @@ export class DecreeTexts {
     if (!isBytesInBook(decree, this.law)) return decreeJsonString(decree, this.law)
     return `{"b64":"${Buffer.from(decree.buffer, decree.byteOffset, decree.length).toString('base64')}"}`
   }
-}
-
-/** The text of the most frequent runs, made without strings. @returns null unless all decrees are plain puts */
-function textOfPlainPuts(from: number, decrees: readonly Decree[]): Uint8Array | null {
-  const text = Buffer.allocUnsafe(decrees.reduce((sum, { length }) => sum + length + PUT_JSON_HEAD_BYTES_MAX, 0))
-  const puts = new PutJsonWriter(text)
-  let end = 0
-  for (const [i, decree] of decrees.entries()) {
-    end = puts.write(end, from + i, decree)
-    if (end < 0) return null
-  }
-  // Without the comma behind the last.
-  return text.subarray(0, end - 1)
 }
