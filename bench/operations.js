@@ -13,7 +13,7 @@ import { LARGE_VALUE, MEDIUM_VALUE, VALUE } from './values.js'
  * @typedef {(side: Side, clients: Client[], seconds: number) => Promise<Measured>} RunLoad
  * @typedef {object} Load
  * @property {string} title
- * @property {string[]} beside what it is compared with: the peers that can run it too, and other loads of Paxon
+ * @property {string[]} beside the peers that can run it too
  * @property {number} inFlight of each client
  * @property {number} [clients] 1 by default
  * @property {OperationOf} [operationOf] a put by default
@@ -60,33 +60,33 @@ export const LOADS = {
   },
   'get-256': {
     title: 'linearizable reads, 256 in flight',
-    beside: ['etcd', 'put-256'],
+    beside: ['etcd'],
     inFlight: 256,
     ...reads(SMALL),
   },
   'get-1': { title: 'linearizable reads, one at a time', beside: ['etcd'], inFlight: 1, ...reads(SMALL) },
   'put-1': { title: 'puts, 1 in flight', beside: WRITERS, inFlight: 1 },
-  'put-64': { title: 'puts, 64 in flight', beside: [...WRITERS, 'letters'], inFlight: 64 },
+  'put-64': { title: 'puts, 64 in flight', beside: WRITERS, inFlight: 64 },
   'put-256': { title: 'puts, 256 in flight', beside: WRITERS, inFlight: 256 },
   letters: { title: 'puts of 200 letters', beside: [], inFlight: 64, ...puts(lettersFor(SMALL)) },
   'put-clients': { title: 'puts by 256 clients, one each', beside: ['etcd'], clients: 256, inFlight: 1 },
-  cas: { title: '`cas`, 64 in flight', beside: ['put-64'], inFlight: 64, operationOf: swaps },
+  cas: { title: '`cas`, 64 in flight', beside: [], inFlight: 64, operationOf: swaps },
   transact: {
     title: 'transactions of two keys, 64 in flight',
-    beside: ['put-64'],
+    beside: [],
     inFlight: 64,
     operationOf: transactions,
   },
-  typed: { title: 'typed puts, 64 in flight', beside: ['put-64'], inFlight: 64, operationOf: typedPuts },
-  expiry: { title: 'puts with a TTL, 64 in flight', beside: ['put-64'], inFlight: 64, operationOf: expiringPuts },
+  typed: { title: 'typed puts, 64 in flight', beside: [], inFlight: 64, operationOf: typedPuts },
+  expiry: { title: 'puts with a TTL, 64 in flight', beside: [], inFlight: 64, operationOf: expiringPuts },
   medium: {
     title: 'puts of 4 kB, 64 in flight',
-    beside: [...WRITERS, 'letters-medium'],
+    beside: WRITERS,
     inFlight: 64,
     ...puts(MEDIUM),
   },
   'letters-medium': { title: 'puts of 4,000 letters', beside: [], inFlight: 64, ...puts(lettersFor(MEDIUM)) },
-  large: { title: 'puts of 100 kB, 16 in flight', beside: [...WRITERS, 'letters-large'], inFlight: 16, ...puts(LARGE) },
+  large: { title: 'puts of 100 kB, 16 in flight', beside: WRITERS, inFlight: 16, ...puts(LARGE) },
   'letters-large': { title: 'puts of 100,000 letters', beside: [], inFlight: 16, ...puts(lettersFor(LARGE)) },
   'watch-large': {
     title: 'puts of 100 kB that reach a watch at a follower, 16 in flight',

@@ -61,7 +61,7 @@ export const scenario = {
       throw new Error(`Paxon reaches ${part.toFixed(2)} of the baseline; --at-least requires ${atLeast}.`)
   },
   tables: (run) => [
-    ...['serve', 'product'].flatMap((side) => comparisons(run, side)),
+    ...['serve', 'product'].map((side) => comparisons(run, side)),
     ...run.plan.sides.map((side) => ratiosToBase(run, side)),
     costs(run),
     peaks(run),
@@ -92,28 +92,16 @@ async function takeTurn(side, name, settle, seconds) {
   }
 }
 
-/** The first table of PERFORMANCE, and that of the baseline in BENCHMARKS. @param {Run} run @param {string} side */
+/** The first table of PERFORMANCE, with the baseline of BENCHMARKS. @param {Run} run @param {string} side */
 function comparisons(run, side) {
-  /** @param {string} name @param {string} other @param {number[][]} both @param {import('../tables.js').Unit} unit */
-  const row = (name, other, both, unit) => {
-    const [ours, theirs] = both.map(median)
-    return ours && theirs
-      ? [[entryOf(LOADS, name).title, cell(ours, unit), other, cell(theirs, unit), cell(ours / theirs, 'ratio')]]
-      : []
-  }
-  const rates = run.plan.cases.flatMap((name) =>
-    entryOf(LOADS, name).beside.flatMap((other) => {
-      const [title, theirs] = PEERS.includes(other)
-        ? [titleOf(other), run.values(other, name, 'rate')]
-        : [`Paxon's ${entryOf(LOADS, other).title}`, run.values(side, other, 'rate')]
-      return row(name, title, [run.values(side, name, 'rate'), theirs], '/s')
-    }),
-  )
-  const latencies = ['event', 'latency'].map((figure) => run.values(side, 'watch', figure))
-  const rows = [...rates, ...row('watch', 'the latency of that put', latencies, 'ms')]
-  const internal = rows.filter(([, , other]) => /baseline|letters/.test(`${other}`))
-  const head = ['load', titleOf(side), 'compared with', 'its figure', `${titleOf(side)} ÷ that`]
-  return [rows.filter((each) => !internal.includes(each)), internal].map((part) => table(head, part))
+  if (!run.plan.sides.includes(side)) return ''
+  const sides = [side, ...PEERS.filter((peer) => run.plan.sides.includes(peer))]
+  const rows = run.plan.cases.map((name) => {
+    const [figure, unit] =
+      name === 'watch' ? /** @type {const} */ (['event', 'ms']) : /** @type {const} */ (['rate', '/s'])
+    return [entryOf(LOADS, name).title, ...sides.map((each) => cell(median(run.values(each, name, figure)), unit))]
+  })
+  return table(['load', ...sides.map(titleOf)], rows)
 }
 
 /** @param {Run} run @param {string} side */
