@@ -217,7 +217,9 @@ export class Consumer {
     if (next === 'give up') return this.#giveUp(first, batch, cause)
     if (next === 'retry') {
       job.thrown = thrown
-      const message = `It has failed at ${nameOf(first, batch)}, and tries again: ${showInvisible(textOf(error))}`
+      // A warning names the consumer already.
+      const subject = order.onError === undefined ? 'It' : `The consumer ${quoted(order.name)}`
+      const message = `${subject} has failed at ${nameOf(first, batch)}, and tries again: ${showInvisible(textOf(error))}`
       return report({ onError: order.listener }, new ParliamentError('BAD_REQUEST', message, 'none', cause))
     }
     if (next === 'search') {
@@ -242,12 +244,13 @@ export class Consumer {
 
   /** Names the one change of a batch, and ends the call with its error. */
   #giveUp(first: Change, batch: Batch, cause: Cause): void {
-    const { name } = this.#term.order
+    const { name, retryMs } = this.#term.order
+    const hint = cause.reason === 'function-threw' && retryMs === 0 ? '; the option retryMs waits for that' : ''
     const line = commandLine(`cas --if ${shellWord(this.#stored.text ?? '')}`, [name, textOfProgress(batch.progress)])
     this.#tell(
       `stops at ${nameOf(first, batch)}`,
       cause,
-      `\nIf that trouble passes, start the consumer again; the option retryMs waits for that. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: ${line}`,
+      `\nIf that trouble passes, start the consumer again${hint}. If the change itself is bad, every instance stops there until you mend the program or skip it. This line skips it alone, with your URL or charter: ${line}`,
     )
     this.#job.giveUp(cause.cause)
   }

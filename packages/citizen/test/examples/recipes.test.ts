@@ -50,11 +50,11 @@ test('the outbox outlasts an outage of its mail server, and sets aside a mail th
   const running = [ada, bob].map((citizen) => run(recipe('An outbox'), { ...names, citizen }))
   await island.pass(200)
   for (const [at, mail] of ['first', 'to nobody', 'last'].entries())
-    await soon(ada.put(`outbox/${at}`, mail, { ttlMs: 10_000 }))
+    await soon(ada.atomically((tx) => tx.put(`mail/outbox/${at}`, mail, { ttlMs: 10_000 })))
   await island.pass(65_000)
   stop.abort()
   await soon(Promise.all(running))
-  expect([sent, await read('refused/outbox/1')]).toEqual([['first', 'last'], 'to nobody'])
+  expect([sent, await read('mail/refused/1')]).toEqual([['first', 'last'], 'to nobody'])
 })
 
 test('each call in the table for those who move in does its job', async () => {

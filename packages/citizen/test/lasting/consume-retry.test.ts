@@ -32,6 +32,7 @@ test('a change is repeated alone, with growing pauses and under the same lock, u
   const pauses = tries.slice(1).map((at, i) => Math.round((at - (tries[i] ?? 0)) / 50) * 50)
   expect([...new Set(pauses)]).toEqual([50, 100, 200, 400, 800, 1_500])
   expect(errors).toMatchObject(tries.map(() => ({ reason: 'function-threw', cause: thrown })))
+  expect(errors[0]?.message).toContain('"c"')
   mend()
   await comesTo('count', '5')
   expect(sent).toEqual(['o/0', 'o/1', 'o/2', 'o/3', 'o/4'])
@@ -44,6 +45,7 @@ test('after that time the call rejects as without the option', async () => {
   expect((tries.at(-1) ?? 0) - (tries[0] ?? 0)).toBeCloseTo(4_000, -2)
   expect(errors).toHaveLength(tries.length)
   expect(errors.at(-1)).toMatchObject({ reason: 'function-threw', message: expect.stringContaining('parliament cas') })
+  expect(errors.at(-1)?.message).not.toContain('retryMs')
 })
 
 test('each change gets the whole time', async () => {
@@ -82,9 +84,10 @@ test('changes that arrive in a pause wait, so they have no effect twice', async 
 })
 
 test.each([{}, { retryMs: 0 }])('with %j the first throw rejects the call', async (options) => {
-  const { soon, consuming, tries, thrown } = await failing(options)
+  const { soon, consuming, tries, errors, thrown } = await failing(options)
   await expect(soon(consuming)).rejects.toBe(thrown)
   expect(tries).toHaveLength(1)
+  expect(errors.at(-1)?.message).toContain('retryMs')
 })
 
 test.each(['end', 'signal', 'await using'])('%s stops it in a pause, without another try', async (how) => {
@@ -114,7 +117,9 @@ test.each<[string, Handle]>([
   await storeCursor()
   await soon(bob.putAll(orders(1)))
   const handle = jest.fn(work)
-  await expect(soon(consume(handle, { retryMs: Infinity, onError() {} }))).rejects.toThrow()
+  const onError = jest.fn()
+  await expect(soon(consume(handle, { retryMs: Infinity, onError }))).rejects.toThrow()
+  expect(onError.mock.calls.join()).not.toContain('retryMs')
   expect(handle).toHaveBeenCalledTimes(1)
 })
 
