@@ -182,6 +182,36 @@ test.each([20, 200])(
   },
 )
 
+test('a read alone tells the saver that others have work', async () => {
+  const { island, citizen } = await filled()
+  await island.pass(1_000)
+  const told = jest.spyOn(SnapshotSaver.prototype, 'othersWork')
+  await island.pass(1_000)
+  expect(told).not.toHaveBeenCalled()
+  await settled(island, citizen.get('k1', { level: 'local' }))
+  expect(told).toHaveBeenCalled()
+})
+
+test('a backup keeps no buffer that the ledger has only lent', async () => {
+  const { island, citizen } = await filled()
+  for (const name of ALL) {
+    const { snapshots }: Ledger = Reflect.get(island.host(name).priest, 'parts').ledger
+    const lend = snapshots.lend.bind(snapshots)
+    snapshots.lend = (number, offset, maxBytes, done) =>
+      lend(number, offset, maxBytes, (piece, error) => {
+        done(piece, error)
+        piece?.fill('#'.charCodeAt(0))
+      })
+  }
+  const pieces: Uint8Array[] = []
+  const collect = async () => {
+    for await (const piece of citizen.backup()) pieces.push(piece)
+  }
+  await settled(island, collect(), 60_000)
+  const backup = Buffer.concat(pieces)
+  expect([backup.length > KEYS * VALUE_BYTES, backup.includes('####')]).toEqual([true, false])
+})
+
 describe('with frequent snapshots', () => {
   const OFTEN: HostOptions = { ...RARELY, snapshotIntervals: { bytes: 100_000 }, history: 1_000_000 }
 

@@ -5,8 +5,8 @@ import { HistoryCopy } from '../../src/snapshots/history-copy.js'
 const MIB = 2 ** 20
 const OLDER = 50_000
 
-/** What a new disk decides, if its peers have two snapshots, and little follows the newer one. */
-function decided(stateMiB: number, betweenMiB: number, decrees: number) {
+/** What a new disk decides, if its peers have two snapshots. */
+function decided(stateMiB: number, betweenMiB: number, decrees: number, afterMiB = 1) {
   const listed = (number: number, bytesAfter: number) => ({
     number,
     digest: '0'.repeat(32),
@@ -14,7 +14,7 @@ function decided(stateMiB: number, betweenMiB: number, decrees: number) {
     agreed: true,
     bytesAfter,
   })
-  const snapshots = [listed(OLDER, (betweenMiB + 1) * MIB), listed(OLDER + decrees, MIB)]
+  const snapshots = [listed(OLDER, (betweenMiB + afterMiB) * MIB), listed(OLDER + decrees, afterMiB * MIB)]
   const list = { kind: 'held', keptFrom: OLDER + 1, snapshots, seats: { present: 2, absent: 0 } } as const
   const copy = new HistoryCopy(birthOf('00000000000000aa'), false)
   const facts = { now: 0, next: 1, isCut: false, lists: [list, list], mayWait: false, historyBytes: 64 * MIB }
@@ -34,4 +34,8 @@ test.each([
   ['few decrees have large values', 360, 180, 2_000],
 ])('it copies the history if %s', (_, stateMiB, betweenMiB, decrees) => {
   expect(decided(stateMiB, betweenMiB, decrees)).toEqual({ need: { to: 1, preferred: OLDER }, events: [] })
+})
+
+test('what follows the newest snapshot does not count, since it is replayed either way', () => {
+  expect(decided(360, 100, 14_000, 60)).toEqual({ need: { to: 1, preferred: OLDER }, events: [] })
 })
