@@ -260,7 +260,11 @@ export class Member implements LoopListener, MemberFacts {
       onChange: (full) => this.loop.step({ type: 'Disk', full }),
     })
     this.presidentLog = new PresidentLog(log, core)
-    const scheduler = new Scheduler(clock, () => this.loop.schedule())
+    const scheduler = new Scheduler(
+      clock,
+      () => this.loop.schedule(),
+      () => this.options.snapshots.othersWork(),
+    )
     this.scheduler = scheduler
     this.loop = new PriestLoop({
       me,
@@ -570,7 +574,6 @@ export class Member implements LoopListener, MemberFacts {
     const { door, messenger } = this.options
     const haveLeft = door.flush()
     if (!this.scheduler.serve()) return
-    this.options.snapshots.othersWork()
     door.flushForwarded()
     messenger.flush()
     if (haveLeft) door.flush()

@@ -129,10 +129,13 @@ export class Scheduler {
   private readonly timer: SharedTimer
   private readonly clock: Clock
   private readonly askForTurn: () => void
+  private readonly onWork: () => void
 
-  constructor(clock: Clock, askForTurn: () => void) {
+  /** @param onWork hears of all work for clients, whether it had to wait or not */
+  constructor(clock: Clock, askForTurn: () => void, onWork = () => {}) {
     this.clock = clock
     this.askForTurn = askForTurn
+    this.onWork = onWork
     this.timer = new SharedTimer(clock, () => {
       this.lookMs = Math.min(LOOK_MS_MAX, 2 * this.lookMs)
       this.needsRefill ||= this.refillsLater
@@ -169,6 +172,7 @@ export class Scheduler {
 
   /** Work that was admitted leaves a debt only if it has cost more than a round gives, and others have to wait. */
   charge(client: Client, bytes: number, ms: number): void {
+    this.onWork()
     this.spent.bytes += bytes
     this.spent.ms += ms
     this.lookMs = 1
