@@ -102,7 +102,7 @@ kubectl get secret "$secret" -o json | node -e '
   const isSame = hasKeys ? owns(ours, theirs) || owns(theirs, ours) : ours.secret && ours.secret === theirs.secret
   process.exit(isSame ? 0 : 1)
 ' -- "$charter" ||
-  fail "$charter is not the charter of the parliament in $target: it shares no authority of its own with the Secret $secret. \
+  fail "$charter is not the charter of the parliament in $target: it shares no authority with the Secret $secret, or only one that neither of them has made. \
 Point kubectl at the cluster that you mean, or use the charter of this one"
 
 replicas=$(field .spec.replicas)
