@@ -31,7 +31,7 @@ export interface PriestQuestion {
   readonly request?: () => CitizenRequest
   /** Priests of any other parliament refuse to answer. By default any may. */
   readonly parliament?: string | null
-  /** Which record of the host's name is dialled first. */
+  /** Which record of the host's name is dialled first. Each further try begins at the next one. */
   readonly record?: number
   /**
    * The priest is asked again until this accepts an answer, or the time is over. By default it is asked once.
@@ -102,10 +102,11 @@ type Done = (answer: PriestAnswer) => void
 export function askOnePriest(url: string, asker: Asker, question: PriestQuestion, done: Done): () => void {
   const { clock } = asker
   const { leftMs, isFinal = () => true } = question
+  let { record = 0 } = question
   let cancel: () => void
   const attempt = () => {
     const start = clock.now()
-    cancel = tryOnce(url, asker, question, (answer) => {
+    cancel = tryOnce(url, asker, { ...question, record: record++ }, (answer) => {
       const isOver = leftMs() <= 2 * ASK_AGAIN_MS
       const isLate = !isFinal(answer, !isOver && clock.now() - start < AT_ONCE_MS)
       if (isLate && !isOver) cancel = clock.after(ASK_AGAIN_MS, attempt)

@@ -5,23 +5,23 @@ export const DIALS_AT_ONCE = 32
 
 type Done = (connection: Connection | null, failure: DialFailure | null) => void
 
-/** A dial that has not begun. */
-interface Waiting {
+interface Turn {
   readonly url: string
   readonly begin: () => void
   readonly fail: (failure: DialFailure) => void
 }
 
-let underWay = 0
+const underWay = new Set<Turn>()
 /** In the order in which they begin. */
-const waiting = new Set<Waiting>()
+const waiting = new Set<Turn>()
 
 /**
  * Begins a dial as soon as fewer than {@link DIALS_AT_ONCE} others are under way. If a process with a thousand clients
  * began all handshakes together, each would take longer than its timeout, and all would begin again.
  *
  * When a dial fails, those that wait for the same URL fail too, since they would find the same. So if a host does not
- * answer, all clients go on to the next one after a single timeout.
+ * answer, all clients go on to the next one after a single timeout. Until then that host may have all turns, so one
+ * dial to each URL is always allowed.
  *
  * @param dial calls back once, and not before it has returned; the function that it returns cancels the dial
  * @returns cancels the dial, whether it has begun or not
@@ -29,21 +29,22 @@ const waiting = new Set<Waiting>()
 export function dialInTurn(url: string, dial: (done: Done) => () => void, done: Done): () => void {
   let isSettled = false
   let cancelDial: (() => void) | null = null
-  const turn: Waiting = { url, begin, fail: (failure) => settle() && done(null, failure) }
-  if (underWay < DIALS_AT_ONCE) begin()
+  const turn: Turn = { url, begin, fail: (failure) => settle() && done(null, failure) }
+  if (underWay.size < DIALS_AT_ONCE || firstFor(url, underWay) === undefined) begin()
   else waiting.add(turn)
   return () => {
     if (!settle() || cancelDial === null) return
     cancelDial()
-    endTurn()
+    endTurn(turn)
   }
 
   function begin(): void {
-    underWay += 1
+    waiting.delete(turn)
+    underWay.add(turn)
     cancelDial = dial((connection, failure) => {
       settle()
       const others = failure === null ? [] : takeWaitingFor(url)
-      endTurn()
+      endTurn(turn)
       done(connection, failure)
       if (failure !== null) for (const other of others) other.fail(failure)
     })
@@ -56,16 +57,20 @@ export function dialInTurn(url: string, dial: (done: Done) => () => void, done: 
   }
 }
 
-function takeWaitingFor(url: string): Waiting[] {
+function takeWaitingFor(url: string): Turn[] {
   const taken = [...waiting].filter((each) => each.url === url)
   for (const each of taken) waiting.delete(each)
   return taken
 }
 
-function endTurn(): void {
-  underWay -= 1
+function firstFor(url: string, turns: Iterable<Turn>): Turn | undefined {
+  for (const turn of turns) if (turn.url === url) return turn
+  return undefined
+}
+
+function endTurn(turn: Turn): void {
+  underWay.delete(turn)
+  if (firstFor(turn.url, underWay) === undefined) firstFor(turn.url, waiting)?.begin()
   const [next] = waiting
-  if (next === undefined) return
-  waiting.delete(next)
-  next.begin()
+  if (underWay.size < DIALS_AT_ONCE) next?.begin()
 }

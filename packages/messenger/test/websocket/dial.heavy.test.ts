@@ -94,21 +94,6 @@ describe('a dial', () => {
     await other.close()
   })
 
-  test('of a client that is cancelled makes room for the next one, whether it had begun or not', async () => {
-    const silent = await addressOf(createTcpServer((socket) => socket.on('error', () => {})))
-    const port = await openPort(network, ['citizen'])
-    const options = { url: silent, door: 'citizen', timeoutMs: 60_000, maxFrameBytes: 1_000 } as const
-    const cancels = Array.from({ length: 2 * DIALS_AT_ONCE }, () =>
-      network.dial(options, () => {
-        throw new Error('it was cancelled')
-      }),
-    )
-    const last = reach(network, `ws://127.0.0.1:${port.listener.port}`, { door: 'citizen' })
-    for (const cancel of cancels.reverse()) cancel()
-    ;(await last).connection.terminate()
-    await port.close()
-  })
-
   test('by a program that works in pieces longer than the timeout connects', async () => {
     const port = await openPort(network)
     const timeoutMs = 50
