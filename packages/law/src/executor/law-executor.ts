@@ -418,7 +418,8 @@ export class LawExecutor {
         if (begun !== null) return begun.store.add(piece)
         gathered.set(piece, size)
         size += piece.length
-        if (this.builtIn === null || size < nextTry) return
+        // A program may have wrapped `restore` of the built-in law.
+        if (this.builtIn?.restore !== KeyValueLaw.prototype.restore || size < nextTry) return
         // Only reading the head tells where it ends. With the answers of sessions it may have many pieces.
         nextTry = 2 * size
         const reader = new ByteReader(gathered.subarray(0, size))

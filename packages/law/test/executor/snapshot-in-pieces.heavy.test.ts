@@ -229,20 +229,23 @@ describe('a law of a user', () => {
     expect(law.count).toBe(123)
   })
 
-  test.each([DigitsLaw, class extends KeyValueLaw {}])('gets its state in one call, as a subclass does', (Own) => {
-    const saved = new Parliament(new Own())
-    saved.pass(opening())
-    for (let seq = 1; seq <= 12; seq++) saved.pass(petition(1, seq, putBody(`k${seq}`, 'v'), { acked: seq - 1 }))
-    const snapshot = saved.executor.snapshot()
-    const law = new Own()
-    const restore = jest.spyOn(law, 'restore')
-    const executor = new LawExecutor(law)
-    const restoring = executor.restoreInPieces(snapshot.length)
-    addInPieces(restoring, snapshot, [5])
-    restoring.finish()
-    expect(restore).toHaveBeenCalledTimes(1)
-    expect(executor.snapshot()).toEqual(snapshot)
-  })
+  test.each([DigitsLaw, class extends KeyValueLaw {}, KeyValueLaw])(
+    'gets its state in one call, as any own restore does',
+    (Own) => {
+      const saved = new Parliament(new Own())
+      saved.pass(opening())
+      for (let seq = 1; seq <= 12; seq++) saved.pass(petition(1, seq, putBody(`k${seq}`, 'v'), { acked: seq - 1 }))
+      const snapshot = saved.executor.snapshot()
+      const law = new Own()
+      const restore = jest.spyOn(law, 'restore')
+      const executor = new LawExecutor(law)
+      const restoring = executor.restoreInPieces(snapshot.length)
+      addInPieces(restoring, snapshot, [5])
+      restoring.finish()
+      expect(restore).toHaveBeenCalledTimes(1)
+      expect(executor.snapshot()).toEqual(snapshot)
+    },
+  )
 
   test('may give a single buffer that it writes into later', () => {
     const state = bytesOf('0')
