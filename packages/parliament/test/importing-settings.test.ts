@@ -156,6 +156,11 @@ describe.each([
   })
 })
 
+test.each(['', '~', '[]', '{}'])('a profile may fill the empty setting %j by another spelling', async (empty) => {
+  const text = `db:\n  password: ${empty}\n---\ndb.password: real\n${PROFILE}: prod`
+  expect((await read(text, 'app.yaml', choosing(1, 2))).keys).toMatchObject({ 'db.password': 'real' })
+})
+
 test('two profiles may name themselves in different ways', async () => {
   const text = `${PROFILE}: prod\n---\nspring: {config: {activate: {on-profile: eu}}}`
   expect((await read(text, 'app.yaml', choosing(1, 2))).notes).toEqual([])

@@ -59,10 +59,12 @@ class Spellings {
   private readonly below = new Map<string, string>()
   private readonly layer = new Map<string, string>()
 
-  add({ key, dotted }: Path, at: number): void {
+  /** An empty setting writes no key, so a later layer has nothing to replace. */
+  add({ key, dotted }: Path, at: number, isEmpty: boolean): void {
     const earlier = this.below.get(dotted) ?? key
     if (earlier !== key && !namesProfile(dotted)) this.clash ??= { earlier, later: key, at }
-    this.layer.set(dotted, key)
+    if (!isEmpty) this.layer.set(dotted, key)
+    else if (earlier === key) this.below.delete(dotted)
   }
 
   endLayer(): void {
@@ -170,7 +172,8 @@ class YamlTree {
       const [key, dotted, node] = [path.key + name, path.dotted + name, this.resolved(value)]
       this.size.chars += key.length + (isScalar(node) ? node.source.length : 0)
       if (this.size.chars > IMPORT_BYTES_MAX) throw tooManyBytes(' once its aliases and keys are written out')
-      if (list === undefined && !(isMap(node) && node.items.length > 0)) this.spellings?.add({ key, dotted }, at)
+      const isEmpty = isMap(node) || isSeq(node) ? node.items.length === 0 : node === null || isNull(node)
+      if (list === undefined && (isEmpty || !isMap(node))) this.spellings?.add({ key, dotted }, at, isEmpty)
       const inner = { key: key + this.separator, dotted: `${dotted}.` }
       if (node === null || isNull(node)) this.entries.skip(key, list)
       else if (isScalar(node)) this.entries.add(key, node.source, at, 'refuse', list)
