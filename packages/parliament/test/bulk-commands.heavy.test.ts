@@ -187,6 +187,12 @@ test('the JSON of a sync whose second decree gets no answer has the line for the
   expect((await stateOf('lost/')).size).toBe(0)
 })
 
+test('the line in JSON has no quotes that only PowerShell needs, since scripts split it at its spaces', async () => {
+  writeFileSync('one.json', '{"a":"1"}')
+  const { stdout } = await runLine(`import one.json --prefix @eu,us/ --sync --json --at ${parliament.at[0]}`)
+  expect(JSON.parse(stdout).result.undo).toMatch(/^parliament undo @eu,us\/ --prefix --decrees \d+ /)
+})
+
 async function run(line: string) {
   const printed = await runLine(`${line} --at ${parliament.at[0]}`)
   process.exitCode = undefined

@@ -119,7 +119,7 @@ function notChecked(cause: unknown): never {
 async function printWritten(job: Job, done: PlanWritten, own: OwnWrites, ok: boolean): Promise<number> {
   const { decrees, conflict } = done
   const exit = ok ? EXIT.DONE : decrees === null ? EXIT.NOT_DONE : EXIT.UNKNOWN
-  const undo = undoLine(job.topic, own)
+  const undo = undoLine(job.topic, own, job.json)
   process.exitCode = exit
   if (job.json) print(true, resultOf(job, done, ok, undo), '')
   else if (ok || decrees !== null) await printLines(linesOf(job, done, own, undo), exit)
@@ -132,7 +132,7 @@ async function printWritten(job: Job, done: PlanWritten, own: OwnWrites, ok: boo
 
 /** After a failure that has left some changes behind, or may have. */
 async function printStopped(job: Job, done: PlanWritten, own: OwnWrites, error: unknown): Promise<number> {
-  const undo = undoLine(job.topic, own)
+  const undo = undoLine(job.topic, own, job.json)
   process.exitCode = EXIT.UNKNOWN
   noteUnknown(job.topic, own)
   // Whoever reads why it has failed may not see stdout.

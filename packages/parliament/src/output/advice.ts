@@ -1,9 +1,13 @@
-import { commandLine, type ShellFlags } from '@paxon/wire'
+import { commandLine, type ShellFlags, shellWord } from '@paxon/wire'
 import { runningCommand } from '../running-command.js'
 
 /** A line that the user may paste into a shell, for the parliament that this command has reached. */
-export const advice = (command: string, args: readonly string[] = [], flags: ShellFlags = {}): string =>
-  commandLine(command, args, { ...flags, ...runningCommand.reach })
+export const advice = (
+  command: string,
+  args: readonly string[] = [],
+  flags: ShellFlags = {},
+  quote = shellWord,
+): string => commandLine(command, args, { ...flags, ...runningCommand.reach }, quote)
 
 /** The whole lines that messages name, such as those of the libraries, which know no flags. */
 const BARE_LINE =

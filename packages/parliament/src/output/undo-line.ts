@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type NotingOptions, OWN_WRITES, OwnWrites, type Span, type Watched } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
+import { posixWord, shellWord } from '@paxon/wire'
 import { advice } from './advice.js'
 import { printNote } from './print-and-exit-codes.js'
 
@@ -13,15 +14,16 @@ import { printNote } from './print-and-exit-codes.js'
 const DECREES_CHARS_MAX = 400
 
 /** The line that undoes exactly these decrees. If it needs a file, stderr says so. @returns null if there are none */
-export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites): string | null {
+export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites, isJson = false): string | null {
   if (spans.length === 0) return null
   const list = spans.map(spanText).join(',')
   const file = list.length > DECREES_CHARS_MAX ? savedInFile(list) : null
   if (file !== null)
     printNote(`the line to undo needs the file ${file}: in a CI job or a container, copy it to a place that lasts`)
   const decrees = file === null ? { decrees: list } : { 'decrees-file': file }
-  if (prefix === '') return advice('undo', [], { all: true, ...decrees })
-  return advice('undo', [key ?? prefix], { prefix: key === undefined, ...decrees })
+  const quote = isJson ? posixWord : shellWord
+  if (prefix === '') return advice('undo', [], { all: true, ...decrees }, quote)
+  return advice('undo', [key ?? prefix], { prefix: key === undefined, ...decrees }, quote)
 }
 
 export const spanText = ({ from, to }: Span): string => (from === to ? `${from}` : `${from}-${to}`)

@@ -8,13 +8,18 @@ export type ShellFlags = Readonly<Record<string, string | number | boolean | nul
  * A line of `parliament` that a person may copy from a message into a shell.
  * @example commandLine('undo', ['my keys/'], { prefix: true }) // → "parliament undo 'my keys/' --prefix"
  */
-export function commandLine(command: string, args: readonly string[] = [], flags: ShellFlags = {}): string {
+export function commandLine(
+  command: string,
+  args: readonly string[] = [],
+  flags: ShellFlags = {},
+  quote = shellWord,
+): string {
   const flagWords = Object.entries(flags).flatMap(([name, given]) => {
     if (given === true) return `--${name}`
     const texts = given === false || given === null ? [] : [given].flat().map(String)
-    return texts.map((text) => `--${name}${text.startsWith('-') ? '=' : ' '}${shellWord(text)}`)
+    return texts.map((text) => `--${name}${text.startsWith('-') ? '=' : ' '}${quote(text)}`)
   })
-  const argWords = args.map(shellWord)
+  const argWords = args.map(quote)
   const needsDashes = args.some((arg) => arg.startsWith('-'))
   const words = needsDashes ? [...flagWords, '--', ...argWords] : [...argWords, ...flagWords]
   return ['parliament', command, ...words].join(' ')
@@ -34,3 +39,6 @@ export function shellWord(word: string): string {
   const octal = (char: string) => Array.from(utf8(char), (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('')
   return `"$(printf '${word.slice(0, end).replace(/^-|[^\w ./:-]/gu, octal)}')"${"$'\\n'".repeat(word.length - end)}`
 }
+
+/** @internal For a line in JSON. Scripts split that at its spaces, so it has no quotes that only PowerShell needs. */
+export const posixWord = (word: string): string => (/^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : shellWord(word))
