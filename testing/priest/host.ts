@@ -136,6 +136,7 @@ export class Host {
     }
     const priest = new Priest({
       name: this.name,
+      hasOwnProcess: true,
       dir: 'island',
       god: [GOD_URL],
       listen: { host: this.machine, port: PORT },

@@ -121,6 +121,8 @@ interface PriestTuning {
   readonly environment?: Environment | undefined
   /** Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined
+  /** @internal No other program needs this event loop, so an idle priest saves its snapshots without rests. */
+  readonly hasOwnProcess?: boolean | undefined
   /** Default: `messagebook.jsonl` in the priest's folder. */
   readonly openBookFile?: ((path: string) => BookFile) | undefined
   /** @internal */
@@ -160,6 +162,7 @@ export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   environment: 'rare',
   pageBytes: 'rare',
   stoppedNote: 'rare',
+  hasOwnProcess: 'rare',
   messagebook: true,
   openBookFile: 'rare',
   ownGod: 'rare',

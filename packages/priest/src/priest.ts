@@ -576,6 +576,7 @@ export class Priest {
       intervals: { ...SNAPSHOT_INTERVALS, ...definedOf(snapshotIntervals) },
       memory,
       hasKeys: hasKeys(this.law),
+      sharesProcess: this.options.hasOwnProcess !== true,
       member: () => this.member,
       onDiffers: (why) => this.member?.lawKeeper.stateDiffers(why) === true,
       onAgreed: () => this.member?.lawKeeper.stateAgrees(),

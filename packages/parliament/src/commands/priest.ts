@@ -74,7 +74,11 @@ type Prepared = { readonly law: unknown; readonly priest: Priest } & Pick<Priest
 export async function runPriest(
   values: Pick<Values<typeof settings>, 'law' | 'dir' | 'round-trip' | 'log-level' | 'log-format' | 'log-file'>,
   name: string,
-  prepare: (own: { readonly log: Log; readonly stoppedNote: StoppedNote }) => Promise<Prepared>,
+  prepare: (own: {
+    readonly log: Log
+    readonly stoppedNote: StoppedNote
+    readonly hasOwnProcess: true
+  }) => Promise<Prepared>,
 ): Promise<number> {
   const { log, flush } = await openLog(values, { priest: name }, values['log-file'])
   // Only the log and a law write to stdout, so the priest goes on if nobody reads it.
@@ -99,7 +103,7 @@ export async function runPriest(
     stop(EXIT_INVARIANT)
   }
   process.on('uncaughtException', (error) => broken(error)).on('unhandledRejection', broken)
-  const { law, priest, enter, done } = await prepare({ log, stoppedNote })
+  const { law, priest, enter, done } = await prepare({ log, stoppedNote, hasOwnProcess: true })
   // The hook finds nothing in a law of bytes, and slows each promise.
   if (!isDefinedLaw(law)) leftovers?.stop()
   const toLog = { priest: name, file: values['log-file'], isPretty: values['log-format'] !== 'json' }

@@ -24,8 +24,8 @@ export interface SnapshotSaverOptions {
   readonly log: Log
   /** About how many bytes of the ledger follow a decree. */
   readonly bytesAfter: (number: number) => number
-  /** Whether the ledger waits for the disk. */
-  readonly isSyncing: () => boolean
+  /** Whether the ledger waits for the disk, or another program may wait for the event loop. */
+  readonly othersMayWait: () => boolean
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
@@ -171,7 +171,7 @@ export class SnapshotSaver {
 
   private hadWorkWithin(ms: number): boolean {
     const now = this.options.clock.now()
-    if (this.hadWork || this.options.isSyncing()) this.workSeenAt = now
+    if (this.hadWork || this.options.othersMayWait()) this.workSeenAt = now
     this.hadWork = false
     return now - this.workSeenAt <= ms
   }

@@ -69,6 +69,8 @@ export interface SnapshotsOptions {
   readonly memory: CopiedStore | null
   /** Only the history of keys can be read, so no other law needs older snapshots. */
   readonly hasKeys: boolean
+  /** A program has embedded the priest, which cannot tell when that has work. */
+  readonly sharesProcess: boolean
   /** How many bytes of the ledger are kept at least. */
   readonly history: number | 'all'
   /** Null for a law of the user's own, which may be unable to replay old decrees. */
@@ -143,7 +145,7 @@ export class Snapshots {
       clock,
       log,
       bytesAfter: (number) => ledger.bytesAfter(number),
-      isSyncing: () => ledger.syncingSince !== null,
+      othersMayWait: () => options.sharesProcess || ledger.syncingSince !== null,
       onSaved: () => this.changed(),
     })
     this.sender = new SnapshotSender({

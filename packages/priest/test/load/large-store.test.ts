@@ -192,6 +192,13 @@ test('a read alone tells the saver that others have work', async () => {
   expect(told).toHaveBeenCalled()
 })
 
+test.each([true, undefined])('an idle saver rests unless the priest has its own process: %p', async (hasOwnProcess) => {
+  const { island, backUp } = await filled({ ...RARELY, hasOwnProcess })
+  const rests = jest.spyOn(SnapshotSaver.prototype as unknown as { hadWorkWithin(): boolean }, 'hadWorkWithin')
+  await settled(island, backUp(), 60_000)
+  expect(rests.mock.results.every(({ value }) => value)).toBe(!hasOwnProcess)
+})
+
 test('a backup keeps no buffer that the ledger has only lent', async () => {
   const { island, citizen } = await filled()
   for (const name of ALL) {

@@ -26,6 +26,7 @@ test('a snapshot that was discarded while a majority agreed on it can be agreed 
     },
   }
   const snapshots = new Snapshots({
+    sharesProcess: false,
     times: timesFor(300),
     name: ALPHA.name,
     birth: ALPHA.birth,

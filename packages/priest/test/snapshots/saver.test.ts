@@ -7,7 +7,7 @@ import { SnapshotSaver } from '../../src/snapshots/saver.js'
 const WRITE_MS = 12
 
 /** A saver over a disk that takes its time, and what it has saved. */
-function slowSaver(bytesAfter = (_: number) => 0, isSyncing = () => true, writeMs = WRITE_MS) {
+function slowSaver(bytesAfter = (_: number) => 0, othersMayWait = () => true, writeMs = WRITE_MS) {
   const clock = new ManualClock()
   const info: SnapshotInfo = { number: 7, digest: '0'.repeat(32), bytes: 3, agreed: false }
   const writer = {
@@ -23,7 +23,7 @@ function slowSaver(bytesAfter = (_: number) => 0, isSyncing = () => true, writeM
     clock,
     log: silentLog,
     bytesAfter,
-    isSyncing,
+    othersMayWait,
     onSaved: (one) => saved.push(one),
   })
   return { clock, info, saver, saved }

@@ -185,6 +185,7 @@ export class PriestHost {
     const network = new MemoryNetwork(links.hub, this.hostname)
     const priest = new Priest({
       name: this.name,
+      hasOwnProcess: true,
       dir: DIR,
       god: this.plan.gods.map((god) => `ws://${god}:${GOD_PORT}`),
       ...(plan.secret === null
