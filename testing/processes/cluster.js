@@ -427,6 +427,15 @@ export class Cluster {
   }
 
   /**
+   * Waits until a priest knows a president, and has applied what it had heard of by then. Under load its lag is seldom 0.
+   * @param {string} name
+   */
+  async catchesUp(name) {
+    const { applied, lag } = await this.becomes(name, 'is back', ({ president }) => president !== null)
+    await this.becomes(name, 'has caught up', (status) => status.applied >= applied + lag)
+  }
+
+  /**
    * Waits until all priests answer with such a status.
    * @param {string} what
    * @param {(status: Status, first: Status) => boolean} is also gets the status of the first priest

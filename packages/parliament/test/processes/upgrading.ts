@@ -180,7 +180,7 @@ export async function restart(island: Cluster, name: string, release?: string, m
   await island.stopPriest(name)
   const flags = [...(island.mode === 'up' ? ['--god', island.ready.god] : []), ...more]
   if (release !== undefined) island.startPriest(name, { release, flags })
-  await island.becomes(name, 'is back', ({ president, lag }) => president !== null && lag === 0)
+  await island.catchesUp(name)
 }
 
 /** All priests have the same decrees and answers, as of the same decree. @returns the level that each names */

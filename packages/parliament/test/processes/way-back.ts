@@ -34,7 +34,7 @@ export function testWayBack({ release: earlier, level }: Release, live: (cluster
     for (const name of cluster.names) {
       await cluster.stopPriest(name)
       cluster.startPriest(name, { release, flags: isNew && name === 'gamma' ? [...hold, '--last-resort'] : hold })
-      await cluster.becomes(name, 'is back', ({ president, lag }) => president !== null && lag === 0)
+      await cluster.catchesUp(name)
       await work()
     }
     cluster.release = release

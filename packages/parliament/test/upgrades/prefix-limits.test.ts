@@ -27,7 +27,7 @@ async function upgrade(name: string): Promise<void> {
   const old = await island.signal(name, 'SIGTERM')
   await haveEnded([old])
   island.startPriest(name, { flags: ['--god', island.ready.god] })
-  await island.becomes(name, 'is back', ({ pid, president, lag }) => pid !== old && president !== null && lag === 0)
+  await island.catchesUp(name)
   await work()
 }
 
