@@ -427,7 +427,8 @@ export class Cluster {
   }
 
   /**
-   * Waits until a priest knows a president, and has applied what it had heard of by then. Under load its lag is seldom 0.
+   * Waits until a priest knows a president, and has applied what it had heard of by then.
+   * Under load its lag is seldom 0.
    * @param {string} name
    */
   async catchesUp(name) {
