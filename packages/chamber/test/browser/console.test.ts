@@ -351,12 +351,25 @@ inBrowser(
         expect(((await back()) - (await back()) + 86_400_000) % 86_400_000).toBe(5_000)
         expect(await slider.getAttribute('aria-valuetext')).toMatch(/UTC.*Writes.*Reads.*Refusals.*sync.*Memory/)
         const chart = page.locator('#hour [data-name=writes] [role=img]')
+        // News above the charts can push them away from the finger, before the browser moves the focus.
+        await chart.evaluate((element) => {
+          const push = () => element.closest<HTMLElement>('.charts')?.style.setProperty('top', '300px')
+          element.addEventListener('pointerup', push, { once: true })
+        })
         await chart.tap({ position: { x: 200, y: 30 } })
         const tapped = await step()
         expect([tapped > 1, await page.locator('.pointer').isVisible()]).toEqual([true, true])
+        // A mouse really leaves charts that are pushed away, so they now stay in place.
+        await page.locator('.charts').evaluate(({ style, clientWidth }) => {
+          style.cssText = `position: fixed; top: 100px; z-index: 9; width: ${clientWidth}px`
+        })
         await chart.hover({ position: { x: 100, y: 30 } })
         expect(await step()).toBeLessThan(tapped)
-        await page.locator('#hour h2').hover()
+        await page.mouse.move(0, 0)
+        expect(await page.locator('.pointer').isVisible()).toBe(false)
+        await slider.press('ArrowLeft')
+        expect(await page.locator('.pointer').isVisible()).toBe(true)
+        await slider.blur()
         expect(await page.locator('.pointer').isVisible()).toBe(false)
       } finally {
         cluster.startPriest(killed)

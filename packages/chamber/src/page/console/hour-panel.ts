@@ -73,19 +73,24 @@ export class HourPanel {
     charts.append(this.pointer)
     const head = html('div', { class: 'head' }, html('h2', {}, 'The last hour'), span)
     byId('hour').replaceChildren(head, this.body, this.notes)
-    charts.onpointerdown = charts.onpointermove = ({ clientX }) => {
+    // Only what has pointed last takes the pointer away when it leaves, since the page can move under the others.
+    let pointedBy = ''
+    const leave = (what: string) => what !== pointedBy || this.point(null)
+    charts.onpointerdown = charts.onpointermove = ({ clientX, pointerType }) => {
+      pointedBy = pointerType
       const { left, width } = charts.getBoundingClientRect()
       const share = (clientX - left - MARGINS.left) / (width - MARGINS.left - MARGINS.right)
       this.point(share < 0 ? null : Math.floor(share * (this.shown?.hour.times.length ?? 0)))
     }
     // A finger hides what it points at, so its values stay until something else is touched.
-    charts.onpointerleave = ({ pointerType }) => pointerType === 'touch' || this.point(null)
+    charts.onpointerleave = ({ pointerType }) => pointerType === 'touch' || leave(pointerType)
     document.addEventListener('pointerdown', (event) => event.composedPath().includes(charts) || this.point(null))
-    lanes.onblur = () => charts.matches(':hover') || this.point(null)
+    lanes.onblur = () => leave('keyboard')
     lanes.onkeydown = (event) => {
       const steps = KEYS[event.key]
       if (steps === undefined) return
       event.preventDefault()
+      pointedBy = 'keyboard'
       this.point(this.step + steps)
     }
   }
