@@ -179,12 +179,17 @@ test('the JSON of a sync whose second decree gets no answer has the line for the
     .spyOn(Citizen.prototype, 'transact')
     .mockImplementationOnce(transact)
     .mockRejectedValueOnce(new ParliamentError('OUTCOME_UNKNOWN', 'No answer came.', 'unknown'))
-  const { code, stdout } = await runLine(`import names.json --prefix lost/ --sync --json --at ${parliament.at[0]}`)
+  const { code, stdout } = await runLine(`import names.json --prefix @lost/ --sync --json --at ${parliament.at[0]}`)
   process.exitCode = undefined
   const { error, result } = JSON.parse(stdout)
-  expect([code, error.outcome, result]).toMatchObject([3, 'unknown', { ok: false, written: 64, unknown: ['lost/k64'] }])
+  expect([code, error.outcome, result]).toMatchObject([
+    3,
+    'unknown',
+    { ok: false, written: 64, unknown: ['@lost/k64'] },
+  ])
+  expect(result.undo).toContain(' undo @lost/ ')
   expect(await runLine(result.undo.replace('parliament ', ''))).toMatchObject({ code: 0 })
-  expect((await stateOf('lost/')).size).toBe(0)
+  expect((await stateOf('@lost/')).size).toBe(0)
 })
 
 test('the line in JSON has no quotes that only PowerShell needs, since scripts split it at its spaces', async () => {

@@ -174,6 +174,19 @@ test('once a large answer has arrived, timeouts are as short as before', async (
   expect(world.now() - askedAt).toBeLessThan(1_700)
 })
 
+test('timeouts stay long until the last of two large answers has arrived', async () => {
+  const { world, alpha, beta, citizen } = await atAlpha()
+  alpha.script = () => null
+  beta.script = (request) => (request === beta.asked('inquiry')[1] ? null : beta.answer(request))
+  const [first, second] = [citizen.get('a'), citizen.get('b')]
+  expect(await world.until(first)).toMatchObject({ by: 'beta' })
+  alpha.script = (request) => alpha.answer(request)
+  beta.script = () => null
+  await world.pass(2_000)
+  beta.say(...beta.asked('inquiry').flatMap((request, at) => (at === 1 && beta.answer(request)) || []))
+  expect(await world.until(second)).toMatchObject({ by: 'beta' })
+})
+
 test('many answers at once over a slow connection do not lead to repeated requests for ever', async () => {
   const { world, alpha, beta, citizen } = await atAlpha()
   await world.until(citizen.put('a', 'x'.repeat(50_000)))
