@@ -1,5 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { settled } from '../../../../testing/citizen/citizen.js'
+import { RightsIsland } from '../../../../testing/citizen/rights-island.js'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 
 /** Runs the lines of TASKS and MOVING. */
@@ -38,8 +40,11 @@ test('the recipes elect, list and consume', async () => {
   ])
 })
 
-test('the outbox outlasts an outage of its mail server, and sets aside a mail that is refused', async () => {
-  const { island, ada, bob, soon, read } = await twoPrograms()
+test("a team's outbox outlasts an outage of its mail server, and sets aside a mail that is refused", async () => {
+  const island = await RightsIsland.with({})
+  const soon = <T>(call: Promise<T>) => settled(island, call, 60_000)
+  const { secret } = await soon(island.as('shared', island.president).accounts.add('mail', { write: ['mail/'] }))
+  const [ada, bob] = [island.as('', island.president, { secret }), island.as('', island.follower, { secret })]
   const [stop, sent, upAt] = [new AbortController(), [] as string[], island.clock.now() + 60_000]
   const send = async (mail: string) => {
     if (island.clock.now() < upAt) throw new Error('connect ECONNREFUSED')
@@ -54,7 +59,8 @@ test('the outbox outlasts an outage of its mail server, and sets aside a mail th
   await island.pass(65_000)
   stop.abort()
   await soon(Promise.all(running))
-  expect([sent, await read('mail/refused/1')]).toEqual([['first', 'last'], 'to nobody'])
+  expect([sent, (await soon(ada.get('mail/refused/1'))).value]).toEqual([['first', 'last'], 'to nobody'])
+  island.closeCitizens()
 })
 
 test('each call in the table for those who move in does its job', async () => {
