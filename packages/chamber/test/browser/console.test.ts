@@ -353,7 +353,7 @@ inBrowser(
         const chart = page.locator('#hour [data-name=writes] [role=img]')
         // News above the charts can push them away from the finger, before the browser moves the focus.
         await chart.evaluate((element) => {
-          const push = () => element.closest<HTMLElement>('.charts')?.style.setProperty('top', '300px')
+          const push = () => element.closest('.charts')?.style.setProperty('top', '300px')
           element.addEventListener('pointerup', push, { once: true })
         })
         await chart.tap({ position: { x: 200, y: 30 } })
