@@ -39,6 +39,9 @@ const EXTENDED_MS_MAX = 60_000
 export const isOnItsWay = ({ oldestSentAt }: Transit, sentAt: number): boolean =>
   oldestSentAt !== null && oldestSentAt <= sentAt
 
+/** Bytes to the peer have been on their way for long, so it cannot vote soon. */
+export const isLeaving = (transit: Transit, now: number): boolean => isOnItsWay(transit, now - HOLDING_MS)
+
 /** A long frame is coming from the peer. An answer may be in it or behind it, so this time is not spent waiting. */
 export const isArriving = ({ frameBeganAt, arrivedAt }: Transit, now: number): boolean =>
   frameBeganAt !== null && now - frameBeganAt >= HOLDING_MS && now - arrivedAt < STOPPED_MS

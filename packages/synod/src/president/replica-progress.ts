@@ -3,7 +3,7 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll, SeatSet } from '../membership/rolls-in-force.js'
 import type { BeatAnswer } from '../messages.js'
 import type { Identity, Name } from '../names.js'
-import { Wait } from '../transit.js'
+import { isArriving, isLeaving, Wait } from '../transit.js'
 import { CatchUpThrottle, type LaggingReplica } from './flow-control.js'
 
 /** What a president knows of another priest, by its latest answer. */
@@ -197,10 +197,16 @@ export class ReplicaProgress {
     return roll.isMajority(this.presentSeats(roll, ({ keepsUp }) => keepsUp) | roll.seatOf(also))
   }
 
-  /** A majority of the roll, this priest included, has answered within an election time, with stalled disks or not. */
+  /**
+   * A majority of the roll, this priest included, has answered within an election time, with stalled disks or not.
+   * A priest counts too while its first answer may be arriving, since a LastVote can have a large value.
+   */
   isMajorityHeard(roll: Roll): boolean {
+    const { now, transitOf } = this.context
     let set = this.presentSeats(roll, () => true)
     for (const stall of this.stalls.values()) if (this.isRecent(stall)) set |= roll.seatOf(stall.who)
+    for (const seat of this.othersOn(roll))
+      if (this.latestOf(seat.name) === undefined && isArriving(transitOf(seat.name), now)) set |= roll.seatOf(seat)
     return roll.isMajority(set)
   }
 
@@ -222,16 +228,17 @@ export class ReplicaProgress {
 
   /**
    * The longest sync within the quickest majority of the priests that are present, this one included. While they are no
-   * majority, the ballot needs each of them.
+   * majority, the ballot needs each of them. A quick disk is of no use while the decrees are still on their way to it.
    * @param isTrying no beats are sent yet, so one that has promised is silent until its vote is synced
    */
   paceMs(roll: Roll, isTrying = false): number {
-    const { me, diskPace } = this.context
+    const { me, diskPace, now, transitOf } = this.context
     const times = [{ who: me, ms: diskPace.longestMs }]
     for (const seat of this.othersOn(roll))
       if (this.isHeard(seat) || (isTrying && this.replicas.has(seat.name)))
         times.push({ who: seat, ms: this.syncMsOf(seat.name) })
-    return leastOfMajority(roll, times) ?? Math.max(...times.map(({ ms }) => ms))
+    const ready = times.filter(({ who }) => who === me || !isLeaving(transitOf(who.name), now))
+    return leastOfMajority(roll, ready) ?? Math.max(...times.map(({ ms }) => ms))
   }
 
   /**

@@ -1,0 +1,46 @@
+import { Chamber } from '../support/chamber.js'
+
+/** A president whose only lasting majority is held up by a large value. Each election would send that value again. */
+
+function presidesAfter(chamber: Chamber, ms: number, eachTick = () => {}): boolean {
+  for (let left = ms; left > 0; left -= 50) {
+    chamber.wait(50)
+    chamber.tick('alpha')
+    eachTick()
+  }
+  return chamber.core('alpha').presides
+}
+
+test('a priest whose LastVote is still arriving keeps a president in office, until its bytes stop', () => {
+  const chamber = new Chamber({ silent: true })
+  chamber.install('alpha', ['beta'])
+  const began = chamber.now
+  chamber.transit = (_, peer) =>
+    peer === 'gamma' ? { frameBeganAt: began, arrivedAt: Math.min(chamber.now, began + 4_000) } : {}
+  expect(presidesAfter(chamber, 4_000)).toBe(true)
+  expect(presidesAfter(chamber, 700)).toBe(false)
+})
+
+test.each([true, false])(
+  'a slow disk is waited for if the value is still on its way to the quick one: %p',
+  (isHeld) => {
+    const chamber = new Chamber({ silent: true })
+    chamber.install('alpha', ['beta', 'gamma'])
+    chamber.petition('alpha', 'x')
+    chamber.settle('alpha')
+    const oldestSentAt = chamber.now
+    chamber.transit = (_, peer) => (peer === 'gamma' && isHeld ? { oldestSentAt } : {})
+    const answer = () => {
+      for (const [name, syncMs] of Object.entries({ beta: 400, gamma: 1 })) {
+        chamber.deliverAll('alpha', name, 'Beat')
+        const letters = chamber.letters(name, 'alpha')
+        chamber.drop(name, 'alpha')
+        for (const { message } of letters)
+          if (message.type === 'BeatAnswer') chamber.forge(name, 'alpha', { ...message, syncMs })
+        chamber.deliverAll(name, 'alpha')
+      }
+    }
+    expect(presidesAfter(chamber, 1_500, answer)).toBe(isHeld)
+    expect(presidesAfter(chamber, 500, answer)).toBe(false)
+  },
+)
