@@ -93,16 +93,11 @@ async function operate(machines, follow) {
   const installed = await follow('Install 1')
   match(installed, /is founded\nhealthy/)
   doesNotMatch(installed, /parliament serve/)
-  const tlsFailures = async () => {
-    const logs = await Promise.all(THREE.map((host) => docker('logs', machines.container(host, 'priest'))))
-    return logs.flatMap((log) => log.match(/"tls failed".*/g) ?? [])
-  }
-  // Until there is a president, the backup service goes from priest to priest, and it may end in the midst of a dial.
-  const whileFounding = await tlsFailures()
-  for (const failure of whileFounding) match(failure, /it broke off its handshake/)
   await testDials(machines.container(A, 'priest'))
-  for (const host of THREE) match(await command(host, 'health'), /^healthy/)
-  deepStrictEqual(await tlsFailures(), whileFounding)
+  for (const host of THREE) {
+    match(await command(host, 'health'), /^healthy/)
+    doesNotMatch(await docker('logs', machines.container(host, 'priest')), /"tls failed"/)
+  }
   match(await follow('Look at it 1'), /^healthy.*^paxon.*INFO/ms)
   await testConsole(follow('Open the console 1'))
   strictEqual(await daily(), 0)
