@@ -1,4 +1,4 @@
-export { FORWARDED_REPLIES } from './carrier.js'
+export { DIGESTS, FORWARDED_REPLIES } from './carrier.js'
 export { type Environment, nodeEnvironment } from './environment.js'
 export * from './god/god-link.js'
 export type { Bearer, CallerRecord, HttpCounts, HttpDoor, HttpHost } from './http-host.js'

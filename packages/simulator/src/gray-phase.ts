@@ -12,7 +12,12 @@ const WARM_UP_MS = 1_500
 /** The pause that faults may cause where links and disks take no time. */
 const FAILOVER_MS = 3_000
 /** What heartbeats and small writes may cost for each peer, in both directions together. */
-const SMALL_BYTES_PER_MS = 25
+const SMALL_BYTES_PER_MS = 17
+/**
+ * Digests go from each priest to each other one, so they have a bound of their own. A list has up to 385 bytes, and is
+ * sent once a second and after each pause of 100 ms between decrees.
+ */
+const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
 
 export interface GraySite {
   /** All have seats, and have caught up. */
@@ -27,7 +32,7 @@ export interface GraySite {
  * the bytes between priests must stay within what the plan explains; otherwise the verdict is no progress.
  */
 export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
-  const { scheduler, links, verdict, trace } = world
+  const { scheduler, links, monitor, verdict, trace } = world
   const { legislators } = site
   const pass = (ms: number) => scheduler.runUntil(() => !verdict.isClean, ms)
   const chance = new Chance(`${world.plan.seed}`).split('gray')
@@ -62,6 +67,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
 
   const round = () => Math.max(...legislators.map(({ status }) => Number(status?.ballot?.[0] ?? 0)))
   const before = { round: round(), bytes: links.bytesBetweenPriests }
+  monitor.countsDigests = true
   const lasting = new LastingFaults(world, legislators, chance)
   trace.log(scheduler.now, '*', 'gray failures begin')
   lasting.begin(plan.faults, order)
@@ -74,13 +80,17 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   await scheduler.runUntil(() => isPaused() || !verdict.isClean, allowed.phaseMs)
 
   const ballots = Math.max(0, round() - before.round)
-  const bytes = links.bytesBetweenPriests - before.bytes
+  monitor.countsDigests = false
+  const { digestBytes } = monitor
+  const bytes = links.bytesBetweenPriests - before.bytes - digestBytes
   // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
   const bytesMax = allowed.bytes(ballots) + lasting.returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)
   else if (bytes > bytesMax) fail(`priests sent ${bytes} bytes, and not at most ${bytesMax},`)
+  else if (digestBytes > allowed.digestBytes)
+    fail(`priests sent ${digestBytes} bytes of digests, and not at most ${allowed.digestBytes},`)
   if (!verdict.isClean) return
   isOver = true
   lasting.end()
@@ -105,6 +115,7 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
     pauseMs,
     phaseMs,
     ballots: 4 * plan.faults.length + (plan.slowSyncMs > 0 ? 2 : 0) + handovers,
+    digestBytes: Math.ceil(priestCount * (priestCount - 1) * DIGEST_BYTES_PER_MS * phaseMs),
     bytes: (ballots: number) =>
       Math.ceil((priestCount - 1) * (SMALL_BYTES_PER_MS * phaseMs + (ways + 2 * ballots) * plan.valueBytes)),
   }

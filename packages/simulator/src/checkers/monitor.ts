@@ -2,6 +2,7 @@ import { crc32 } from 'node:zlib'
 import { decodeEnvelope } from '@paxon/law'
 import { type LedgerReading, readLedger, type SimulatedDisk } from '@paxon/ledger'
 import type { FrameParts } from '@paxon/messenger'
+import { DIGESTS } from '@paxon/priest'
 import {
   type Ballot,
   type BeginBallot,
@@ -50,6 +51,10 @@ export class Monitor {
   private readonly invariants: InvariantChecker | null
   readonly rollback: RollbackChecker
   readonly snapshots: SnapshotChecker
+  /** This takes time, since every frame must be decoded. */
+  countsDigests = false
+  /** Of the lists of digests that priests have sent while {@link countsDigests} was set. */
+  digestBytes = 0
   /**
    * A priest has lost its ledger and with it the founding. God cannot tell to which parliament such a priest belongs,
    * so it may give up founding.
@@ -104,6 +109,7 @@ export class Monitor {
     const frame = this.read(parts)
     if (frame === null) return
     const from = this.sender(hello)
+    if (this.countsDigests) for (const part of frame.forwarded) if (part[0] === DIGESTS) this.digestBytes += part.length
     for (const ballot of frame.forwarded.flatMap(vouchesIn)) this.vouchSent(from, ballot)
     for (const message of frame.messages) {
       this.seats.messageSent(from, message)
@@ -282,7 +288,8 @@ export class Monitor {
 
   private read(parts: FrameParts): PeerFrame | null {
     if (this.last.parts === parts) return this.last.frame
-    const frame = this.rollback.isActive || isChecked(parts) ? decodePeerFrame(Buffer.concat(parts)) : null
+    const isWanted = this.rollback.isActive || this.countsDigests || isChecked(parts)
+    const frame = isWanted ? decodePeerFrame(Buffer.concat(parts)) : null
     this.last = { parts, frame }
     return frame
   }

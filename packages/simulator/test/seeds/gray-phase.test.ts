@@ -1,4 +1,5 @@
 import { Messenger } from '@paxon/messenger'
+import { DIGESTS } from '@paxon/priest'
 import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
 import type { GrayPlan } from '../../src/faults/plan.js'
@@ -58,6 +59,28 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
 test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
   const plan = { alpha: 1, gray: { faults: ['isolated'], strikesPresident: false } }
   expect(await simulate({ seed: 731_000_329 })).toMatchObject({ why: null, plan })
+})
+
+test('nine priests may all send each other their digests', async () => {
+  const { why, plan } = await simulate({ seed: 867_718_095 })
+  expect([...plan.priests, ...(plan.rollChanges?.spares ?? [])]).toHaveLength(9)
+  expect({ why, gray: plan.gray }).toMatchObject({ why: null, gray: { valueBytes: 0 } })
+})
+
+test('the gray phase finds needless copies of digests', async () => {
+  const { forward } = Messenger.prototype
+  jest.spyOn(Messenger.prototype, 'forward').mockImplementation(function (this: Messenger, to, part) {
+    for (let copies = part[0] === DIGESTS ? 8 : 1; copies > 0; copies--) forward.call(this, to, part)
+  })
+  expect((await runWith({})).why).toMatch(/^priests sent \d+ bytes of digests/)
+})
+
+test('the gray phase finds needless copies of messages', async () => {
+  const { send } = Messenger.prototype
+  jest.spyOn(Messenger.prototype, 'send').mockImplementation(function (this: Messenger, ...letter) {
+    for (let copies = 4; copies > 0; copies--) send.apply(this, letter)
+  })
+  expect((await runWith({})).why).toMatch(/^priests sent \d+ bytes, /)
 })
 
 test('plans have large values together with narrow links', () => {
