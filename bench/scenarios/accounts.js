@@ -83,7 +83,6 @@ export const scenario = {
     async function besideFlood(way) {
       const { cluster, president } = mixed
       const [at, ca] = [cluster.urlOf(president), `${cluster.access.tls?.ca}`]
-      const neighbour = writerOf({ way, name, at, secret: account.secret, ca })
       const p99 = { limited: 0, free: 0 }
       /** @type {(keyof typeof p99)[]} */
       const kinds = ['limited', 'free']
@@ -91,6 +90,8 @@ export const scenario = {
       for (const kind of limitedWasFirst.has(way) ? kinds : kinds.reverse()) {
         const rate = kind === 'limited' ? FLOOD.rate : null
         await accounts.set(FLOODER, { rate })
+        // A neighbour that was kept would begin the second flood with all the connections of the first.
+        const neighbour = writerOf({ way, name, at, secret: account.secret, ca })
         await Promise.all(times(8, neighbour.put))
         const writer = JSON.stringify({ way, name: FLOODER, at, secret: (await accounts.access(FLOODER)).secret, ca })
         const pace = [FLOOD.offered * FLOOD.rate, FLOOD.length * seconds + 1].map(String)
@@ -103,8 +104,8 @@ export const scenario = {
         })
         p99[kind] = Number(quantile(await Promise.all(puts), 0.99))
         await flooder.stop()
+        neighbour.close()
       }
-      neighbour.close()
       const title = `a neighbour's 99th percentile beside a flood (${way})`
       return {
         [`${title}, without a limit`]: [p99.free, 'ms'],
