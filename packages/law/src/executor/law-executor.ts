@@ -165,6 +165,8 @@ interface Head {
 const SNAPSHOT_VERSION = 1
 const SNAPSHOT_VERSION_WITH_LEVEL = 2
 const WORD_MAX = 0xffff_ffff
+/** A program may wrap this, on one law or on the prototype, and then expects to be called. */
+const BUILT_IN_RESTORE = KeyValueLaw.prototype.restore
 
 /** What each kind of outcome adds to the digest. Must never be changed, since priests compare digests. */
 const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
@@ -418,8 +420,7 @@ export class LawExecutor {
         if (begun !== null) return begun.store.add(piece)
         gathered.set(piece, size)
         size += piece.length
-        // A program may have wrapped `restore` of the built-in law.
-        if (this.builtIn?.restore !== KeyValueLaw.prototype.restore || size < nextTry) return
+        if (this.builtIn?.restore !== BUILT_IN_RESTORE || size < nextTry) return
         // Only reading the head tells where it ends. With the answers of sessions it may have many pieces.
         nextTry = 2 * size
         const reader = new ByteReader(gathered.subarray(0, size))

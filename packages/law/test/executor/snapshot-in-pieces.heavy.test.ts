@@ -247,6 +247,19 @@ describe('a law of a user', () => {
     },
   )
 
+  test('may wrap the restore of the built-in law on its prototype, as tracing does', () => {
+    const snapshot = new Parliament(new KeyValueLaw()).executor.snapshot()
+    const restoring = new LawExecutor(new KeyValueLaw()).restoreInPieces(snapshot.length)
+    const restore = jest.spyOn(KeyValueLaw.prototype, 'restore')
+    try {
+      restoring.add(snapshot)
+      restoring.finish()
+      expect(restore).toHaveBeenCalledTimes(1)
+    } finally {
+      restore.mockRestore()
+    }
+  })
+
   test('may give a single buffer that it writes into later', () => {
     const state = bytesOf('0')
     const law = Object.assign(new CountingLaw(), { snapshot: () => state })
