@@ -45,7 +45,7 @@ const LINE_MS_MAX = 60_000
 const LOOP = 'while IFS= read -r line <&3; do eval "$line"; echo "#end $?"; done'
 
 /** The only programs that the page may need. Node is not among them. */
-const PROGRAMS = ['bash', 'cp', 'cut', 'docker', 'head', 'sed', 'tail']
+const PROGRAMS = ['bash', 'cp', 'cut', 'docker', 'head', 'sed', 'sleep', 'tail']
 
 /** One bash for all lines, so that variables and functions of a line are there in the next. */
 export class Shell {
