@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { stripVTControlCharacters } from 'node:util'
+import { repositoryFiles } from '../testing/repository-files.js'
 import { PAST_FAULTS } from './past-faults.js'
 
 /**
@@ -44,9 +45,8 @@ process.exitCode = failed.length > 0 ? 1 : 0
 
 /** `cp -a` keeps the relative links to the packages in node_modules, and the times by which a build is up to date. */
 function copyCheckout() {
-  const files = execFileSync('git', ['ls-files', '-z'], { cwd: ROOT, encoding: 'utf8' }).split('\0')
-  const entries = new Set([...files.map((file) => file.split('/')[0]), 'node_modules', 'dist'])
-  const present = [...entries].filter((entry) => entry !== '' && existsSync(join(ROOT, entry)))
+  const entries = new Set([...repositoryFiles(ROOT).map((file) => file.split('/')[0]), 'node_modules', 'dist'])
+  const present = [...entries].filter((entry) => existsSync(join(ROOT, entry)))
   execFileSync('cp', ['-a', ...present, copy], { cwd: ROOT })
 }
 

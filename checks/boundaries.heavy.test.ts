@@ -1,6 +1,6 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { repositoryFiles } from '../testing/repository-files.js'
 import { foreignImports, type Package, type Repository, readRepository, violations } from './boundaries.js'
 import { sourceFacts } from './source-facts.js'
 
@@ -31,9 +31,8 @@ test('every package imports only from lower floors, has no circle, and declares 
 })
 
 test('tests and tools import nothing from the folders of another package', () => {
-  const words = ['ls-files', '-co', '--exclude-standard', '*.ts', '*.js']
-  const paths = execFileSync('git', words, { cwd: root, encoding: 'utf8' }).trim().split('\n')
-  const read = (path: string) => (existsSync(join(root, path)) ? readFileSync(join(root, path), 'utf8') : '')
+  const paths = repositoryFiles(root).filter((path) => /\.[jt]s$/.test(path))
+  const read = (path: string) => readFileSync(join(root, path), 'utf8')
   expect(paths.flatMap((path) => foreignImports(path, read(path)))).toEqual([])
 })
 

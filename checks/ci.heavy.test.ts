@@ -1,18 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import config from '../jest.config.js'
+import { repositoryFiles } from '../testing/repository-files.js'
 
 const ROOT = join(__dirname, '..')
 const TOOLS = ['bash', 'cat', 'chmod', 'dirname', 'head', 'ln', 'mkdir', 'mktemp', 'rm', 'tail', 'tee']
@@ -87,7 +78,7 @@ test.each([
 test('each test file is in a suite, and --all runs each suite and each script of chaos/', () => {
   const linesOf = (program: string, ...words: string[]) =>
     execFileSync(program, words, { cwd: ROOT, encoding: 'utf8' }).trim().split('\n')
-  const files = linesOf('git', 'ls-files', '-co', '--exclude-standard').filter((path) => existsSync(join(ROOT, path)))
+  const files = repositoryFiles(ROOT)
   const inSuites = linesOf(process.execPath, 'node_modules/jest/bin/jest.js', '--listTests')
   const tests = files.filter((path) => /\.(?:test|spec)\.\w+$/.test(path))
   expect(tests.length).toBeGreaterThan(100)

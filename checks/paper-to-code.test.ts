@@ -1,6 +1,6 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { repositoryFiles } from '../testing/repository-files.js'
 
 /**
  * docs/internals/PAPER-TO-CODE.md says where each part of the paper is in the code:
@@ -14,13 +14,8 @@ const page = readFileSync(join(root, 'docs', 'internals', 'PAPER-TO-CODE.md'), '
 
 /** The text of each TypeScript file of the repository, by its path. */
 function sourceFiles(): Map<string, string> {
-  const args = ['ls-files', '--cached', '--others', '--exclude-standard', '*.ts']
-  const paths = execFileSync('git', args, { cwd: root, encoding: 'utf8' }).split('\n')
-  return new Map(
-    paths
-      .filter((path) => path !== '' && existsSync(join(root, path)))
-      .map((path): [string, string] => [path, readFileSync(join(root, path), 'utf8')]),
-  )
+  const paths = repositoryFiles(root).filter((path) => path.endsWith('.ts'))
+  return new Map(paths.map((path) => [path, readFileSync(join(root, path), 'utf8')]))
 }
 
 const NAME = String.raw`\`[A-Za-z_0-9]+\``

@@ -1,18 +1,11 @@
-import { execFileSync } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { repositoryFiles } from '../testing/repository-files.js'
 import { brokenLinks, rules } from './tidy.js'
 
 const root = join(__dirname, '..')
 
-/** The files that git tracks or would add, by their paths. */
-function repositoryFiles(): Map<string, string> {
-  const listed = execFileSync('git', ['ls-files', '-co', '--exclude-standard', '-z'], { cwd: root, encoding: 'utf8' })
-  const paths = listed.split('\0').filter((path) => path !== '' && existsSync(join(root, path)))
-  return new Map(paths.map((path) => [path, readFileSync(join(root, path), 'utf8')]))
-}
-
-const files = repositoryFiles()
+const files = new Map(repositoryFiles(root).map((path) => [path, readFileSync(join(root, path), 'utf8')]))
 /** The others are pictures. */
 const texts = new Map([...files].filter(([, text]) => !text.includes('\0')))
 
@@ -22,6 +15,16 @@ test.each(rules(root))('$name', ({ appliesTo, violations }) => {
   )
   expect(found).toEqual([])
 })
+
+test.each(['/app', '/paxon', '/src/paxon', '/opt/paxon', '/srv/paxon', '/data/paxon', '/usr/local/paxon'])(
+  'a clone in %s takes no path of the image or the manual for one of its machine',
+  (clone) => {
+    const rule = rules(clone).find(({ name }) => name === 'no paths of one machine')
+    expect(rule?.violations('/app/bin /paxon/deploy /src /opt/shell /srv/parliament /data/log /usr/local/bin')).toEqual(
+      [],
+    )
+  },
+)
 
 test.each([...files.keys()].filter((path) => path.endsWith('.md')))(
   'the links of %s lead to existing files and headings',

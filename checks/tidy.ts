@@ -12,6 +12,10 @@ export interface Rule {
 
 const LINES_MAX = 800
 
+/** The image, the manual and tests name these folders for every machine, so a clone may lie in one without a fault. */
+const USUAL_FOLDER =
+  /^\/(?:app|data|opt|paxon|src|srv|srv\/parliament|test|tmp|usr|usr\/local|var|var\/lib|home|home\/node)$/
+
 /** The runbook's heading "A priest is down" stays, since alerts and JSON have its address. */
 const OTHER_NAMES =
   /(?:parliament's|cluster's|shared)(?: own)? secret|secret of the parliament|(?<!A )priests? (?:is|are|was|were) (?:down|away)|missing priest/g
@@ -84,7 +88,7 @@ export function rules(root: string): Rule[] {
 /** Matches home folders, the repository's folder and the one around it. */
 function pathsOfThisMachine(root: string): RegExp {
   const clone = root.startsWith(tmpdir()) ? [] : [root, dirname(root)]
-  const known = [...clone, homedir()].filter((path) => path !== dirname(path))
+  const known = [...clone, homedir()].filter((path) => path !== dirname(path) && !USUAL_FOLDER.test(path))
   const homes = ['/home/(?!node/)[\\w.-]+', '/Users/[\\w.-]+', '/root', 'C:\\\\+Users\\\\+[\\w.-]+']
   const paths = [...known.map((path) => path.replaceAll(/[^\w/]/g, '\\$&')), ...homes]
   // A match in the middle of another path or pattern does not count.

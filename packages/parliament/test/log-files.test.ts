@@ -88,11 +88,21 @@ describe('a log writer', () => {
   })
 
   test('loses lines on a full disk, and a flush ends all the same', () => {
-    const full = new LogWriter(plainOutlet(openSync('/dev/full', 'w')))
-    for (const line of lines(10)) full.write(line)
+    const noSpace = Object.assign(new Error('no space left on device'), { code: 'ENOSPC' })
+    jest.spyOn(fs, 'write').mockImplementation((...given) => setImmediate(given.at(-1) as fs.NoParamCallback, noSpace))
+    const writeSync = jest.spyOn(fs, 'writeSync').mockImplementation(() => {
+      throw noSpace
+    })
+    const full = new LogWriter(plainOutlet(openSync(path, 'a')))
+    for (const flushes of [1, 2]) {
+      for (const line of lines(10)) full.write(line)
+      full.flushSync()
+      expect(writeSync).toHaveBeenCalledTimes(flushes)
+    }
+    jest.restoreAllMocks()
+    full.write(line(10))
     full.flushSync()
-    for (const line of lines(10)) full.write(line)
-    full.flushSync()
+    expect(numbersIn(path)).toEqual([10])
   })
 
   test('works in a worker thread too, where stdout and stderr have no file descriptor', async () => {

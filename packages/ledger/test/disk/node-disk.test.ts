@@ -291,14 +291,21 @@ describe('free bytes', () => {
   afterEach(() => jest.restoreAllMocks())
   const FREE = { bavail: 1_000, bsize: 1024 * 1024 }
 
-  test.each([{}, { frsize: 512 }])(
-    'are counted in the fragments of the file system, which %j tells, else stat',
-    (told) => {
+  function freeBytesWith(told: object): number {
+    jest.spyOn(fs, 'statfsSync').mockReturnValue({ ...FREE, ...told } as unknown as fs.BigIntStatsFs)
+    return new NodeDisk().freeBytes(root)
+  }
+
+  test('are counted in the fragments of the file system', () => {
+    expect(freeBytesWith({ frsize: 512 })).toBe(1_000 * 512)
+  })
+
+  // The stat of other systems has other flags, and the product does not call it there.
+  if (process.platform === 'linux')
+    test('are counted in the fragments that stat tells, if Node does not', () => {
       const stat = execFileSync('stat', ['-f', '-c', '%S', root], { encoding: 'utf8' })
-      jest.spyOn(fs, 'statfsSync').mockReturnValue({ ...FREE, ...told } as unknown as fs.BigIntStatsFs)
-      expect(new NodeDisk().freeBytes(root)).toBe(1_000 * (told.frsize ?? Number(stat)))
-    },
-  )
+      expect(freeBytesWith({})).toBe(1_000 * Number(stat))
+    })
 })
 
 test('a relative folder stays where it was when the program changes its working folder', async () => {
