@@ -61,7 +61,7 @@ export function acceptTls(
       isHandshaking = false
       leaveQueue()
       clearTimeout(late)
-      socket.off('close', brokenOff)
+      socket.off('close', end)
       if (arrivals.get(ends) === arrival) arrivals.delete(ends)
     }
     const arrival: Arrival = {
@@ -78,11 +78,12 @@ export function acceptTls(
         socket.destroy()
       },
     }
-    const brokenOff = () => arrival.fail('it broke off its handshake: it has ended, or refuses this certificate')
     const limit = () => setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
     let late = limit()
     arrivals.set(ends, arrival)
-    socket.on('error', () => {}).once('close', brokenOff)
+    // A client that leaves without a reason is no failure of TLS: its dial may have timed out while this process was
+    // busy. One that refuses the certificate reports that itself.
+    socket.on('error', () => {}).once('close', end)
     socket.once('readable', () => {
       const first: Buffer | null = socket.read()
       if (first === null) return void socket.destroy()

@@ -259,7 +259,7 @@ describe('a client that never finishes', () => {
     expect(await Promise.all(ends)).toHaveLength(3)
   })
 
-  test.each(['with', 'after'])('is noticed at once if it leaves %s its hello', async (when) => {
+  test.each(['with', 'after'])('is dropped at once and without a warning if it leaves %s its hello', async (when) => {
     const listener = new Side(good, systemClock, new WebSocketNetwork({ requestTimeoutMs: 3_600_000 }))
     const { number } = await open(listener)
     const hello = await new Promise<Buffer>((write) =>
@@ -269,7 +269,11 @@ describe('a client that never finishes', () => {
     if (when === 'after') await inTime('the answer to the hello', once(client.socket, 'data'))
     client.socket.end()
     await client.untilEnd()
-    expect(await listener.firstLogged()).toMatchObject({ why: expect.stringContaining('broke off') })
+    // A later client refuses the certificate aloud, as curl does, with the fatal alert "unknown CA".
+    const refusing = new RawClient(number).send(hello)
+    await inTime('the answer to the hello', once(refusing.socket, 'data'))
+    await refusing.send(Uint8Array.of(0x15, 3, 3, 0, 2, 2, 48)).untilEnd()
+    expect(await listener.firstLogged()).toMatchObject({ why: expect.stringContaining('unknown ca') })
   })
 
   test('does not delay closing', async () => {
