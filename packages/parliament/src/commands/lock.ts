@@ -4,7 +4,7 @@ import { PERMITS_MAX, withoutControls } from '@paxon/law'
 import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
-import { EXIT, print, printFailure } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printFailure, warn } from '../output/print-and-exit-codes.js'
 import { CannotRun, CommandRunner, type Outcome } from '../running/command-runner.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
@@ -69,6 +69,10 @@ const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT
 
 async function runLocked(name: string, call: Call<typeof settings>): Promise<number> {
   const { ttl, quiet } = call.values
+  if (process.platform === 'win32')
+    warn(
+      'on Windows, lock cannot end the processes that its command starts, so they may go on beside the next holder of the lock: run it in WSL 2',
+    )
   const runner = new CommandRunner({ graceMs: GRACE_PART * ttl, stallMs: STALL_PART * ttl, sharesSession: false })
   let isInterrupted = false
   const stopNoting = onSignals(() => {
