@@ -1,5 +1,4 @@
 import { KeyValueLaw } from '@paxon/law'
-import type { Ledger } from '@paxon/ledger'
 import type { PriestStatus } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
@@ -22,11 +21,14 @@ async function filled(options = RARELY) {
   const island = await Island.foundedWith(options, ...ALL)
   const citizen = citizenOf(island, ALL)
   let written = 0
-  const valueAt = (n: number) => `${n}`.padEnd(VALUE_BYTES, '.')
+  const valueAt = (n: number) => `#${n}`.padEnd(VALUE_BYTES, '.')
+  /** The decree of each write. */
+  const decrees: number[] = []
   async function write(count: number, pauseMs = 0) {
     for (let left = count; left > 0; left -= 5) {
       const numbers = Array.from({ length: 5 }, () => written++)
-      await settled(island, Promise.all(numbers.map((n) => citizen.put(`k${n % KEYS}`, valueAt(n)))))
+      const puts = numbers.map(async (n) => (decrees[n] = (await citizen.put(`k${n % KEYS}`, valueAt(n))).decree))
+      await settled(island, Promise.all(puts))
       if (pauseMs > 0) await island.pass(pauseMs)
     }
   }
@@ -45,8 +47,24 @@ async function filled(options = RARELY) {
       expect((await settled(island, citizen.get(`k${n % KEYS}`))).value === valueAt(n)).toBe(true)
     expect(hosts.flatMap(({ log }) => log.filter((line) => /^(law rebuilt|snapshot disputed)/.test(line)))).toEqual([])
   }
+  /** The bytes in a priest's pages from the oldest value of its history on. It does not ask the ledger's own index. */
+  function historyBytesOf({ disk, name, status }: Host): number {
+    const folder = `island/${name}/ledger`
+    const oldest = valueAt(decrees.findIndex((decree) => decree >= Number(status.historyFrom))).slice(0, 20)
+    let bytes = 0
+    for (const file of (disk.list(folder) ?? [])
+      .filter((each) => each.endsWith('.page'))
+      .sort()
+      .reverse()) {
+      const page = Buffer.from(disk.read(`${folder}/${file}`, 0, disk.size(`${folder}/${file}`)))
+      // A page is filled with zeros after its last value.
+      bytes += page.lastIndexOf('....') + 1
+      if (page.includes(oldest)) return bytes - page.lastIndexOf(oldest)
+    }
+    throw new Error(`No page has the value ${oldest}`)
+  }
   await write(KEYS)
-  return { island, citizen, write, backUp, start, ready, expectWhole }
+  return { island, citizen, write, backUp, start, ready, expectWhole, historyBytesOf }
 }
 
 const framesLoaded = ({ status: { progress } }: Host): number =>
@@ -266,14 +284,13 @@ describe('with frequent snapshots', () => {
   })
 
   test('the history keeps half of its size at least, with five snapshots at most', async () => {
-    const { island, write } = await filled({ ...OFTEN, history: 6_000_000 })
+    const { island, write, historyBytesOf } = await filled({ ...OFTEN, history: 6_000_000 })
     const { president } = island
     await write(2 * KEYS)
     for (let round = 0; round < 30; round++) {
       await write(10)
       // The history is counted in bytes of the ledger, whose small pages repeat many of the values.
-      const { ledger }: { ledger: Ledger } = Reflect.get(president.priest, 'parts')
-      expect(ledger.bytesAfter(Number(president.status.historyFrom) - 1)).toBeGreaterThan(3_000_000)
+      expect(historyBytesOf(president)).toBeGreaterThan(3_000_000)
       const files = president.disk.list(`island/${president.name}/snapshots`) ?? []
       expect(files.filter((file) => file.endsWith('.snapshot')).length).toBeLessThanOrEqual(5)
     }

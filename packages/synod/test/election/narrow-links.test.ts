@@ -21,26 +21,28 @@ test('a priest whose LastVote is still arriving keeps a president in office, unt
   expect(presidesAfter(chamber, 700)).toBe(false)
 })
 
-test.each([true, false])(
-  'a slow disk is waited for if the value is still on its way to the quick one: %p',
-  (isHeld) => {
-    const chamber = new Chamber({ silent: true })
-    chamber.install('alpha', ['beta', 'gamma'])
-    chamber.petition('alpha', 'x')
-    chamber.settle('alpha')
-    const oldestSentAt = chamber.now
-    chamber.transit = (_, peer) => (peer === 'gamma' && isHeld ? { oldestSentAt } : {})
-    const answer = () => {
-      for (const [name, syncMs] of Object.entries({ beta: 400, gamma: 1 })) {
-        chamber.deliverAll('alpha', name, 'Beat')
-        const letters = chamber.letters(name, 'alpha')
-        chamber.drop(name, 'alpha')
-        for (const { message } of letters)
-          if (message.type === 'BeatAnswer') chamber.forge(name, 'alpha', { ...message, syncMs })
-        chamber.deliverAll(name, 'alpha')
-      }
+test.each<[string, boolean, (proposedAt: number, now: number) => number | null]>([
+  ['the value', true, (proposedAt) => proposedAt],
+  ['nothing', false, () => null],
+  ['a stream that takes 99 ms', false, (_, now) => now - 99],
+  ['a stream that takes 100 ms', true, (_, now) => now - 100],
+])('while %s is on its way to the quick disk, a slow one is waited for: %p', (_, isHeld, sentAt) => {
+  const chamber = new Chamber({ silent: true })
+  chamber.install('alpha', ['beta', 'gamma'])
+  chamber.petition('alpha', 'x')
+  chamber.settle('alpha')
+  const proposedAt = chamber.now
+  chamber.transit = (_, peer) => (peer === 'gamma' ? { oldestSentAt: sentAt(proposedAt, chamber.now) } : {})
+  const answer = () => {
+    for (const [name, syncMs] of Object.entries({ beta: 400, gamma: 1 })) {
+      chamber.deliverAll('alpha', name, 'Beat')
+      const letters = chamber.letters(name, 'alpha')
+      chamber.drop(name, 'alpha')
+      for (const { message } of letters)
+        if (message.type === 'BeatAnswer') chamber.forge(name, 'alpha', { ...message, syncMs })
+      chamber.deliverAll(name, 'alpha')
     }
-    expect(presidesAfter(chamber, 1_500, answer)).toBe(isHeld)
-    expect(presidesAfter(chamber, 500, answer)).toBe(false)
-  },
-)
+  }
+  expect(presidesAfter(chamber, 1_500, answer)).toBe(isHeld)
+  expect(presidesAfter(chamber, 500, answer)).toBe(false)
+})
