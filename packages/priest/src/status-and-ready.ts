@@ -1,5 +1,5 @@
 import type { KeyValueLaw } from '@paxon/law'
-import { ballotJson, type LegislatorCore, type Name } from '@paxon/synod'
+import { ballotJson, type LegislatorCore, legislatorText, type Name } from '@paxon/synod'
 import { type PriestStatus, RELEASE } from '@paxon/wire'
 import type { Environment } from './environment.js'
 import { explained } from './law/verdict.js'
@@ -51,6 +51,7 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     why: core === undefined ? notMemberReason('it', openingText) : learnerReason(core),
     president: core?.presidentName ?? null,
     ballot: ballot === null ? null : [...ballotJson(ballot)],
+    ...(core && ballotFactsOf(core)),
     passed: core?.passedTo ?? 0,
     applied,
     law: member === null ? null : member.lawKeeper.status,
@@ -68,6 +69,15 @@ export function statusOf({ member, openingText, environment, snapshots, ...more 
     release: RELEASE,
     ...(certificateEndsAt ? { certificateEndsAt: new Date(certificateEndsAt).toISOString() } : {}),
     pid: environment.pid,
+  }
+}
+
+function ballotFactsOf(core: LegislatorCore): Pick<PriestStatus, 'promised' | 'quorum' | 'lastPassed'> {
+  const { syncedNextBal, presides, quorum, lastPassed: last } = core
+  return {
+    promised: syncedNextBal && [...ballotJson(syncedNextBal)],
+    ...(presides && quorum.length > 0 && { quorum: quorum.map(legislatorText) }),
+    ...(presides && last && { lastPassed: { decree: last.number, voters: last.voters.map(legislatorText) } }),
   }
 }
 

@@ -38,6 +38,10 @@ export class LegislatorContext {
   lastTried: Ballot | null
   /** The highest ballot that this priest has promised, as its ledger has it. It never falls. */
   nextBal: Ballot | null
+  /** What `nextBal` was when it was last on disk, so that no crash takes it back. The protocol does not read it. */
+  syncedNextBal: Ballot | null
+  /** The position of the record that has raised `nextBal`. */
+  private promisedAt = 0
   /** How many records were given to the ledger since the start. */
   position = 0
   /** How many of these records are durable. */
@@ -86,6 +90,7 @@ export class LegislatorContext {
     this.recentDecrees = new RecentDecrees(options.bounds.lagBytes)
     this.lastTried = options.lastTried
     this.nextBal = options.nextBal
+    this.syncedNextBal = options.nextBal
     this.batch = options.batch
   }
 
@@ -111,7 +116,9 @@ export class LegislatorContext {
       invariant(compareBallots(record.ballot, this.lastTried) > 0, 'no ballot is tried twice')
       this.lastTried = record.ballot
     } else if (record.type === 'NextBal' || record.type === 'Voted') {
-      invariant(compareBallots(record.ballot, this.nextBal) >= 0, 'no promise or vote is below an earlier promise')
+      const order = compareBallots(record.ballot, this.nextBal)
+      invariant(order >= 0, 'no promise or vote is below an earlier promise')
+      if (order > 0) this.promisedAt = this.position + 1
       this.nextBal = record.ballot
     }
     this.gathered.writes.push(record)
@@ -123,6 +130,7 @@ export class LegislatorContext {
   markSynced(position: number, batch: number): void {
     invariant(position >= this.synced && position <= this.position, 'only written records are synced, and they stay so')
     this.synced = position
+    if (position >= this.promisedAt) this.syncedNextBal = this.nextBal
     this.batch = batch
   }
 

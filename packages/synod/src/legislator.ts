@@ -19,7 +19,7 @@ import { RollDecrees } from './membership/roll-decrees.js'
 import type { RollPlan } from './membership/rolls-in-force.js'
 import { type Roll, type RollChange, Rolls } from './membership/rolls-in-force.js'
 import type { Beat, Message } from './messages.js'
-import type { Identity, Name, Seat } from './names.js'
+import type { Identity, Legislator, Name, Seat } from './names.js'
 import { LinearizableInquiries } from './president/linearizable-inquiries.js'
 import { President } from './president/president.js'
 import type { Readiness } from './president/replica-progress.js'
@@ -199,6 +199,22 @@ export class LegislatorCore {
 
   get nextBal(): Ballot | null {
     return this.context.nextBal
+  }
+
+  /** The promise that is on disk. `nextBal` is ahead of it during a sync. */
+  get syncedNextBal(): Ballot | null {
+    return this.context.syncedNextBal
+  }
+
+  /** Those on whose LastVotes this priest's own ballot has last proposed; empty if it has none, or has not proposed. */
+  get quorum(): readonly Legislator[] {
+    return this.president.inHand?.quorum ?? []
+  }
+
+  /** The decree that has passed last in this priest's own ballot. Votes that came after the majority are not counted. */
+  get lastPassed(): { readonly number: number; readonly voters: readonly Legislator[] } | null {
+    const last = this.president.inHand?.lastPassed
+    return last ? { number: last.number, voters: last.roll.members(last.voters) } : null
   }
 
   get lastTried(): Ballot | null {

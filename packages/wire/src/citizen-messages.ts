@@ -280,6 +280,15 @@ const makeStatusSchema = () =>
     why: z.string().nullable(),
     president: z.string().nullable(),
     ballot: z.tuple([z.number(), z.string()]).nullable(),
+    /**
+     * The highest ballot that it has promised on disk; null for none. It is missing until its ledger is open. Priests
+     * up to 0.10 tell neither this nor the next two.
+     */
+    promised: z.tuple([z.number(), z.string()]).nullable().optional(),
+    /** Only from the president: the legislators on whose LastVotes it proposes, named as in ballots. */
+    quorum: z.array(z.string()).optional(),
+    /** Only from the president: the decree that has passed last in its ballot, and the first majority that voted. */
+    lastPassed: object({ decree: numberSchema, voters: z.array(z.string()) }).optional(),
     passed: numberSchema,
     applied: numberSchema,
     /**

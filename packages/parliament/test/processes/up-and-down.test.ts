@@ -124,6 +124,11 @@ describe('an island of three real processes', () => {
         why: null,
         president,
         ballot: [expect.any(Number), president],
+        promised: [expect.any(Number), president],
+        ...(name === president && {
+          quorum: expect.any(Array),
+          lastPassed: { decree: expect.any(Number), voters: [expect.any(String), expect.any(String)] },
+        }),
         passed: expect.any(Number),
         applied: expect.any(Number),
         law: expect.objectContaining({ state: 'good' }),

@@ -5,7 +5,7 @@ import { BallotClock } from '../election/ballot-clock.js'
 import type { Tag } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import { RollChanger } from '../membership/roll-change.js'
-import type { Roll, Rolls } from '../membership/rolls-in-force.js'
+import type { Roll, Rolls, SeatSet } from '../membership/rolls-in-force.js'
 import type { Birth, Legislator, Name } from '../names.js'
 import { LastVotes } from './b3-and-gaps.js'
 import { CongestionWindow } from './flow-control.js'
@@ -35,6 +35,8 @@ export interface BallotInHand {
   boundTo: number
   /** A decree of this very ballot has passed. */
   hasPassedDecree: boolean
+  /** The latest such decree, with the votes that made its majority. Only the status reads it. */
+  lastPassed: { readonly number: number; readonly roll: Roll; readonly voters: SeatSet } | null
   /** When decrees were last repeated to each priest. */
   readonly repeatedAt: Map<Name, number>
   /** The quorum that the last Begun record names. */
@@ -73,6 +75,7 @@ export function newBallotInHand(
     nextNumber: 0,
     boundTo: 0,
     hasPassedDecree: false,
+    lastPassed: null,
     repeatedAt: new Map(),
     quorum: [],
     announcedTo: 0,

@@ -202,6 +202,8 @@ export class President {
     for (const { from: first, to } of passed) this.log.pass(first, to)
     inHand.window.onPassed(bytesBefore - inFlight.bytes, earliest.value.begunAt, bytesBefore)
     inHand.hasPassedDecree = true
+    const { to: number, value } = passed.at(-1) ?? earliest
+    inHand.lastPassed = { number, roll: value.roll, voters: value.voters }
     inHand.clock.progressed()
     this.log.advance()
     // The others hear of it with the next BeginBallot, or at the next tick.

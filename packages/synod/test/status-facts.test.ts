@@ -1,0 +1,30 @@
+import { ballotText } from '../src/index.js'
+import { Chamber } from './support/chamber.js'
+
+test('a promise is told only once no crash can take it back', () => {
+  const chamber = new Chamber()
+  const told = () => chamber.core('beta').syncedNextBal
+  chamber.elect('alpha', ['beta'])
+  chamber.settle('alpha')
+  chamber.deliver('alpha', 'beta', 'NextBallot')
+  expect(told()).toBeNull()
+  chamber.sync('beta')
+  expect(ballotText(told())).toBe('1:alpha')
+  chamber.crash('beta')
+  chamber.restart('beta')
+  expect(ballotText(told())).toBe('1:alpha')
+})
+
+test('a president tells whose LastVotes and whose votes it has counted, which need not be the same priests', () => {
+  const chamber = new Chamber()
+  chamber.install('alpha', ['beta'])
+  const alpha = chamber.core('alpha')
+  const before = alpha.passedTo
+  chamber.petition('alpha', 'olive tax', 'no goats')
+  expect(alpha.lastPassed).toMatchObject({ number: before, voters: [{ name: 'alpha' }, { name: 'beta' }] })
+  chamber.vote('alpha', 'gamma')
+  chamber.settleAll()
+  expect(alpha.lastPassed).toMatchObject({ number: before + 2, voters: [{ name: 'alpha' }, { name: 'gamma' }] })
+  expect(alpha.quorum.map(({ name }) => name)).toEqual(['alpha', 'beta'])
+  expect([chamber.core('gamma').quorum, chamber.core('gamma').lastPassed]).toEqual([[], null])
+})
