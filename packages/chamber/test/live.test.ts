@@ -4,9 +4,11 @@ import { CLOSE } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory } from '../src/live/history.js'
+import { LetterReplay, STEP_MS } from '../src/live/letter-replay.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
-import { rollOf, stateOf } from '../src/live/priest-rows.js'
+import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.js'
 import { shortNumber } from '../src/scene/labels.js'
+import { wrapped } from '../src/scene/wrapping.js'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
 const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)
@@ -32,10 +34,20 @@ test('of two that think they preside, the one with the higher ballot is named', 
   expect(presidentOf([old, next])?.name).toBe('gamma')
 })
 
-test('the middle shows the last decree that a majority has, and who has it', () => {
-  const { ballots } = liveScene([priest('alpha', { passed: 9 }), priest('beta'), priest('gamma', { passed: 2 })])
-  expect([...ballots.keys()]).toEqual([7])
-  expect([...(ballots.get(7)?.[0]?.voters ?? [])]).toEqual(['alpha', 'beta'])
+test('of older priests the picture says only whom they follow and what they hold', () => {
+  const { tally, priests } = liveScene([priest('alpha', { passed: 9 }), priest('beta'), priest('gamma', { passed: 2 })])
+  expect(tally).toEqual({ title: 'decree 7', note: 'held by', counted: ['alpha', 'beta'] })
+  expect(priests[0]).toMatchObject({ promised: null, follows: 'beta' })
+})
+
+test('the voters of a decree are those that the president names, whoever holds it', () => {
+  expect(liveScene(presiding(3, 7)).tally).toEqual({ title: 'decree 7', note: 'passed by', counted: ['beta', 'gamma'] })
+})
+
+test('a priest that hears no president keeps its promise, and gets no green tick', () => {
+  const left = priest('alpha', { ...hearing('alpha'), ...LEADERLESS, promised: [3, 'beta'] })
+  expect(liveScene([left, killed('beta'), killed('gamma')]).priests[0]?.promised).toMatchObject({ round: 3 })
+  expect([left, priest('alpha')].map((one) => toneOf(one, false))).toEqual(['warn', 'good'])
 })
 
 test('priests without a seat are drawn, and count for no majority', () => {
@@ -45,7 +57,7 @@ test('priests without a seat are drawn, and count for no majority', () => {
   )
   const scene = liveScene([...removed, priest('beta', { seats: seatsOf('beta') }), priest('delta')])
   expect(scene.priests).toHaveLength(4)
-  expect([...(scene.ballots.get(7)?.[0]?.voters ?? [])]).toEqual(['beta'])
+  expect(scene.tally?.counted).toEqual(['beta'])
 })
 
 test('a priest that has lost its ledger once has the name that logs give it', () => {
@@ -56,7 +68,7 @@ test('a priest that has lost its ledger once has the name that logs give it', ()
 test('nothing is known of a priest that never answered', () => {
   const scene = liveScene([{ name: 'alpha', status: null, silence: null, ledger: [] }])
   expect(scene.priests[0]).toMatchObject({ name: 'alpha', isPresent: false, promised: null })
-  expect(scene.ballots.size).toBe(0)
+  expect(scene.tally).toBeNull()
 })
 
 test('a decree’s text stays short, however much it has changed', () => {
@@ -107,13 +119,71 @@ describe('the majority', () => {
   })
 })
 
-test('an election is drawn from the death of the president until the letters of the next one', () => {
+test('in an election nobody is drawn as standing, since no status tells who does', () => {
   const during = liveScene([priest('alpha', ALL), killed('beta'), priest('gamma', ALL)])
-  expect([during.pause, ...during.priests.map(({ role }) => role)]).toEqual(['election', 'stands', 'none', 'stands'])
-  const next = { ...ALL, president: 'gamma', ballot: [4, 'gamma'] } satisfies Partial<PriestStatus>
-  const { pause, letters } = liveScene([priest('alpha', next), killed('beta'), priest('gamma', next)], true)
-  expect(pause).toBeNull()
-  expect(letters).toMatchObject([{ from: 'gamma', to: 'alpha', kind: 'NextBallot', ballot: { round: 4 } }])
+  expect([during.pause, ...during.priests.map(({ role }) => role)]).toEqual(['election', 'none', 'none', 'none'])
+})
+
+/** Beta presides on alpha's promise. */
+function presiding(round: number, decree: number, voters = ['beta', 'gamma'], silence: string | null = null) {
+  const all = { ...ALL, ballot: [round, 'beta'], promised: [round, 'beta'] } satisfies Partial<PriestStatus>
+  const own = { ...all, quorum: ['alpha', 'beta'], lastPassed: { decree, voters } }
+  return wholeParliament([priest('alpha', all), priest('beta', own, silence), priest('gamma', all)])
+}
+
+describe('the replay', () => {
+  /** What is drawn at each of these looks, which are `ms` apart. */
+  function drawn(ms: number, ...looks: LivePriest[][]) {
+    const replay = new LetterReplay()
+    return looks.map((priests, index) => {
+      const step = replay.advance(index * ms, priests)
+      return step && `${step.tally.title}: ${step.letters.map(({ kind, from, to }) => `${kind} ${from}>${to}`)}`
+    })
+  }
+
+  test('has the letters of the quorum and then those of the voters, once, and no others', () => {
+    expect(drawn(STEP_MS, presiding(3, 7), ...Array(6).fill(presiding(4, 8)))).toEqual([
+      null,
+      'ballot 4:beta: NextBallot beta>alpha',
+      'ballot 4:beta: LastVote alpha>beta',
+      'decree 8: BeginBallot beta>gamma',
+      'decree 8: Voted gamma>beta',
+      null,
+      null,
+    ])
+  })
+
+  test('keeps its pace under load, and goes on with the latest decree', () => {
+    expect(drawn(STEP_MS / 2, ...[1, 100, 200, 300, 400, 500].map((decree) => presiding(3, decree)))).toEqual([
+      null,
+      ...Array(2).fill('decree 100: BeginBallot beta>gamma'),
+      ...Array(2).fill('decree 100: Voted gamma>beta'),
+      'decree 500: BeginBallot beta>gamma',
+    ])
+  })
+
+  test.each([
+    ['gives way to an election', presiding(4, 9), 'ballot 4:beta: NextBallot beta>alpha'],
+    ['ends with its president', [priest('alpha', ALL), killed('beta'), priest('gamma', ALL)], null],
+    ['has no letters of an older president', healthy({ ballot: [4, 'beta'] }), null],
+    ['does not trust the last status of a president that is out of sight', presiding(4, 9, undefined, 'silent'), null],
+  ])('%s', (_, next, expected) => {
+    expect(drawn(1, presiding(3, 7), presiding(3, 8), next).at(-1)).toBe(expected)
+  })
+
+  test('gives the letter of one ledger to no other ledger of that name', () => {
+    expect(drawn(1, presiding(3, 7), presiding(3, 8, ['beta', 'gamma.2']))).toEqual([null, 'decree 8: '])
+  })
+})
+
+test.each([
+  ['put a', ['put a']],
+  ['put a 12345', ['put a ', '12345']],
+  ['1234567', ['12345', '67']],
+  ['put 1234567', ['put ', '1234…']],
+  ['🐐🐐🐐', ['🐐🐐', '🐐']],
+])('the line %s of a ledger is broken into at most two rows', (text, rows) => {
+  expect(wrapped(text, 2, (row) => row.length <= 5)).toEqual(rows)
 })
 
 test('what god says of a process counts only while its priest is silent', () => {
@@ -124,7 +194,7 @@ test('what god says of a process counts only while its priest is silent', () => 
 })
 
 test('the table has a word for each priest, and marks the president', () => {
-  expect([...healthy(), killed('delta')].map(stateOf)).toEqual(['follower', 'leader (presides)', 'follower', 'killed'])
+  expect([...healthy(), killed('delta')].map(stateOf)).toEqual(['follower', 'presides', 'follower', 'killed'])
 })
 
 describe('the history', () => {
@@ -152,7 +222,6 @@ describe('the history', () => {
       ...['0 election', '2 absence', '2 election', '4 absence', '4 lost'],
       ...['5 return', '5 return', '5 return', '5 election'],
     ])
-    expect(history.electedAt).toBe(5)
   })
 
   test('tells what was so already from what it saw happen', () => {
@@ -195,15 +264,15 @@ test('the roll tells seats from learners, and what a change waits for', () => {
   const told = { decree: 9, president: 'beta', seats, leaving: ['zeta'], learners: ['delta', 'epsilon'], unready: [] }
   const { rows, change } = rollOf({ ...told, wanted: ['alpha', 'delta'], waitsFor: 'delta lags' }, healthy())
   expect(Object.fromEntries(rows.map(({ name, place }) => [name, place]))).toEqual({
-    alpha: 'voter',
-    beta: 'voter, to be removed',
+    alpha: 'legislator',
+    beta: 'legislator, to be removed',
     gamma: 'no vote',
-    delta: 'to become a voter',
+    delta: 'to become a legislator',
     epsilon: 'learner',
     zeta: 'leaving',
   })
   expect(change).toContain('delta lags')
-  expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'voter' }) })
+  expect(rollOf(null, healthy())).toMatchObject({ change: null, rows: Array(3).fill({ place: 'legislator' }) })
 })
 
 describe('the whole parliament', () => {
@@ -214,7 +283,7 @@ describe('the whole parliament', () => {
     const priests = wholeParliament([priest('alpha', ALL), unreached('beta'), unreached('gamma')])
     const scene = liveScene(priests)
     expect(scene.priests.map(({ isPresent }) => isPresent)).toEqual([true, true, true])
-    expect([scene.pause, ...scene.ballots.keys()]).toEqual([null, 7])
+    expect([scene.pause, scene.tally?.title]).toEqual([null, 'decree 7'])
     const history = new PageHistory()
     history.add(0, priests)
     expect(history.happenings.map(({ text }) => text)).toEqual(['Beta presides in ballot 3:beta.'])

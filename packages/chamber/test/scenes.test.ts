@@ -124,7 +124,7 @@ function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), cli
 }
 
 test.each<[string, Scene, says: RegExp, never: RegExp]>([
-  ['all is well', {}, /^Healthy: .*Alpha presides.*leader.*follower/, /warning|voter|absent|load/],
+  ['all is well', {}, /^Healthy: .*Alpha presides.*presides.*follower/, /warning|legislator|absent|load/],
   ['the URL has ended', { looks: [REFUSING] }, /^Access refused.*account url.*refuses this secret/, OUTAGE],
   ['it ends while the page is open', { looks: [WELL, REFUSING] }, /^Access refused/, OUTAGE],
   ['it has ended, and one priest is silent', { looks: [REFUSING.with(0, silent('alpha'))] }, /^Access refused/, OUTAGE],
@@ -142,8 +142,8 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   ['a learner is silent', { looks: [WELL, [...WELL, silent('delta')]] }, /^Healthy.*no answer/, OUTAGE],
   ['a priest dies', { looks: [WELL, DEAD] }, /^Degraded.*#a-priest-is-down.*Gamma is absent/, /back|has a majority/],
   ['a new president has not missed it yet', { looks: [DEAD, HIDDEN] }, /Gamma is absent/, /back/],
-  ['it returns', { looks: [DEAD, WELL] }, /^Healthy.*Gamma is absent.*Gamma is back/, /voter/],
-  ['it has returned earlier', { life: lifeWith(33_000) }, /Gamma is absent.*Gamma is back/, /voter/],
+  ['it returns', { looks: [DEAD, WELL] }, /^Healthy.*Gamma is absent.*Gamma is back/, /legislator|the roll/],
+  ['it has returned earlier', { life: lifeWith(33_000) }, /Gamma is absent.*Gamma is back/, /legislator|the roll/],
   ['it is replaced', { looks: [DEAD, REPLACED] }, /^Healthy.*Gamma was removed.*Delta has become/, /back/],
   [
     'it was replaced earlier',
@@ -161,7 +161,7 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     'that was before all samples',
     { looks: [REPLACED], life: lifeWith(null, (step) => ({ decree: 900 + 5 * step })) },
     /^Healthy/,
-    /voter/,
+    /legislator|the roll/,
   ],
   [
     'it was removed, and later got a seat again',
@@ -172,7 +172,7 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   [
     'the priests elect',
     { looks: [WELL, answering(LEADERLESS)] },
-    /^Unavailable.*election begins.*hears no leader/,
+    /^Unavailable.*election begins.*hears no president/,
     /has a majority/,
   ],
   ['two priests die', { looks: [WELL, ALONE] }, /^No majority.*answers has a majority/, /follower/],

@@ -29,8 +29,6 @@ export interface Happening {
 
 /** What the page has seen since it was opened. */
 export class PageHistory {
-  /** When the president was seen to have a new ballot. */
-  electedAt = Number.NEGATIVE_INFINITY
   /** The latest first. */
   happenings: readonly Happening[] = []
   /** When it first knew of each priest. */
@@ -47,7 +45,7 @@ export class PageHistory {
   add(at: number, priests: readonly LivePriest[]): void {
     if (!areAllAsked(priests)) return
     const seen = 'This page reaches the priests now.'
-    if (isBlind(priests)) return void this.note('sight', { at, kind: 'unseen', text: `${blindText(priests)}.` }, seen)
+    if (isBlind(priests)) return this.note('sight', { at, kind: 'unseen', text: `${blindText(priests)}.` }, seen)
     this.note('sight', { at, kind: 'return', text: seen }, seen)
     this.looks++
     this.openedAt = Math.min(this.openedAt, at)
@@ -73,9 +71,8 @@ export class PageHistory {
       )
     const president = presidentOf(priests)
     if (president !== null) {
-      const isFirst = !this.said.has('president')
       const text = `${president.name} presides in ballot ${ballotText(president.ballot)}.`
-      if (this.note('president', { at, kind: 'election', text }, '') && !isFirst) this.electedAt = at
+      this.note('president', { at, kind: 'election', text }, '')
     } else if (pause === 'election') this.note('president', { at, kind: 'election', text: 'An election begins.' }, '')
     const { roll, store, entry, rights } = furthestOf(priests) ?? {}
     const own = entry !== undefined &&
@@ -98,13 +95,12 @@ export class PageHistory {
     this.happenings = latestOf([happening, ...this.happenings])
   }
 
-  /** @param usual what is no news when the page opens @returns whether it was news */
-  private note(subject: string, happening: Omit<Happening, 'subject' | 'isInitial'>, usual: string): boolean {
+  /** @param usual what is no news when the page opens */
+  private note(subject: string, happening: Omit<Happening, 'subject' | 'isInitial'>, usual: string): void {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
     const isInitial = this.looks === 1 && subject !== 'sight'
     if (isNews) this.keep({ ...happening, subject, text: asSentence(happening.text), isInitial })
-    return isNews
   }
 
   /**

@@ -1,8 +1,8 @@
 import type { PriestStatus } from '@paxon/citizen'
-import { type Ballot, ballotText, legislatorText, parseBallot, parseLegislator, SEATS_MAX } from '@paxon/synod'
+import { type Ballot, compareBallots, legislatorText, parseBallot, parseLegislator } from '@paxon/synod'
 import { CLOSE, majorityIn, type Sighting, says } from '@paxon/wire'
-import { compareNames } from '../scene/labels.js'
-import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
+import { compareNames, shortNumber } from '../scene/labels.js'
+import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
 
 /** What is known of a living priest. */
 export interface LivePriest {
@@ -49,36 +49,32 @@ export function wholeParliament(asked: readonly LivePriest[]): LivePriest[] {
 /** It works, as the other priests say, and only this browser cannot reach it. */
 export const isOutOfSight = (priest: LivePriest): boolean => absenceOf(priest) === 'out of sight'
 
-/**
- * The scene of a living parliament. Letters are not told to clients, so it has only those that must have been sent.
- * @param isNewBallot the president has just been elected: it has asked all others for their promises
- */
-export function liveScene(priests: readonly LivePriest[], isNewBallot = false): Scene {
-  const seated = seatedOf(priests)
-  const number = passedOf(priests)
-  const pause = pauseOf(priests)
-  const ballot = presidentOf(priests)?.ballot ?? null
-  const holders = seated.filter(({ status }) => status !== null && status.passed >= number).map(sceneName)
-  const record = { ballot, decree: new Uint8Array(0), quorum: null, voters: new Set(holders) }
+/** The present state of a living parliament. `letter-replay.ts` adds the letters that have led to it. */
+export function liveScene(priests: readonly LivePriest[]): Scene {
+  const last = presidentOf(priests)?.lastPassed
   return {
-    priests: priests.map((priest) => priestInScene(priest, pause === 'election' && seated.includes(priest))),
-    letters: isNewBallot ? nextBallots(priests) : [],
+    priests: priests.map(priestInScene),
+    letters: [],
     cuts: priests.filter((priest) => absenceOf(priest) === 'cut off').map((priest) => [sceneName(priest)]),
-    pause,
-    ballots: number === 0 || ballot === null ? new Map() : new Map([[number, [{ ...record, ballot }]]]),
+    pause: pauseOf(priests),
+    ballots: new Map(),
+    tally: last ? votesOn(last) : holdersIn(priests),
   }
 }
 
-function nextBallots(priests: readonly LivePriest[]): Scene['letters'] {
-  const president = presidentOf(priests)
-  if (president === null) return []
-  const { name: from, ballot } = president
-  const [kind, text] = ['NextBallot', `NextBallot ${ballotText(ballot)}`]
-  return seatedOf(priests).flatMap((priest, seat) => {
-    const to = sceneName(priest)
-    const letter = { id: ballot.round * SEATS_MAX + seat, from, to, kind, ballot, numbers: [], text, isHeld: false }
-    return to !== from && isPresent(priest) && ballotOf(priest)?.round === ballot.round ? [letter] : []
-  })
+export const votesOn = ({ decree, voters }: NonNullable<PriestStatus['lastPassed']>): Tally => ({
+  title: `decree ${shortNumber(decree)}`,
+  note: 'passed by',
+  counted: voters,
+})
+
+/** A priest may hold a decree without having voted for it, so these are not called its voters. */
+function holdersIn(priests: readonly LivePriest[]): Tally | null {
+  const number = passedOf(priests)
+  const holders = seatedOf(priests).filter(({ status }) => status !== null && status.passed >= number)
+  return number === 0
+    ? null
+    : { title: `decree ${shortNumber(number)}`, note: 'held by', counted: holders.map(sceneName) }
 }
 
 /** The last decree that a majority is known to have. Under load each priest answers at another one. */
@@ -148,14 +144,22 @@ export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] 
   )
 }
 
+/** An older president tells neither its quorum nor its voters, and nor does one that is out of sight. */
+export interface LivePresident extends Pick<PriestStatus, 'quorum' | 'lastPassed'> {
+  readonly name: string
+  readonly ballot: Ballot
+}
+
 /** The president in the highest ballot that a priest presides now. */
-export function presidentOf(priests: readonly LivePriest[]): { readonly name: string; readonly ballot: Ballot } | null {
+export function presidentOf(priests: readonly LivePriest[]): LivePresident | null {
   const presiding = priests.flatMap((priest) => {
     const ballot = ballotOf(priest)
     const isLeading = ballot !== null && presides(priest) && !isDeserted(priest.name, priests)
-    return isLeading ? [{ name: sceneName(priest), ballot }] : []
+    // The last status of a silent president may be of an earlier ballot than the one that the others follow.
+    const told = isPresent(priest) ? priest.status : null
+    return isLeading ? [{ name: sceneName(priest), ballot, quorum: told?.quorum, lastPassed: told?.lastPassed }] : []
   })
-  return presiding.sort((a, b) => b.ballot.round - a.ballot.round)[0] ?? null
+  return presiding.sort((a, b) => compareBallots(b.ballot, a.ballot))[0] ?? null
 }
 
 /** Such a parliament has no keys and no locks. Older releases tell neither a roll nor a store. */
@@ -177,7 +181,7 @@ function isDeserted(name: string, priests: readonly LivePriest[]): boolean {
 }
 
 /** Priests are named as in logs: `alpha.2` after it has lost its ledger once. */
-function sceneName({ name, status }: LivePriest): string {
+export function sceneName({ name, status }: LivePriest): string {
   const legislator = parseLegislator(name)
   if (status === null || legislator === null) return name
   return legislatorText({ ...legislator, incarnation: status.incarnation })
@@ -189,16 +193,17 @@ export function presides(priest: LivePriest): boolean {
   return isPresent(priest) && president !== null && (president === priest.name || president === sceneName(priest))
 }
 
-function priestInScene(priest: LivePriest, isElecting: boolean): PriestInScene {
-  const ballot = ballotOf(priest)
+function priestInScene(priest: LivePriest): PriestInScene {
+  const { promised, president = null } = priest.status ?? {}
   const isPresident = presides(priest)
   return {
     name: sceneName(priest),
     isPresent: isPresent(priest) || isOutOfSight(priest),
     absence: absenceOf(priest),
-    role: isPresident ? 'presides' : isElecting && isPresent(priest) ? 'stands' : 'none',
-    ballot: isPresident ? ballot : null,
-    promised: ballot,
+    role: isPresident ? 'presides' : 'none',
+    ballot: isPresident ? ballotOf(priest) : null,
+    promised: promised ? parseBallot(promised) : null,
+    ...(promised === undefined && { follows: president }),
     ledger: priest.ledger,
   }
 }

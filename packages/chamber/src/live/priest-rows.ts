@@ -1,13 +1,14 @@
 import type { RollStatus } from '@paxon/citizen'
 import { ballotText } from '@paxon/synod'
 import { asSentence } from '../scene/explain.js'
-import { compareNames } from '../scene/labels.js'
+import { compareNames, listed } from '../scene/labels.js'
 import {
   absenceOf,
   areAllAsked,
   blindText,
   furthestOf,
   isBlind,
+  isDown,
   type LivePriest,
   pauseOf,
   presidentOf,
@@ -18,9 +19,9 @@ import {
 export interface RollRow {
   readonly name: string
   readonly place:
-    | 'voter'
-    | 'voter, to be removed'
-    | 'to become a voter'
+    | 'legislator'
+    | 'legislator, to be removed'
+    | 'to become a legislator'
     | 'leaving'
     | 'learner'
     | 'no vote'
@@ -35,10 +36,17 @@ export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
   if (priest.refusesSecret) return 'up, refuses this secret'
   if (absence === 'out of sight') return 'up, out of sight'
-  if (absence === null && presides(priest)) return 'leader (presides)'
+  if (absence === null && presides(priest)) return 'presides'
   if (absence === null && priest.status?.state === 'legislator')
-    return priest.status.president === null ? 'hears no leader' : 'follower'
+    return priest.status.president === null ? 'hears no president' : 'follower'
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
+}
+
+/** The sign beside that state. A priest that only this page cannot see is not known to be in trouble. */
+export function toneOf(priest: LivePriest | undefined, hasProblem: boolean): 'good' | 'warn' | 'bad' | 'unsure' {
+  if (priest === undefined || (!isDown(priest) && (priest.silence !== null || priest.status === null))) return 'unsure'
+  if (hasProblem || isDown(priest)) return 'bad'
+  return priest.status?.president === null ? 'warn' : 'good'
 }
 
 /**
@@ -56,8 +64,8 @@ export function rollOf(
   const { leaving = [], learners = [], unready = [], waitsFor = null } = told ?? {}
   const placeOf = (name: string): RollRow['place'] => {
     if (furthestOf(priests) === undefined) return 'not known'
-    if (seated.includes(name)) return wanted.includes(name) ? 'voter' : 'voter, to be removed'
-    if (wanted.includes(name)) return 'to become a voter'
+    if (seated.includes(name)) return wanted.includes(name) ? 'legislator' : 'legislator, to be removed'
+    if (wanted.includes(name)) return 'to become a legislator'
     if (leaving.includes(name)) return 'leaving'
     return learners.includes(name) ? 'learner' : 'no vote'
   }
@@ -79,9 +87,11 @@ export function captionOf(priests: readonly LivePriest[]): string {
   if (!areAllAsked(priests) && presidentOf(priests) === null) return 'The priests are being asked…'
   const president = presidentOf(priests)
   const absent = seatedOf(priests).filter((one) => ![null, 'no answer', 'out of sight'].includes(absenceOf(one)))
-  const nobody = pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'No priest that answers presides.'
+  const nobody =
+    pauseOf(priests) === 'election' ? 'The priests elect a president.' : 'The priests that answer have no president.'
   const who = president === null ? nobody : `${president.name} presides in ballot ${ballotText(president.ballot)}.`
-  if (absent.length === 0) return asSentence(who)
-  const names = absent.map(({ name }) => name).join(', ')
-  return `${asSentence(who)} ${asSentence(names)} ${absent.length === 1 ? 'is' : 'are'} absent.`
+  const quorum = president?.quorum && `Its quorum was ${listed(president.quorum)}.`
+  const missed =
+    absent.length > 0 && `${listed(absent.map(({ name }) => name))} ${absent.length === 1 ? 'is' : 'are'} absent.`
+  return [who, quorum, missed].flatMap((text) => (text ? asSentence(text) : [])).join(' ')
 }

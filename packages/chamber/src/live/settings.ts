@@ -14,8 +14,8 @@ export interface Settings {
   readonly accounts?: readonly (Account & { readonly changedAt?: number })[]
 }
 
-const seated = (name: string) => asSentence(`${name} has become a voter.`)
-const removed = (name: string) => asSentence(`${name} was removed from the voters.`)
+const seated = (name: string) => asSentence(`${name} has become a legislator.`)
+const removed = (name: string) => asSentence(`${name} was removed from the roll.`)
 
 export function changesBetween(before: Settings, now: Settings): string[] {
   const quotas = ({ store }: Settings) =>

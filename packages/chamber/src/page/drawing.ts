@@ -1,7 +1,8 @@
 import { type Ballot, ballotText, compareBallots } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
 import { initialOf, shortNumber } from '../scene/labels.js'
-import type { Absence, Line, PriestInScene, Scene } from '../scene/scene.js'
+import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
+import { wrapped } from '../scene/wrapping.js'
 import { svg } from './elements.js'
 
 interface Point {
@@ -33,6 +34,8 @@ const WIDE: Form = {
   ring: { x: 200, y: 236 },
   ledger: { width: 214, distance: 58, hasWords: true },
 }
+/** Real decrees are longer than those of the tours, and fewer letters need room within the ring. */
+const LIVE: Form = { ...WIDE, ring: { ...WIDE.ring, x: 162 }, ledger: { ...WIDE.ledger, width: 247, distance: 64 } }
 /** For phones: ledgers show their lines without the words, which stand below the drawing. */
 const NARROW: Form = {
   width: 412,
@@ -77,6 +80,8 @@ const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
 const PHONE = matchMedia('(max-width: 700px)')
 
 export interface DrawingOptions {
+  /** The scenes are of a living parliament, whose decrees are long, and whose letters have no known order. */
+  readonly isLive?: boolean
   /** The window has become narrow or wide, and the scene is to be shown again. */
   readonly onForm: () => void
   readonly onPriest: (name: string, at: Element) => void
@@ -106,11 +111,10 @@ export class Drawing {
 
   constructor(options: DrawingOptions) {
     this.options = options
-    this.element = svg('svg', { class: 'drawing', role: 'group', 'aria-label': 'The chamber' })
+    this.element = svg('svg', { class: 'drawing', role: 'group', 'aria-label': 'The priests and their letters' })
     this.element.append(this.benches, this.cuts, this.routes, this.vote, this.letters, this.priests)
-    this.chooseForm()
     PHONE.addEventListener('change', () => {
-      this.chooseForm()
+      this.names = []
       options.onForm()
     })
   }
@@ -140,15 +144,11 @@ export class Drawing {
     }
   }
 
-  private chooseForm(): void {
-    this.form = PHONE.matches ? NARROW : WIDE
-    this.names = []
-  }
-
   /** Lays out the ring for these priests. */
   private seat(names: readonly string[]): void {
     if (names.length === this.names.length && names.every((name, index) => name === this.names[index])) return
     this.names = names
+    this.form = PHONE.matches ? NARROW : this.options.isLive && names.length <= ROOMY ? LIVE : WIDE
     for (const { element } of this.byLetter.values()) element.remove()
     this.byLetter.clear()
     const { width, height, ring } = this.isCrowded ? TALL : this.form
@@ -210,27 +210,25 @@ export class Drawing {
   }
 
   /** In the middle: the latest ballot, and who has voted in it. */
-  private drawVote({ ballots, pause }: Scene): void {
+  private drawVote({ ballots, pause, tally = latestVotes(ballots) }: Scene): void {
     this.vote.setAttribute('transform', `translate(${this.centre.x} ${this.centre.y})`)
     if (pause)
       return this.vote.replaceChildren(
         svg('circle', { class: `pause ${pause === 'election' ? 'election' : 'lost'}`, r: 58 }),
         svg('text', { dy: '0.3em' }, pause),
       )
-    const number = Math.max(0, ...ballots.keys())
-    const last = [...(ballots.get(number) ?? [])].sort((a, b) => compareBallots(a.ballot, b.ballot)).at(-1)
-    if (last === undefined) return this.vote.replaceChildren()
+    if (tally === null) return this.vote.replaceChildren()
     const discs = this.names.map((name, index) =>
       svg('circle', {
-        class: `${this.colourOf(name)} ${last.voters.has(name) ? 'voted' : ''}`,
+        class: `${this.colourOf(name)} ${tally.counted.includes(name) ? 'voted' : ''}`,
         cx: (index - (this.names.length - 1) / 2) * 17,
         cy: 18,
         r: 5.5,
       }),
     )
     this.vote.replaceChildren(
-      svg('text', { y: -14 }, `decree ${shortNumber(number)}`),
-      svg('text', { class: 'ballot', y: 3 }, `ballot ${ballotText(last.ballot)}`),
+      svg('text', { y: -14 }, tally.title),
+      svg('text', { class: 'ballot', y: 3 }, tally.note),
       ...discs,
     )
   }
@@ -291,13 +289,13 @@ export class Drawing {
     return this.names.length > FULL ? NARROW.ledger : this.form.ledger
   }
 
-  private get ledgerLines(): number {
-    return this.names.length > ROOMY ? 3 : 4
+  private get ledgerRows(): number {
+    return this.form === LIVE ? 6 : this.names.length > ROOMY ? 3 : 4
   }
 
   private ledgerBox(name: string): Box {
     const { width, distance } = this.ledgerForm
-    const height = this.ledgerLines * LINE_HEIGHT + 12
+    const height = this.ledgerRows * LINE_HEIGHT + 12
     const { x, y } = this.place(name)
     // On a full ring the ledgers at the top and at the bottom keep clear of the next priests.
     const shift = this.names.length > ROOMY ? (30 * (y - this.centre.y)) / this.ring.y : 0
@@ -309,24 +307,29 @@ export class Drawing {
     const { hasWords } = this.ledgerForm
     const { middle, width, height } = this.ledgerBox(name)
     const [left, top] = [middle.x - width / 2, middle.y - height / 2]
-    const shown = ledger.slice(-this.ledgerLines)
+    const shown = ledger.slice(-this.ledgerRows)
     // An ellipsis is nearly as wide as two digits.
     const digits = Math.max(...shown.map(({ number }) => shortNumber(number).replace('…', '00').length))
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
+    const fits = fitsInto(width - margin - 10)
+    const rowsMax = hasWords ? Math.floor(this.ledgerRows / 2) : 1
+    const lines = shown.map((line) => ({ line, rows: wrapped(line.decree, rowsMax, fits) }))
+    const rowsBefore = (index: number) => lines.slice(0, index).flatMap(({ rows }) => rows).length
+    while (rowsBefore(lines.length) > this.ledgerRows) lines.shift()
     return svg(
       'g',
       { class: 'ledger', transform: `translate(${left} ${top})`, 'aria-hidden': true },
       svg('rect', { class: 'page', width, height, rx: 4 }),
       svg('path', { class: 'margin', d: `M${margin} 0V${height}` }),
-      ...shown.map((line, index) => {
-        const element = this.line(line, margin, 6 + index * LINE_HEIGHT, disputed.has(line.number))
+      ...lines.map(({ line, rows }, index) => {
+        const element = this.line(line, rows, margin, 6 + rowsBefore(index) * LINE_HEIGHT, disputed.has(line.number))
         element.classList.toggle('fresh', this.news.has(`${name} ${line.number}`))
         return element
       }),
     )
   }
 
-  private line(line: Line, margin: number, y: number, isDisputed: boolean): SVGGElement {
+  private line(line: Line, rows: readonly string[], margin: number, y: number, isDisputed: boolean): SVGGElement {
     const { width, hasWords } = this.ledgerForm
     const state = `${line.hasPassed ? 'passed' : 'voted'}${isDisputed && line.hasPassed ? ' disputed' : ''}`
     const colour = line.ballot === null ? 'colour-none' : this.colourOf(authorOf(line.ballot))
@@ -342,12 +345,12 @@ export class Drawing {
     return svg(
       'g',
       { class: `line ${state} ${colour}` },
-      svg('rect', { class: 'ink', x: 1, y: y + 1, width: width - 2, height: LINE_HEIGHT - 2 }),
+      svg('rect', { class: 'ink', x: 1, y: y + 1, width: width - 2, height: rows.length * LINE_HEIGHT - 2 }),
       svg('text', { class: 'number', x: margin - 5, y: middle, dy: '0.34em' }, shortNumber(line.number)),
       svg(
         'text',
-        { class: 'decree', x: margin + 6, y: middle, dy: '0.34em' },
-        shortened(line.decree, width - margin - 10),
+        { class: 'decree' },
+        ...rows.map((row, at) => svg('tspan', { x: margin + 6, y: middle + at * LINE_HEIGHT, dy: '0.34em' }, row)),
       ),
     )
   }
@@ -355,7 +358,7 @@ export class Drawing {
   // Letters.
 
   private drawLetters(scene: Scene, events: readonly SceneEvent[]): void {
-    const next = scene.letters.find(({ isHeld }) => !isHeld)?.id
+    const next = this.options.isLive ? undefined : scene.letters.find(({ isHeld }) => !isHeld)?.id
     const shown = new Set<number>()
     const taken = this.fixedBoxes()
     for (const letter of scene.letters) {
@@ -485,6 +488,17 @@ export class Drawing {
   }
 }
 
+function latestVotes(ballots: Scene['ballots']): Tally | null {
+  const number = Math.max(0, ...ballots.keys())
+  const last = [...(ballots.get(number) ?? [])].sort((a, b) => compareBallots(a.ballot, b.ballot)).at(-1)
+  if (last === undefined) return null
+  return {
+    title: `decree ${shortNumber(number)}`,
+    note: `ballot ${ballotText(last.ballot)}`,
+    counted: [...last.voters],
+  }
+}
+
 /** The area that both cover. */
 function overlap(a: Box, b: Box): number {
   const width = (a.width + b.width) / 2 - Math.abs(a.middle.x - b.middle.x)
@@ -523,25 +537,21 @@ const authorOf = ({ by }: Ballot): string => (by.incarnation === 1 ? by.name : `
 
 const pen = document.createElement('canvas').getContext('2d')
 
-/** As much of a decree as has room in this width. */
-function shortened(text: string, width: number): string {
-  if (pen === null) return text
-  pen.font = `${DECREE_SIZE}px ${getComputedStyle(document.body).fontFamily}`
-  // No letter is so narrow that more of them have room.
-  let letters = Math.min(text.length, Math.floor((4 * width) / DECREE_SIZE))
-  const part = () => (letters < text.length ? `${text.slice(0, letters).trimEnd()}…` : text)
-  while (letters > 0 && pen.measureText(part()).width > width) letters -= 1
-  return part()
+/** Tells whether a row of a decree has room in this width. */
+function fitsInto(width: number): (row: string) => boolean {
+  if (pen !== null) pen.font = `${DECREE_SIZE}px ${getComputedStyle(document.body).fontFamily}`
+  return (row) => pen === null || pen.measureText(row).width <= width
 }
 
 /** `NB` for `NextBallot`. */
 const shortKind = (kind: string): string => kind.replaceAll(/[^A-Z]/g, '')
 
-function noteOf({ isPresent, absence, role, ballot, promised }: PriestInScene): string {
+function noteOf({ isPresent, absence, role, ballot, promised, follows }: PriestInScene): string {
   if (absence === 'out of sight') return 'up, but out of sight'
   if (!isPresent) return absence ?? 'absent'
   if (role === 'presides') return `presides ${ballotText(ballot)}`
-  if (role === 'stands') return ballot === null ? 'seeks a president' : `stands ${ballotText(ballot)}`
+  if (role === 'stands') return `stands ${ballotText(ballot)}`
+  if (follows !== undefined) return follows === null ? 'hears no president' : `follows ${follows}`
   return promised === null ? '' : `promised ${ballotText(promised)}`
 }
 

@@ -9,6 +9,7 @@ import {
   maxVote,
 } from '@paxon/synod'
 import { asSentence } from './explain.js'
+import { listed } from './labels.js'
 import type { Scene } from './scene.js'
 
 /** A condition of the paper, whether it holds in a scene, and why. */
@@ -65,11 +66,6 @@ export function verdicts(scene: Scene, isComplete = true): Verdict[] {
 export function headingOf(all: readonly Verdict[]): string {
   if (all.some(({ holds }) => holds === false)) return 'What has broken'
   return all.every(({ holds }) => holds) ? 'Why nothing breaks' : 'What can be judged'
-}
-
-const listed = (names: Iterable<string>): string => {
-  const all = [...names]
-  return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`
 }
 
 const whyB1 = ({ number, ballots }: Decided): string =>

@@ -18,3 +18,9 @@ export const compareNames = (a: string, b: string): number =>
 
 /** The number of a decree where room is short. After a restore it has 16 digits, of which only the last ones change. */
 export const shortNumber = (number: number): string => (number < 1e8 ? `${number}` : `…${`${number}`.slice(-5)}`)
+
+/** `alpha, beta and gamma`. */
+export function listed(names: Iterable<string>): string {
+  const all = [...names]
+  return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`
+}

@@ -25,8 +25,18 @@ export interface PriestInScene {
   readonly ballot: Ballot | null
   /** The highest ballot that it has promised. */
   readonly promised: Ballot | null
+  /** Only for a living priest that does not tell its promise: the president that it hears, or null. */
+  readonly follows?: string | null
   /** In the order of their numbers. */
   readonly ledger: readonly Line[]
+}
+
+/** What stands in the middle of the ring: two lines, and a dot for each priest. */
+export interface Tally {
+  readonly title: string
+  readonly note: string
+  /** The priests whose dots are filled. */
+  readonly counted: readonly string[]
 }
 
 /** Everything that can be seen at one moment. It is never changed: {@link after} makes the next one. */
@@ -38,6 +48,8 @@ export interface Scene {
   readonly ballots: ReadonlyMap<number, readonly BallotOnRecord[]>
   /** Each of these groups of priests gets no letter from the others. */
   readonly cuts?: readonly (readonly string[])[]
+  /** A living parliament tells too little for `ballots`, and has this instead. */
+  readonly tally?: Tally | null
   /** Why no decree passes in a living parliament. */
   readonly pause?: 'election' | 'no majority' | null
 }

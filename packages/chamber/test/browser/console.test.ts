@@ -61,7 +61,7 @@ inBrowser(
       )
       await page.goto(link)
       await shows('#decrees li', /put cfg\/db\/password\d{4}-.*UTC, by /)
-      await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}voter`)
+      await shows('#priests [data-name=beta]', `${cluster.urlOf('beta')}legislator`)
       await shows('#hour [data-name=writes]', /\d\/s/)
       expect(await page.locator('#stage, a[target]').filter({ visible: true }).count()).toBe(0)
       await expectUsable()
@@ -80,7 +80,7 @@ inBrowser(
         await show(view)
         await shows('#verdict.healthy', cluster.ready.parliament.slice(0, 8))
       }
-      await shows('#machines [data-name=beta]', /wss:.*voter.*\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
+      await shows('#machines [data-name=beta]', /wss:.*legislator.*\d\.\d+\.\d.*iB.*MiB.*iB.*UTC.*UTC/)
       await expectUsable()
       expect((await citizen.get('cfg/large')).decree).toBe(decree)
       expect(received).toContain('welcome')

@@ -90,7 +90,7 @@ inBrowser('the live page', isHere, (newPage) => {
       const all = await Promise.all(
         island.priests.map(async ({ name }) => {
           const status = await island.status(name)
-          const state = status?.president === name ? 'leader (presides)' : 'follower'
+          const state = status?.president === name ? 'presides' : 'follower'
           const expected = status && [state, `${status.applied}`, `${status.lag}`]
           return JSON.stringify(await cells(name)) === JSON.stringify(expected)
         }),
@@ -111,6 +111,25 @@ inBrowser('the live page', isHere, (newPage) => {
     expect(await page.title()).toMatch(/Paxon$/)
   })
 
+  test('replays the vote that the president tells of, and shows a line of the Docker tour whole', async () => {
+    await page.emulateMedia({ reducedMotion: 'reduce' })
+    await page.goto(address)
+    await page.locator('#caption', { hasText: 'quorum' }).waitFor()
+    // A letter is there only for a moment, so the page itself notes each one.
+    await page.evaluate(`window.seen = []; new MutationObserver(() => {
+      for (const one of document.querySelectorAll('.letter'))
+        seen.push(one.ariaLabel + ' ' + getComputedStyle(one).transitionDuration)
+    }).observe(document.querySelector('.letters'), { childList: true })`)
+    await write('citizens/bob', '2027-01-02T15:00:00.000Z')
+    await page.locator('.drawing .decree', { hasText: 'put citizens/bob 2027-01-02T15:00:00.000Z' }).first().waitFor()
+    await eventually('a vote for the last decree was drawn, without motion', async () => {
+      const president = await island.president()
+      const { decree, voters = [] } = (await island.status(president))?.lastPassed ?? {}
+      const vote = new RegExp(`Voted, letter from (${voters.join('|')}) to ${president}: .* ${decree}\\. 0s`)
+      return (await page.evaluate<string[]>('seen')).find((label) => vote.test(label)) ?? null
+    })
+  })
+
   test('shows the last decrees when it opens, and keys and locks, all by keyboard', async () => {
     const citizen = patientCitizen()
     try {
@@ -127,7 +146,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#store', { hasText: /KiB, limit 128 MiB/ }).waitFor()
       await show('Overview')
       await page.locator('#hour [data-name=rss]', { hasText: /alpha \d+ MiB/ }).waitFor()
-      await show('Live')
+      await show('Paxos at work')
 
       await page.getByLabel('Key', { exact: true }).fill('node')
       await press('Write')
@@ -251,7 +270,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await change
       await citizen.cancelRollChange()
 
-      await show('Live')
+      await show('Paxos at work')
       await choose(third, 'Make it absent')
       await page.getByRole('alert').getByText('1 of 3').waitFor()
       await eventually('the title tells it', async () => ((await page.title()).includes('No majority') ? true : null))
@@ -260,7 +279,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#alarm').waitFor()
       await show('Locks')
       await page.locator('#locks .why', { hasText: 'out of date' }).waitFor()
-      await show('Live')
+      await show('Paxos at work')
       for (const name of [old, third]) {
         await page.locator(`[data-absence] [data-priest=${name}]`).waitFor()
         await choose(name, 'Bring it back')
@@ -414,7 +433,7 @@ inBrowser('the live page', isHere, (newPage) => {
       await page.locator('#caption', { hasText: 'presides in ballot' }).waitFor()
       await page.locator('#decrees .why', { hasText: 'rights' }).waitFor()
       await write('billing/plan', 'gold')
-      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['leader (presides)', 0])
+      expect([(await cells('alpha'))[0], await page.locator('#decrees li').count()]).toEqual(['presides', 0])
       await show('Clients')
       await page.getByRole('button', { name: 'Show consoles' }).click()
       await page.locator('#clients', { hasText: 'entry billing' }).waitFor()

@@ -234,8 +234,8 @@ const legend = (): HTMLElement =>
   html(
     'ul',
     { class: 'signs why', 'aria-label': 'Signs in the charts' },
-    html('li', { class: 'term' }, 'leader (presides)'),
+    html('li', { class: 'term' }, 'presides'),
     html('li', { class: 'away' }, 'absent'),
     html('li', { class: 'vote' }, 'election'),
-    html('li', { class: 'vacancy' }, 'no leader'),
+    html('li', { class: 'vacancy' }, 'no president'),
   )

@@ -3,6 +3,7 @@ import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../liv
 import { Follower } from '../../live/follower.js'
 import { HourReading } from '../../live/hour-reading.js'
 import { type Basis, changeKey } from '../../live/keys.js'
+import { LetterReplay } from '../../live/letter-replay.js'
 import { hasOwnLaw, isBlind, liveScene } from '../../live/live-scene.js'
 import { captionOf } from '../../live/priest-rows.js'
 import { relayedNetwork } from '../../live/relayed-network.js'
@@ -50,12 +51,12 @@ interface Facts {
 const FACTS_MS = 1_000
 /** A tunnel that has broken gives no answer at all. */
 const FACTS_MS_MAX = 10_000
-/** For so long the letters of a new president are drawn. */
-const ELECTED_MS = 2_500
 const LISTS = { machines: 'Priests', clients: 'Clients', keys: 'Keys', locks: 'Locks' }
 /** The ids of the views, and their titles. The first one is shown unless the address names another. */
-const LEARNERS_VIEWS = { picture: 'Live', overview: 'Overview', ...LISTS }
+const LEARNERS_VIEWS = { picture: 'Paxos at work', overview: 'Overview', ...LISTS }
 const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
+const SAMPLE =
+  'The replay is a slow sample. It leaves out the letters of priests that were not among the first to answer.'
 /** For those who may change priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
 
@@ -67,6 +68,7 @@ class LivePage {
   private view = ''
   private lists: Readonly<Record<string, ClientsView | KeysView | LocksView>> = {}
   private readonly drawing = new Drawing({
+    isLive: true,
     onForm: () => {
       this.shown = null
       this.changed()
@@ -74,6 +76,7 @@ class LivePage {
     onPriest: (name, at) => this.showMenuOf(name, at),
     onLetter: (letter, at) => this.shown && showMenu(at, contents(letter, this.shown), []),
   })
+  private readonly replay = new LetterReplay()
   private follower: Follower | null = null
   private writes: WritesPanel | null = null
   private use: UseReading | null = null
@@ -234,7 +237,7 @@ class LivePage {
       this.trySecret(input.value)
     })
     byId('caption').replaceChildren(form)
-    byId('write').replaceChildren()
+    for (const id of ['replay', 'write']) byId(id).replaceChildren()
     showBanner(unknown('No secret', 'it is needed to ask the priests'))
     this.showView()
     input.focus()
@@ -283,11 +286,16 @@ class LivePage {
     else this.drawPicture(follower)
   }
 
-  private drawPicture({ priests, history, team }: Follower): void {
-    const now = systemClock.now()
-    const scene = liveScene(this.writes?.priests ?? [], now - history.electedAt < ELECTED_MS)
+  private drawPicture({ priests, team }: Follower): void {
+    const step = this.replay.advance(systemClock.now(), priests)
+    const scene = {
+      ...liveScene(this.writes?.priests ?? []),
+      ...(step && { letters: step.letters, tally: step.tally }),
+    }
+    // It stands outside of the caption, which a screen reader would read out at each step.
+    patch(byId('replay'), ...(step === null ? [] : [step.text, remark(SAMPLE)]))
     // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
-    if (this.shown === null || lookOf(scene) !== lookOf(this.shown)) {
+    if (this.shown === null || JSON.stringify(scene) !== JSON.stringify(this.shown)) {
       this.drawing.show(scene, this.shown === null ? null : news(this.shown, scene))
       this.shown = scene
       // An empty ledger here means that nothing was heard of it.
@@ -333,10 +341,6 @@ class LivePage {
     showMenu(at, [asSentence(about(name, priest))], priest && acting ? actionsFor(priest, acting) : [])
   }
 }
-
-/** Equal for scenes that look the same. */
-const lookOf = ({ ballots, ...rest }: Scene): string =>
-  JSON.stringify([rest, [...ballots].map(([number, [last]]) => [number, ...(last?.voters ?? [])])])
 
 /** The lines that have come to a ledger and the letters that have arrived, which the drawing highlights. */
 function news(before: Scene, { priests, letters }: Scene): SceneEvent[] {

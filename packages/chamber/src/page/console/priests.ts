@@ -1,7 +1,6 @@
 import type { Problem } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
-import { isDown, type LivePriest } from '../../live/live-scene.js'
-import { rollOf, stateOf } from '../../live/priest-rows.js'
+import { rollOf, stateOf, toneOf } from '../../live/priest-rows.js'
 import { bytesText, dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { byId, html, patch, remark, table } from '../elements.js'
@@ -39,12 +38,6 @@ export function showPriests(follower: Follower, isWide: boolean): void {
     ...(isWide ? waiting(change) : []),
     ...renamed,
   )
-}
-
-/** A priest that only this page cannot see is not known to be in trouble. */
-function toneOf(priest: LivePriest | undefined, hasProblem: boolean): string {
-  if (priest === undefined || (!isDown(priest) && (priest.silence !== null || priest.status === null))) return 'unsure'
-  return hasProblem || isDown(priest) ? 'bad' : 'good'
 }
 
 const waiting = (change: string | null): HTMLElement[] =>
@@ -94,7 +87,7 @@ export function showMachines(follower: Follower): void {
     html('div', { class: 'list' }, table(['priest', 'address', 'role', 'state', ...FIGURES], rows)),
     ...reasons,
     remark(
-      'A priest is a server. Voters have a seat on the roll, and their leader is called the president. A learner only copies the ledger.',
+      'A priest is a server. A legislator is a priest with a seat on the roll, so it votes and can become president. A learner only copies the ledger.',
     ),
   )
 }

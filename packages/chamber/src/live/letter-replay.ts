@@ -1,0 +1,109 @@
+import { ballotText } from '@paxon/synod'
+import { listed } from '../scene/labels.js'
+import type { Scene, Tally } from '../scene/scene.js'
+import {
+  areAllAsked,
+  type LivePresident,
+  type LivePriest,
+  pauseOf,
+  presidentOf,
+  sceneName,
+  votesOn,
+} from './live-scene.js'
+
+/** How long the letters of one step are shown. */
+export const STEP_MS = 2_000
+
+export interface ReplayStep {
+  readonly letters: Scene['letters']
+  readonly tally: Tally
+  readonly text: string
+}
+
+/**
+ * Replays elections and writes slowly, from what the president's status proves. Each priest of its quorum has answered
+ * a NextBallot with a LastVote, and each voter a BeginBallot with Voted. Nothing proves a letter to any other priest.
+ * Nor is a Success ever drawn, since a priest also learns of a decree from a heartbeat, a BeginBallot or a page.
+ *
+ * Decrees do not queue: when one replay ends, the next takes the latest decree.
+ */
+export class LetterReplay {
+  /** The step that is shown, and those that follow it. */
+  private steps: ReplayStep[] = []
+  private shownAt = 0
+  /** What needs no replay any more. It begins with what had happened before the first look. */
+  private seen: { ballot: string; decree: number | undefined } | null = null
+  private letterCount = 0
+
+  /** Call it a few times a second. @returns null while there is nothing to replay */
+  advance(now: number, priests: readonly LivePriest[]): ReplayStep | null {
+    const president = presidentOf(priests)
+    if (president === null && !areAllAsked(priests)) return null
+    const ballot = ballotText(president?.ballot ?? null)
+    this.seen ??= { ballot, decree: president?.lastPassed?.decree }
+    const [before] = this.steps
+    if (now - this.shownAt >= STEP_MS) this.steps.shift()
+    if (president?.quorum === undefined || pauseOf(priests) !== null) this.steps = []
+    else if (ballot !== this.seen.ballot) {
+      this.seen = { ballot, decree: undefined }
+      this.steps = this.election(president, president.quorum)
+    } else if (this.steps.length === 0 && president.lastPassed && president.lastPassed.decree !== this.seen.decree) {
+      this.seen.decree = president.lastPassed.decree
+      this.steps = this.write(president, president.lastPassed)
+    }
+    const [step] = this.steps
+    if (step === undefined) return null
+    if (step !== before) this.shownAt = now
+    // A voter may have left the roll since, or have come back with another ledger.
+    const drawn = priests.map(sceneName)
+    return { ...step, letters: step.letters.filter(({ from, to }) => drawn.includes(from) && drawn.includes(to)) }
+  }
+
+  private election(president: LivePresident, quorum: readonly string[]): ReplayStep[] {
+    const title = `ballot ${ballotText(president.ballot)}`
+    return [
+      {
+        letters: this.letters('NextBallot', president, quorum),
+        tally: { title, note: 'tried', counted: [] },
+        text: `Replay of the election: ${president.name} sends NextBallot, and asks for promises.`,
+      },
+      {
+        letters: this.letters('LastVote', president, quorum),
+        tally: { title, note: 'its quorum', counted: quorum },
+        text: `Replay of the election: the LastVotes of ${listed(quorum)} make the quorum.`,
+      },
+    ]
+  }
+
+  private write(president: LivePresident, passed: NonNullable<LivePresident['lastPassed']>): ReplayStep[] {
+    const { decree, voters } = passed
+    return [
+      {
+        letters: this.letters('BeginBallot', president, voters, decree),
+        tally: { ...votesOn(passed), note: 'proposed', counted: [] },
+        text: `Replay of decree ${decree}: ${president.name} sends BeginBallot, and asks for votes.`,
+      },
+      {
+        letters: this.letters('Voted', president, voters, decree),
+        tally: votesOn(passed),
+        text: `Replay of decree ${decree}: it passes with the votes of ${listed(voters)}.`,
+      },
+    ]
+  }
+
+  private letters(
+    kind: 'NextBallot' | 'LastVote' | 'BeginBallot' | 'Voted',
+    { name, ballot }: LivePresident,
+    majority: readonly string[],
+    decree?: number,
+  ): Scene['letters'] {
+    const isAnswer = kind === 'LastVote' || kind === 'Voted'
+    const text = decree === undefined ? 'The priests do not tell what else it said.' : `It is about decree ${decree}.`
+    return majority
+      .filter((other) => other !== name)
+      .map((other) => {
+        const [from, to] = isAnswer ? [other, name] : [name, other]
+        return { id: ++this.letterCount, from, to, kind, ballot, text, isHeld: false }
+      })
+  }
+}
