@@ -58,6 +58,9 @@ export const lateError = (url: string): ParliamentError =>
 export const behindError = (by: string, decree: number, seen: number): ParliamentError =>
   new ParliamentError('BEHIND', `${by} answered as of decree ${decree}; decree ${seen} has been seen already`)
 
+export const AFTER_RESET =
+  ' If the parliament was deleted and founded again, or restored, restart this program, or connect with followRestore.'
+
 export const wrongParliamentError = (url: string, theirs: string | null, ours: string | null): ParliamentError =>
   new ParliamentError(
     'WRONG_PARLIAMENT',

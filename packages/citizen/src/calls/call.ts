@@ -1,4 +1,5 @@
 import { type AmendEnvelope, UNACKED_ANSWERS_MAX } from '@paxon/law'
+import { isOfTls } from '@paxon/messenger'
 import {
   type CitizenRequest,
   type ClientsQuestion,
@@ -15,6 +16,7 @@ import type { Welcome } from '../connection/abilities.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import { RELEASES_ROOM } from '../defaults-and-limits.js'
 import type { Withdrawal } from '../errors.js'
+import { AFTER_RESET } from '../errors.js'
 import type { Moment } from '../moment.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { CallEvent } from './call-events.js'
@@ -126,6 +128,7 @@ const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   UNREACHABLE: ' See whether the priests run, and whether their addresses are right.',
   NO_PRESIDENT: MAJORITY,
   NO_MAJORITY: MAJORITY,
+  WRONG_PARLIAMENT: AFTER_RESET,
   UNFOUNDED: ' The founding needs every priest: the log of god names those that are missing.',
 }
 
@@ -257,10 +260,18 @@ export class Call {
   deadlineError(obstacle: ParliamentError | null): ParliamentError {
     const after = `No answer in ${Math.round(this.wholeMs ?? this.deadlineAt - this.startedAt)} ms`
     const last = this.lastError ?? obstacle
-    const why = last === null ? '' : ` (the last try: ${last.message})`
+    // The last try may have ended with a priest's restart, which hides why no connection has worked since.
+    const lasting =
+      obstacle !== null &&
+      (obstacle.code === 'WRONG_PARLIAMENT' || obstacle.code === 'WRONG_SECRET' || isOfTls(obstacle))
+        ? obstacle
+        : null
+    const since = lasting === null || lasting.message === last?.message ? '' : `; since then: ${lasting.message}`
+    const why = last === null ? '' : ` (the last try: ${last.message}${since})`
+    const cure = lasting?.code === 'WRONG_PARLIAMENT' ? AFTER_RESET : null
     const options = last === null ? {} : { cause: last }
     if (this.outcome === 'unknown') {
-      const message = `${after}${why}. One of the tries may have passed, or may still.`
+      const message = `${after}${why}. One of the tries may have passed, or may still.${cure ?? ''}`
       return new ParliamentError(
         last?.code === LAW_STOPPED ? LAW_STOPPED : 'OUTCOME_UNKNOWN',
         message,
@@ -276,7 +287,7 @@ export class Call {
     const advice =
       ownMs < (this.wholeMs ?? 0) / 10
         ? ` Your function or earlier steps had left only ${ownMs} ms for the last request: give the call a longer deadlineMs.`
-        : (ADVICE[code] ?? '')
+        : (cure ?? ADVICE[code] ?? '')
     return new ParliamentError(code, `${after}${reason}.${effect}${advice}`, 'none', options)
   }
 

@@ -1,7 +1,7 @@
 import { isOfTls } from '@paxon/messenger'
-import type { ErrorCode, ParliamentError } from '@paxon/wire'
+import { type ErrorCode, ParliamentError } from '@paxon/wire'
 import { FULL_ROUNDS, LEARNT_MAX } from '../defaults-and-limits.js'
-import { fullError } from '../errors.js'
+import { AFTER_RESET, fullError } from '../errors.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { AddressBook } from './addresses.js'
@@ -247,7 +247,9 @@ export class PriestSearch {
     const saidByAll = (code: ErrorCode) => (errors.every((error) => error.code === code) ? (errors[0] ?? null) : null)
     if (this.#refusal !== null) {
       const { why, since } = this.#refusal
-      return !this.#wasWelcome || saidByAll(why.code) !== null || now - since >= times.refusedMs ? why : null
+      if (!this.#wasWelcome) return why
+      if (saidByAll(why.code) === null && now - since < times.refusedMs) return null
+      return why.code === 'WRONG_PARLIAMENT' ? new ParliamentError(why.code, `${why.message}.${AFTER_RESET}`) : why
     }
     // A citizen that was let in before goes on trying, since somebody may be replacing the certificates.
     if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError

@@ -40,6 +40,17 @@ describe('after a restore', () => {
     expect(await failure(world, citizen.get('a'))).toEqual({ code: 'WRONG_PARLIAMENT', outcome: 'none' })
   })
 
+  test('watches, new calls and calls that were under way name the cure', async () => {
+    const { world, priests, citizen, events, restore } = await setUp()
+    for (const priest of priests) priest.script = () => null
+    const messageOf = (call: Promise<unknown>) => call.then(String, (error) => error.message)
+    const underWay = [events.next(), citizen.get('a')].map(messageOf)
+    await world.pass(1)
+    restore('alpha', 'beta', 'gamma')
+    for (const message of [...underWay, messageOf(citizen.put('a', '1'))])
+      expect(await world.until(message)).toMatch(/restart this program.*followRestore/)
+  })
+
   test('with another secret and a dead address, a watch ends too', async () => {
     const { world, events, restore } = await setUp()
     for (const priest of restore('alpha', 'beta'))
