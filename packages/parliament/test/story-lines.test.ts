@@ -1,7 +1,11 @@
-import { type StoryEvent, storyText, tellStory } from '@paxon/simulator'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type ChamberEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
+import { ballotText, decreeText } from '@paxon/synod'
 import { colouredNames } from '../src/output/coloured-names.js'
+import { isDetail } from '../src/output/log-format.js'
 import { prettyLines } from '../src/output/logger.js'
-import { colouredAudit, spacedStory } from '../src/output/story-lines.js'
+import { colouredAudit, shortStory, spacedStory } from '../src/output/story-lines.js'
 
 const events: StoryEvent[] = []
 tellStory({
@@ -57,5 +61,51 @@ describe('a log line', () => {
     expect(textOf(pretty(line('(', 'is no name \u001b[2J')))).toBe('\u001b[0m( is no name \\u001b[2J\u001b[0m')
     const known = await prettyLines(true, ['bob', 'ada'])
     expect(textOf(known(line('ada', 'is here')))).toContain('\u001b[33mada\u001b[39m')
+  })
+})
+
+test("the format brief has the candidate's steps of an election, without each priest's answers", () => {
+  const election = ['hears none', 'stood', 'promises', 'quorum', 'takes over', 'presides', 'hears']
+  expect(election.filter((event) => !isDetail({ event }))).toEqual(['stood', 'quorum', 'takes over', 'presides'])
+})
+
+describe('a short story', () => {
+  function story(options: object) {
+    const all: (StoryEvent | ChamberEvent)[] = []
+    const note = (event: StoryEvent | ChamberEvent) => all.push(event)
+    const usual = { priests: 3, ballots: 2, voteYes: 0.8, present: 0.8, unreliable: 0, seed: 17 }
+    tellStory({ ...usual, ...options, tell: note, watch: note })
+    return { all, lines: shortStory(all) }
+  }
+
+  test('of the guides has an absent priest, a failed ballot and the LastVote that CONCEPTS shows', () => {
+    const { lines } = story({})
+    expect(lines.length).toBeLessThan(48)
+    expect(lines.join('\n')).toMatch(/absent: gamma[\s\S]*Ballot 1 failed[\s\S]*B3[\s\S]*Ballot 2 succeeded/)
+    const page = readFileSync(join(__dirname, '../../../docs/CONCEPTS.md'), 'utf8')
+    const [, shown] = /--ballots 2 --seed 17 --short[\s\S]*?```text\n(.*)/.exec(page) ?? []
+    expect(lines.filter((line) => line.trim() === shown)).toHaveLength(1)
+  })
+
+  test('names only votes that were cast for the decree which they are said to force', () => {
+    let count = 0
+    for (let seed = 1; seed <= 12; seed++) {
+      const { all, lines } = story({ seed, priests: 5, ballots: 8, voteYes: 0.35, present: 0.7, unreliable: 0.05 })
+      const votes = all.flatMap((event) => {
+        if (!('letter' in event) || event.letter.message.type !== 'LastVote') return []
+        return event.letter.message.votes.flatMap(({ ballot, from, decrees }) =>
+          decrees.map(
+            (decree, index) => `${event.letter.from} ${ballotText(ballot)} ${from + index} ${decreeText(decree)}`,
+          ),
+        )
+      })
+      for (const [, ...vote] of lines
+        .join('\n')
+        .matchAll(/(\w+)'s LastVote.* ballot (\S+), .* decree (\d+) .*\(B3\): (.*)/g)) {
+        expect(votes).toContain(vote.join(' '))
+        count += 1
+      }
+    }
+    expect(count).toBeGreaterThan(20)
   })
 })

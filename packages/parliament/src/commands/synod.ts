@@ -1,6 +1,6 @@
 import { ISLAND_NAMES } from '@paxon/god'
 import { jsonLine } from '@paxon/law'
-import { type StoryEvent, storyText, tellStory } from '@paxon/simulator'
+import { type ChamberEvent, type StoryEvent, storyText, tellStory } from '@paxon/simulator'
 import { command } from '../define-command.js'
 import { colouredNames } from '../output/coloured-names.js'
 import { EXIT, printLines, wantsColours } from '../output/print-and-exit-codes.js'
@@ -29,7 +29,7 @@ const settings = {
     defaultText: '1',
     default: 1,
   }),
-  short: flag('tell only who presides, what passes and how each ballot ends'),
+  short: flag('tell only who presides, which LastVote forces a decree, what passes and how each ballot ends'),
 } satisfies Settings
 
 export const synod = command({
@@ -37,14 +37,14 @@ export const synod = command({
   describe: "act out the paper's Synod step by step: presidents by lot, absent priests, priests that do not vote",
   settings,
   examples: [
-    ['synod', 'three priests, five ballots'],
+    ['synod --ballots 2 --seed 17 --short', 'a ballot fails, and a LastVote forces its decree on the next'],
+    ['synod', 'three priests and five ballots, with every letter'],
     ['synod --priests 3 --ballots 5 --vote-yes 0.8 --present 0.4 --seed 7', 'a story in which ballots fail'],
     ['synod --unreliable 0.2', 'by messengers that lose, repeat and delay'],
-    ['synod --short', 'the same ballots in a few lines each'],
     ['synod --seed 7 --json', 'one event a line'],
   ],
   run: async ({ values: { priests, ballots, 'vote-yes': voteYes, present, unreliable, seed, short }, json }) => {
-    const events: StoryEvent[] = []
+    const all: (StoryEvent | ChamberEvent)[] = []
     const holds = tellStory({
       priests,
       ballots,
@@ -52,12 +52,14 @@ export const synod = command({
       present,
       unreliable,
       seed,
-      tell: (event) => events.push(event),
+      tell: (event) => all.push(event),
+      ...(short ? { watch: (event) => all.push(event) } : {}),
     })
+    const events = all.filter((event) => 'event' in event)
     const isForPeople = process.stdout.isTTY && !json
     const linesOf = () => {
       if (json) return events.map((event) => jsonLine(event))
-      if (short) return shortStory(events)
+      if (short) return shortStory(all)
       return isForPeople ? spacedStory(events) : events.flatMap(storyText)
     }
     const exit = holds ? EXIT.DONE : EXIT.NOT_DONE

@@ -35,9 +35,10 @@ export function prettyOptions(priests: readonly string[] = ISLAND_NAMES): Pretty
 const stackOf = (error: unknown): string =>
   typeof error === 'object' && error !== null && 'stack' in error ? `\n${error.stack}` : ''
 
-const ELECTION_STEPS = ['hears none', 'stood', 'promises', 'refuses', 'refused', 'quorum', 'takes over', 'hears']
+/** Each priest logs these in an election. The lines of the candidate sum them up. */
+const ELECTION_ANSWERS = ['hears none', 'promises', 'refuses', 'refused', 'hears']
 const BOOKKEEPING = ['session', 'farewell', 'forget', 'presides', 'sweep', 'lease', 'lock', 'unlock']
 
-/** What the format `brief` leaves out, so that one sees who is absent, who presides and which writes have passed. */
+/** What the format `brief` leaves out, so that one sees who is absent, how a president is elected and which writes pass. */
 export const isDetail = ({ event = '', kind = '' }: { readonly event?: string; readonly kind?: string }): boolean =>
-  event === 'decree passed' ? BOOKKEEPING.includes(kind) : ELECTION_STEPS.includes(event)
+  event === 'decree passed' ? BOOKKEEPING.includes(kind) : ELECTION_ANSWERS.includes(event)

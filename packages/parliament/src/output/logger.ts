@@ -21,7 +21,7 @@ export const logLevel = value<LogLevel>(LEVELS.join(', '), oneOf(LEVELS), {
 
 const FORMATS = ['json', 'pretty', 'brief'] as const
 type LogFormat = (typeof FORMATS)[number]
-const FORMAT_HELP = 'json; pretty: lines for people, without the fields; brief: also without the steps of elections'
+const FORMAT_HELP = 'json; pretty: lines for people, without the fields; brief: only the main ones of those lines'
 
 export const logFormat = value<LogFormat>(FORMAT_HELP, oneOf(FORMATS), {
   env: 'PARLIAMENT_LOG_FORMAT',

@@ -1,15 +1,47 @@
-import { type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
+import { type ChamberEvent, type StoryEvent, shortStoryText, storyText } from '@paxon/simulator'
+import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name } from '@paxon/synod'
 import { colouredNames } from './coloured-names.js'
 
-/** The main events of a story, a few lines for each ballot. */
-export function shortStory(events: readonly StoryEvent[]): string[] {
+/** The main events of a story, a few lines for each ballot. Of the letters it tells the LastVotes that force a decree. */
+export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): string[] {
   const passed = new Set<number>()
+  const forced = forcedDecrees()
   return events.flatMap((event) => {
+    if (!('event' in event)) return forced(event)
     // Each priest hears that a decree has passed, but it passes once.
     if (event.event === 'passed' && passed.has(event.number)) return []
     if (event.event === 'passed') passed.add(event.number)
     return shortStoryText(event)
   })
+}
+
+/** @returns a function that follows the letters, and has a line for each decree that a president proposes by B3 */
+function forcedDecrees(): (event: ChamberEvent) => string[] {
+  /** The votes that LastVotes have reported to a ballot for a decree number; null once that decree is proposed. */
+  const reported = new Map<string, { readonly voter: Name; readonly ballot: Ballot }[] | null>()
+  return (event) => {
+    if (!('letter' in event)) return []
+    const { from: sender, message } = event.letter
+    if (event.type === 'arrived' && message.type === 'LastVote')
+      for (const run of message.votes)
+        for (let number = run.from; number <= lastOf(run); number++) {
+          const key = `${ballotText(message.ballot)} ${number}`
+          if (!reported.has(key)) reported.set(key, [])
+          reported.get(key)?.push({ voter: sender, ballot: run.ballot })
+        }
+    if (event.type !== 'sent' || message.type !== 'BeginBallot') return []
+    return message.decrees.flatMap((decree, index) => {
+      const number = message.from + index
+      const key = `${ballotText(message.ballot)} ${number}`
+      const [latest] = (reported.get(key) ?? [])
+        .filter(({ voter }) => message.quorum.some(({ name }) => name === voter))
+        .sort((a, b) => compareBallots(b.ballot, a.ballot))
+      reported.set(key, null)
+      if (latest === undefined) return []
+      const vote = `${latest.voter}'s LastVote has a vote from ballot ${ballotText(latest.ballot)}`
+      return `  ${vote}, so ${sender} must propose decree ${number} again (B3): ${decreeText(decree)}`
+    })
+  }
 }
 
 /** A story as text for a terminal, with an empty line before each step. */
