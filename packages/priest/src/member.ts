@@ -41,7 +41,7 @@ import { NO_TROUBLE, verdictOn } from './law/verdict.js'
 import { logAccounts } from './logging/accounts-log.js'
 import { FaultLog } from './logging/fault-log.js'
 import type { Log } from './logging/log.js'
-import { LostLedgerLog, logHold, logNotice, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
+import { LostLedgerLog, logHold, NoticeLog, PresidentLog, StallLog } from './logging/notices-and-stalls-log.js'
 import { ProtocolLog } from './logging/protocol-log.js'
 import { logRoll } from './logging/roll-log.js'
 import { type LoopListener, PriestLoop } from './loop.js'
@@ -148,6 +148,7 @@ export class Member implements LoopListener, MemberFacts {
   private readonly answerExpiry: AnswerExpiry
   private readonly time: ParliamentTime
   private readonly stallLog: StallLog
+  private readonly noticeLog: NoticeLog
   private readonly presidentLog: PresidentLog
   private readonly lostLedgerLog: LostLedgerLog
   private readonly faultLog: FaultLog
@@ -259,6 +260,7 @@ export class Member implements LoopListener, MemberFacts {
       onRead: (freeBytes) => options.snapshots.fitHistory(freeBytes),
       onChange: (full) => this.loop.step({ type: 'Disk', full }),
     })
+    this.noticeLog = new NoticeLog(log)
     this.presidentLog = new PresidentLog(log, core)
     const scheduler = new Scheduler(
       clock,
@@ -513,7 +515,7 @@ export class Member implements LoopListener, MemberFacts {
   onNotice(notice: Notice): void {
     // At the end of the turn, the warning would stand behind the news that settles it.
     if (notice.event === 'readmitted') this.lostLedgerLog.check(true)
-    logNotice(this.options.log, notice)
+    this.noticeLog.noticed(notice, this.options.environment.clock.now())
     if (notice.event === 'presides')
       this.time.presides(this.lawKeeper.time, [
         ...this.loop.unappliedDecrees,
@@ -596,6 +598,7 @@ export class Member implements LoopListener, MemberFacts {
     this.options.snapshots.tick(now)
     this.answerExpiry.tick(now)
     this.stallLog.tick(now, lateMs)
+    this.noticeLog.tick(now)
     this.presidentLog.tick()
     this.diskSpace.check()
     this.rememberPeers(now)

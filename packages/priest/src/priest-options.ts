@@ -92,6 +92,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   readonly holdLevel?: number | undefined
   /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
   readonly messagebook?: BookForm | undefined
+  /** The size at which the messagebook ends, as it does on a full disk; none unless given. The priest goes on. */
+  readonly messagebookLimitBytes?: number | undefined
   /**
    * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
    * every decree. Watches can read at least half of it. The ledger always keeps what priests need that were absent for
@@ -164,6 +166,7 @@ export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   stoppedNote: 'rare',
   hasOwnProcess: 'rare',
   messagebook: true,
+  messagebookLimitBytes: 'rare',
   openBookFile: 'rare',
   ownGod: 'rare',
   history: true,
@@ -183,7 +186,7 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   checkOptionsOf('a Priest', options, typeof options?.http === 'function' ? { ...OPTIONS, http: 'rare' } : OPTIONS)
   const { http, ...others } = options
   const usable = typeof http === 'function' ? options : others
-  const { name, dir, listen, messagebook, history, holdLevel } = options
+  const { name, dir, listen, messagebook, messagebookLimitBytes: bookBytes, history, holdLevel } = options
   const god: unknown = options.god ?? []
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)
   if (typeof dir !== 'string') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
@@ -191,6 +194,8 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
     throw badRequest('listen is no host with a port from 0 to 65535: write it as { host: "127.0.0.1", port: 4701 }.')
   if (typeof messagebook === 'string' && messagebook !== 'whole' && messagebook !== 'digest')
     throw badRequest(`messagebook is ${nameValue(messagebook)}: write "whole" or "digest", or leave it out.`)
+  if (bookBytes !== undefined && !(Number.isSafeInteger(bookBytes) && bookBytes > 0))
+    throw badRequest(`messagebookLimitBytes is ${nameValue(bookBytes)}: give a number of bytes, or leave it out.`)
   if (history !== undefined && history !== 'all' && !(Number.isSafeInteger(history) && history >= 0))
     throw badRequest(`history is ${nameValue(history)}: give a number of bytes, or "all".`)
   if (holdLevel !== undefined && !(Number.isSafeInteger(holdLevel) && holdLevel >= FIRST_LEVEL))

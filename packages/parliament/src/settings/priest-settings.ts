@@ -73,7 +73,16 @@ export const priestSettings = {
     },
     { up: true, option: (messagebook) => ({ messagebook }) },
   ),
-  // The value stays a text, so that `--print-config` shows it with the user's unit.
+  // Sizes stay texts, so that `--print-config` shows them with the user's unit.
+  'messagebook-limit': row(
+    orNull(
+      'the size at which the messagebook ends, such as 64MiB',
+      bookLimitText,
+      'none',
+      'PARLIAMENT_MESSAGEBOOK_LIMIT',
+    ),
+    { up: true, option: (text) => ({ messagebookLimitBytes: bookLimit(text) }) },
+  ),
   history: row(
     value(
       'how much of old decrees the ledger keeps for watches, history and export, such as 64MiB, or all',
@@ -166,6 +175,13 @@ export async function optionsOf(values: Partial<Omit<Values<Table>, 'listen'>>):
 
 function historyFrom(text: string): number | 'all' {
   return cleanText(text).toLowerCase() === 'all' ? 'all' : size(0, 'all')(text)
+}
+
+const bookLimit = size(2 ** 20)
+
+function bookLimitText(text: string): string {
+  bookLimit(text)
+  return cleanText(text)
 }
 
 function messagebookForm(text: string): BookForm | null {

@@ -203,14 +203,16 @@ export class GodClient {
     this.options.onAddresses(this.addresses)
     this.enterIfFounded()
     if (this.isFounded) return
-    this.remindAfter(this.options.times.unfoundedMs)
+    this.remindAfter(this.options.times.unfoundedMs, true)
   }
 
-  private remindAfter(ms: number): void {
+  private remindAfter(ms: number, isFirst = false): void {
     const { environment, god, hasOwnGod, log } = this.options
     this.cancelReminder = environment.clock.after(ms, () => {
       const links = [...this.links.keys()]
       const isReached = links.some(({ isUp }) => isUp)
+      // A god first waits whether the priests have a parliament, which takes this long on a busy machine.
+      if (isFirst && isReached && hasOwnGod !== true) return this.remindAfter(ms)
       const gods = isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god
       logUnfounded(log, hasOwnGod === true ? 'own' : gods)
       this.remindAfter(UNFOUNDED_AGAIN_MS)

@@ -20,8 +20,36 @@ import {
 import { quoted, STORE_WARN_PERCENT } from '@paxon/wire'
 import type { Log } from './log.js'
 
-/** Logs a notice of the core under its event name. */
-export function logNotice(log: Log, notice: Notice): void {
+const CAUGHT_UP_PAUSE_MS = 3_000
+
+/**
+ * Logs the notices of the core. Under load a priest that has come back catches up once for each page, so that notice
+ * has one line in a few seconds, with the latest number.
+ */
+export class NoticeLog {
+  private readonly log: Log
+  private caughtUp: Notice | null = null
+  private caughtUpAt = Number.NEGATIVE_INFINITY
+
+  constructor(log: Log) {
+    this.log = log
+  }
+
+  noticed(notice: Notice, now: number): void {
+    if (notice.event !== 'caught up') return logNotice(this.log, notice)
+    this.caughtUp = notice
+    this.tick(now)
+  }
+
+  tick(now: number): void {
+    if (this.caughtUp === null || now - this.caughtUpAt < CAUGHT_UP_PAUSE_MS) return
+    logNotice(this.log, this.caughtUp)
+    this.caughtUp = null
+    this.caughtUpAt = now
+  }
+}
+
+function logNotice(log: Log, notice: Notice): void {
   const fields: Record<string, unknown> = { event: notice.event }
   if ('why' in notice) fields.why = notice.why
   if ('by' in notice) fields.by = notice.by

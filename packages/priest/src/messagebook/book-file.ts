@@ -24,6 +24,8 @@ const TAIL_BYTES = 64 * 1024
 const NEWLINE = 0x0a
 /** The free space is read again after this many bytes. */
 const ROOM_CHECK_BYTES = 1024 * 1024
+/** A book with less room below its limit is not opened, since each start would tear another piece off its end. */
+const START_BYTES = 16 * 1024
 /**
  * Begins a file that lacks the start of its priest. Readers do not know its type, so they judge none of the lines that
  * may rest on missing ones.
@@ -35,10 +37,23 @@ const CONTINUED = Buffer.from('{"v":1,"type":"Continued"}\n')
  * ended with a newline, and readers skip it. If another program renames, removes or empties the file, the book goes on
  * at its path.
  * @param checkRoom throws if the book may not take that many more bytes of the disk
+ * @param limitBytes the size that the file must not exceed
  * @throws the file system's errors
  */
-export function openBookFile(path: string, checkRoom: (bytes: number) => void = () => {}): BookFile {
+export function openBookFile(
+  path: string,
+  checkRoom: (bytes: number) => void = () => {},
+  limitBytes?: number,
+): BookFile {
+  const checkLimit = (bytes: number): void => {
+    if (limitBytes === undefined || (fs.statSync(path, { throwIfNoEntry: false })?.size ?? 0) + bytes <= limitBytes)
+      return
+    throw new Error(
+      `it has reached its limit of ${limitBytes} bytes. Remove the book or raise the limit, and restart the priest if you need one`,
+    )
+  }
   checkRoom(ROOM_CHECK_BYTES)
+  checkLimit(START_BYTES)
   let roomBytes = ROOM_CHECK_BYTES
   let open = openToAppend(path)
   let hasLines = false
@@ -59,6 +74,7 @@ export function openBookFile(path: string, checkRoom: (bytes: number) => void = 
         roomBytes = ROOM_CHECK_BYTES
       }
       if (hasLines) followPath()
+      checkLimit(bytes)
       writeAll(open.file, parts)
       hasLines ||= bytes > 0
     } catch (error) {

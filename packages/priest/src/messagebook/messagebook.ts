@@ -56,7 +56,7 @@ interface PriestOfBook {
  * @returns null where no book is kept
  */
 export function openMessagebook(
-  { name, messagebook: form, dir, openBookFile: open }: PriestOptions,
+  { name, messagebook: form, messagebookLimitBytes, dir, openBookFile: open }: PriestOptions,
   { founding, ledger, disk }: PriestOfBook,
   log: Log,
   isWanted: () => boolean,
@@ -78,7 +78,7 @@ export function openMessagebook(
     if (form === undefined || !isWanted()) return null
     try {
       const { start } = ledger.opened
-      const file = open === undefined ? openBookFile(path, checkRoom) : open(path)
+      const file = open === undefined ? openBookFile(path, checkRoom, messagebookLimitBytes) : open(path)
       return new Messagebook({ file, form, founding, durableState, start, boot: disk.bootId, core, onFailed })
     } catch (error) {
       onFailed(error)

@@ -190,7 +190,10 @@ test('priests that know different gods log once what to do, and are founded when
   const [alpha, beta, gamma] = [island.host('alpha'), island.host('beta'), island.host('gamma')]
   void alpha.start({ god: [OLYMPUS] })
   for (const host of [beta, gamma]) void host.start({ god: [SINAI] })
-  await island.pass(25_000)
+  // A first start on a busy machine can take this long.
+  await island.pass(15_000)
+  expect(alpha.log.filter((line) => line.startsWith('unfounded: '))).toEqual([])
+  await island.pass(10_000)
   const told = [alpha, beta, gamma].map(({ log }) => log.filter((line) => line.startsWith('unfounded: ')))
   expect(told).toEqual(Array(3).fill([expect.stringMatching(/several gods.*--god/)]))
   expect([olympus.isFounded, sinai.isFounded]).toEqual([false, false])

@@ -5,7 +5,7 @@ import { Island } from '../../../../testing/priest/island.js'
 import { DecreeDebugLog } from '../../src/logging/decree-debug-log.js'
 import { FaultLog } from '../../src/logging/fault-log.js'
 import { type Log, silentLog } from '../../src/logging/log.js'
-import { PresidentLog, StallLog } from '../../src/logging/notices-and-stalls-log.js'
+import { NoticeLog, PresidentLog, StallLog } from '../../src/logging/notices-and-stalls-log.js'
 
 const lines: [Record<string, unknown>, string][] = []
 beforeEach(() => {
@@ -243,4 +243,12 @@ test('a peer that is refused again and again does not fill the log of a priest',
   const { island, beta } = await Island.ofTwoParliaments()
   await island.pass(9_000)
   expect(beta.log.filter((line) => line.startsWith('fault:')).length).toBeLessThanOrEqual(4)
+})
+
+test('a priest that catches up again and again logs the first time at once, and the last a few seconds later', () => {
+  const notices = new NoticeLog(log)
+  for (let page = 1; page <= 20; page++) notices.noticed({ event: 'caught up', heldTo: page }, page * 100)
+  expect(lines.map(([{ decree }]) => decree)).toEqual([1])
+  for (const now of [3_100, 10_000]) notices.tick(now)
+  expect(lines.map(([{ decree }]) => decree)).toEqual([1, 20])
 })
