@@ -20,7 +20,8 @@ ENV NODE_ENV=production
 # A new volume gets the owner of the folder that it is mounted on, so these folders belong to the user that runs the
 # program.
 RUN install -d -o node -g node /data /backups /secret \
-  && ln -s /app/bin/paxon.js /usr/local/bin/parliament
+  && ln -s /app/bin/paxon.js /usr/local/bin/parliament \
+  && ln -s /app/bin/paxon.js /usr/local/bin/paxon
 COPY --from=build /app /app
 USER node
 WORKDIR /data

@@ -59,6 +59,11 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
   readonly restarts: boolean
   /** The folder with the chamber page, which god's port then serves; no page unless given. */
   readonly site?: string | undefined
+  /**
+   * @internal Lets other machines reach the priests, which listen on `0.0.0.0` or `::` and tell citizens the host
+   * `advertise`. Without a secret anybody can then connect. God and `island.json` stay on loopback.
+   */
+  readonly exposure?: { readonly listen: string; readonly advertise: string } | undefined
   /** How priests are started. Null for an island that only ends: running priests are adopted, and none is started. */
   readonly launch: {
     /** The program that has the command `priest`. */
@@ -163,7 +168,10 @@ export class Island {
       listener: {
         onMet: ({ name, pid, address }) => {
           this.priest(name)?.connected(pid)
-          this.update(name, isUrl(address.citizens) ? { url: address.citizens, pid } : { pid })
+          // A priest that has a name for other machines has the same port on loopback, where no lookup can fail.
+          const url =
+            address.peer === `ws://${ISLAND_HOST}:${portOf(address.citizens)}` ? address.peer : address.citizens
+          this.update(name, isUrl(url) ? { url, pid } : { pid })
         },
         onLost: (name) => this.priest(name)?.disconnected(),
         onFounded: (founding) => {
@@ -191,6 +199,12 @@ export class Island {
   /** The address of the chamber page, with what it needs to change priests; null where there is no page. */
   get chamber(): string | null {
     return this.options.site === undefined ? null : `${this.origin}/#token=${this.token}`
+  }
+
+  /** @internal Where other machines reach the first priest, with the option `exposure`. */
+  get advertised(): string | undefined {
+    const { exposure } = this.options
+    return exposure && `ws://${exposure.advertise}:${portOf(this.current.priests[0]?.url ?? '')}`
   }
 
   /** @internal What a logger prints. Its fields have secrets and keys. */
@@ -223,6 +237,7 @@ export class Island {
     try {
       this.parliament = requireOneParliament(this.options.disk, this.dir, this.current)
       if (this.parliament !== null) await this.requireNoCopyRunning(this.parliament)
+      this.requireNoAdoptionIfExposed()
       await this.choosePorts()
       await this.requireFreePorts()
       await this.enter()
@@ -352,6 +367,16 @@ export class Island {
     const isRunningHere = (name: Name) => this.runs(name)
     const urls = this.current.priests.flatMap(({ name, url }) => (url === null || isRunningHere(name) ? [] : url))
     await requireNoCopyRunning({ dir: this.dir, parliament, urls, isRunningHere }, this.options)
+  }
+
+  /** A priest that runs already listens where it was told to at its own start. @throws ParliamentError USAGE */
+  private requireNoAdoptionIfExposed(): void {
+    const running = this.options.exposure && this.current.priests.find(({ name }) => this.runs(name))
+    if (running === undefined) return
+    throw new ParliamentError(
+      'USAGE',
+      `${running.name} is still running, so --listen cannot apply to it: stop it first with "${commandLine('down', [], { dir: this.dir })}"`,
+    )
   }
 
   /**
@@ -556,10 +581,21 @@ export class Island {
   /** What follows `parliament` on a command line that starts this priest. */
   private argumentsOf(name: Name): string[] {
     const { url } = this.entry(name)
-    const listen = `${ISLAND_HOST}:${url === null ? 0 : portOf(url)}`
-    const flags = ['--name', name, '--god', this.current.god, '--dir', this.dir, '--listen', listen]
+    const listen = this.listenFlags(url === null ? 0 : portOf(url))
+    const flags = ['--name', name, '--god', this.current.god, '--dir', this.dir, ...listen]
     const page = this.options.site === undefined ? [] : ['--allow-origin', this.origin]
     return ['priest', ...flags, ...page, ...(this.options.launch?.flags ?? [])]
+  }
+
+  private listenFlags(port: number): string[] {
+    const { exposure, secret } = this.options
+    if (exposure === undefined || port === 0) return ['--listen', `${ISLAND_HOST}:${port}`]
+    return [
+      ...['--listen', `${exposure.listen === '::' ? '[::]' : exposure.listen}:${port}`],
+      ...['--advertise', `ws://${ISLAND_HOST}:${port}`],
+      ...['--advertise-citizens', `ws://${exposure.advertise}:${port}`],
+      ...(secret === undefined ? ['--insecure'] : []),
+    ]
   }
 
   private runs(name: Name): boolean {

@@ -4,15 +4,13 @@ import { readIsland } from '@paxon/god'
 import { withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
-import { followLogs, jsonText, keptLines, type LogLine, parseLogLine } from '../output/log-reader.js'
+import { followLogs, jsonText, keptLines, LOG_FILE, type LogLine, parseLogLine } from '../output/log-reader.js'
 import { prettyLines } from '../output/logger.js'
 import { EXIT, printText, wantsColours } from '../output/print-and-exit-codes.js'
 import { islandDir } from '../settings/priests.js'
 import { flag, type Settings } from '../settings/settings.js'
 import { stdinLines } from '../settings/value-parsers.js'
 import { statOf } from '../stat-of.js'
-
-const LOG_FILE = 'log.jsonl'
 
 const settings = {
   dir: islandDir,

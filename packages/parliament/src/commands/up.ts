@@ -1,16 +1,18 @@
 import { join, resolve } from 'node:path'
 import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { ISLAND_NAMES, ISLAND_PORT, ISLAND_SIZE, Island } from '@paxon/god'
-import { commandLine, type ErrorCode, isOutage, ParliamentError } from '@paxon/wire'
+import { commandLine, definedOf, type ErrorCode, isOutage, ParliamentError } from '@paxon/wire'
 import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { afterEnding, noteEnding, type Step } from '../ending-note.js'
+import { followEvent, LOG_FILE, POLL_MS } from '../output/log-reader.js'
 import { openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
 import { programPath } from '../programs.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { runningCommand } from '../running-command.js'
 import { chamberSite } from '../settings/chamber-site.js'
+import { exposureFrom, exposureSettings } from '../settings/exposure.js'
 import { godEnvironment } from '../settings/god.js'
 import { checkLaw } from '../settings/law-module.js'
 import { flagsToPassOn, passedOnSettings } from '../settings/priest-settings.js'
@@ -30,6 +32,7 @@ const settings = {
     wholeNumber(0, 65_535),
     `that of the island, else ${ISLAND_PORT}`,
   ),
+  ...exposureSettings,
   ...passedOn,
   'round-trip': roundTrip,
   'no-restart': flag('do not restart priests that have ended'),
@@ -46,8 +49,10 @@ export const up = command({
     ['up --priests 5 --dir /var/lib/island', 'five, somewhere else'],
     ['up --port 0 --json', 'at free ports, which are printed as JSON'],
     ['up --messagebook', 'with priests that record every message for audits'],
+    ['up --listen 0.0.0.0 --advertise paxon --insecure', 'as a service of a compose file, at ws://paxon:4701'],
   ],
   run: async ({ values, json }) => {
+    const exposure = exposureFrom(values)
     const secrets = await readSecrets(values)
     outliveReaders()
     const log = await openStderrLog(values)
@@ -57,7 +62,7 @@ export const up = command({
       ...godEnvironment(),
       ...secrets?.value.secrets,
       dir: values.dir,
-      size: values.priests,
+      ...exposure,
       port: values.port,
       restarts: !values['no-restart'],
       roundTripMs: values['round-trip'],
@@ -78,6 +83,9 @@ export const up = command({
       island.setSecrets(files.secrets)
       secret = files.secrets.secret
     })
+    const logFiles = () => island.record.priests.map(({ name }) => join(values.dir, name, LOG_FILE))
+    const newPresidents = process.stderr.isTTY && !json ? followEvent('presides', logFiles) : null
+    let telling: NodeJS.Timeout | undefined
     try {
       const ended = island.done.then(() => null)
       const founding = await Promise.race([island.raise(), ended])
@@ -86,13 +94,18 @@ export const up = command({
         const options = { secret: secrets?.value.secrets.secret, roundTripMs: values['round-trip'] }
         if (await answered(island, options, ended, log)) {
           if (values.law !== null) island.pause = (signal) => pauseLaw(island, { ...options, secret }, signal, log)
-          const { record, chamber } = island
+          const { record, chamber, advertised } = island
           const ready = { event: 'ready', parliament: founding.parliament, god: record.god, priests: record.priests }
           print(
             json,
-            chamber === null ? ready : { ...ready, chamber },
+            { ...ready, ...definedOf({ chamber: chamber ?? undefined, advertised }) },
             readyText(island, ready.parliament, tries, values),
           )
+          if (newPresidents !== null)
+            telling = setInterval(() => {
+              for (const { priest, ballot, msg } of newPresidents())
+                log.info({ event: 'presides', priest, ballot }, String(msg))
+            }, POLL_MS)
         }
       } catch (error) {
         // Otherwise the priests would go on running without god.
@@ -103,6 +116,7 @@ export const up = command({
       await island.done
       return EXIT.DONE
     } finally {
+      clearInterval(telling)
       island.note?.(null)
       ignoreSignals()
       process.off('SIGUSR2', leave)
@@ -214,7 +228,7 @@ const TRIES = {
 
 /** The addresses, the folders, and a few commands to try. */
 function readyText(
-  { record: { god, priests }, chamber }: Island,
+  { record: { god, priests }, chamber, advertised }: Island,
   parliament: string,
   tries: readonly string[],
   { dir, 'secret-file': secret }: Values<typeof settings>,
@@ -228,9 +242,11 @@ function readyText(
     `Parliament ${parliament} is ready.`,
     ...priests.map(({ name, url }) => `  ${name.padEnd(width)}  ${url}  ledger and log in ${join(dir, name)}`),
     `  ${'god'.padEnd(width)}  ${god}`,
+    ...(advertised === undefined ? [] : [`Other containers and machines reach it at ${advertised}`]),
     ...(chamber === null ? [] : [`See it at work: ${chamber}`]),
     'Try, in another terminal, in this folder:',
     ...[...tries, 'status'].map((words) => `  npx ${commandLine(words, [], reach)}`),
+    `Follow the priests' logs with: npx ${commandLine('logs -f', [], { dir: resolve(dir) === resolve(ISLAND) ? null : dir })}`,
     'Ctrl-C ends it; the ledgers stay.',
   ].join('\n')
 }

@@ -2,10 +2,12 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { escapeLineEnds, jsonLine } from '@paxon/law'
 import { rolledPaths } from './log-writer.js'
 
-// Reads the logs of priests for `parliament logs`, over files that were rolled.
+// Reads the logs of priests for `parliament logs` and `up`, over files that were rolled.
 
 /** How often the files are read. File watchers do not work on every kind of file system. */
-const POLL_MS = 100
+export const POLL_MS = 100
+/** In the folder of each priest of an island. */
+export const LOG_FILE = 'log.jsonl'
 
 export interface LogLine {
   /** Ms of the wall clock of the priest; 0 where the line has no time. */
@@ -24,6 +26,24 @@ export async function followLogs(files: readonly string[], onLine: (line: LogLin
     for (const line of newLines(tails)) onLine(line)
     await new Promise((resolve) => setTimeout(resolve, POLL_MS))
   }
+}
+
+/**
+ * Follows one event in some logs, from now on.
+ * @param files is asked at each look, since priests come and go
+ * @returns a function that gives the records of that event which have come since its last call, by time
+ */
+export function followEvent(event: string, files: () => readonly string[]): () => Readonly<Record<string, unknown>>[] {
+  const tails = new Map<string, Tail>()
+  const tailOf = (file: string): Tail => {
+    const tail = tails.get(file) ?? new Tail(file).skipPast()
+    tails.set(file, tail)
+    return tail
+  }
+  files().forEach(tailOf)
+  const isOfEvent = (line: string) => line.includes(`"event":"${event}"`)
+  return () =>
+    byTime(files().map((file) => tailOf(file).more().filter(isOfEvent))).flatMap(({ text }) => objectIn(text) ?? [])
 }
 
 /** All lines that are kept, by time. The last one may be cut off, where a process ended while it wrote. */
@@ -93,6 +113,13 @@ export class Tail {
 
   constructor(path: string) {
     this.path = path
+  }
+
+  /** Leaves out all that the log has so far. Call it before the first {@link more}. */
+  skipPast(): this {
+    this.fd = open(this.path)
+    this.offset = this.fd === null ? 0 : fstatSync(this.fd).size
+    return this
   }
 
   /** The complete lines that have come since the last call; at the first call, all that are kept. */

@@ -1,0 +1,67 @@
+import { hostname } from 'node:os'
+import { ISLAND_PORT, type IslandOptions, readIsland } from '@paxon/god'
+import { cleanText, ParliamentError } from '@paxon/wire'
+import { type Settings, type Values, value } from './settings.js'
+import { insecure, refuseExposure } from './shared-flags.js'
+import { isWildcard, oneOf } from './value-parsers.js'
+
+/**
+ * The flags with which `up` lets other containers in. The variables and config keys of these names are meant for
+ * `priest`, and must not open a parliament that has always stayed on loopback.
+ */
+export const exposureSettings = {
+  // The commands of this machine need 127.0.0.1, so a single other address would not do.
+  listen: value<string>(
+    '0.0.0.0 or :: runs one priest that other containers and machines can reach; god stays on 127.0.0.1',
+    oneOf(['127.0.0.1', '0.0.0.0', '::']),
+    { default: '127.0.0.1', defaultText: '127.0.0.1', isFlagOnly: true },
+  ),
+  advertise: value<string | null>('with --listen, the host name by which clients reach it', hostFrom, {
+    default: null,
+    defaultText: "this machine's name",
+    isFlagOnly: true,
+  }),
+  insecure: { ...insecure, isFlagOnly: true },
+} satisfies Settings
+
+type Given = Values<typeof exposureSettings> & {
+  readonly dir: string
+  readonly priests: number | null
+  readonly port: number | null
+  readonly 'secret-file': string | null
+}
+
+/** @throws ParliamentError USAGE */
+export function exposureFrom(values: Given): Pick<IslandOptions, 'size' | 'exposure'> {
+  const { listen, advertise, dir, priests, port } = values
+  if (!isWildcard(listen)) {
+    if (advertise !== null)
+      throw usage('--advertise has no effect while only this machine can connect: add --listen 0.0.0.0')
+    return { size: priests }
+  }
+  if (port === 0) throw usage('other containers need a port that they know: leave out --port 0, or give another')
+  refuseExposure({ ...values, listen: { host: listen, port: (port ?? ISLAND_PORT) + 1 } })
+  const why =
+    '--listen runs only one priest, because the addresses of further ones would be wrong either for other containers or for the host'
+  if ((priests ?? 1) > 1) throw usage(`${why}: leave out --priests, or use "parliament serve"`)
+  const existing = readIsland(dir)?.priests.length ?? 1
+  if (existing > 1) throw usage(`${why}, and ${dir} has ${existing}: give another --dir`)
+  const host = advertise ?? hostIn(hostname())
+  if (host === null) throw usage("this machine's name cannot be part of an address: give one with --advertise")
+  return { size: 1, exposure: { listen, advertise: host } }
+}
+
+/** The host as an address spells it; null if clients could not dial it. */
+function hostIn(text: string): string | null {
+  if (!/^(?:[\w.-]{1,200}|\[[\da-f:.]+\])$/i.test(text) || !URL.canParse(`ws://${text}`)) return null
+  const host = new URL(`ws://${text}`).hostname
+  return host === '0.0.0.0' || host === '[::]' ? null : host
+}
+
+function hostFrom(text: string): string {
+  const host = hostIn(cleanText(text))
+  if (host === null) throw new RangeError('write the host that clients dial, without ws:// and a port, such as paxon')
+  return host
+}
+
+const usage = (message: string) => new ParliamentError('USAGE', message)
