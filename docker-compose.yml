@@ -38,13 +38,10 @@ x-priest: &priest
     # On a busy machine a process needs more than three checks to start. `up --wait` would give it up.
     start_period: 60s
 
-x-logs: &logs
+x-client-settings: &client-settings
   PARLIAMENT_LOG_LEVEL: ${PARLIAMENT_LOG_LEVEL:-info}
   # `cp tour.env .env` makes the logs readable for people.
   PARLIAMENT_LOG_FORMAT: ${PARLIAMENT_LOG_FORMAT:-json}
-
-x-client-settings: &client-settings
-  <<: *logs
   PARLIAMENT_SECRET_FILE: /secret/secret
   PARLIAMENT_GOD: ws://god:4700
   PARLIAMENT_AT: ws://alpha:4701,ws://beta:4701,ws://gamma:4701,ws://delta:4701,ws://epsilon:4701
@@ -59,11 +56,11 @@ x-settings: &settings
   <<: *client-settings
   PARLIAMENT_DIR: /data
   PARLIAMENT_LISTEN: 0.0.0.0:4701
-  # The chamber page, which god serves.
+  # The console, which god serves.
   PARLIAMENT_ALLOW_ORIGIN: http://127.0.0.1:4700
-  # `PARLIAMENT_MESSAGEBOOK=1 docker compose up` keeps messagebooks, which `audit --trace` needs. By default there are
-  # none.
+  # By default the priests keep no messagebooks. tour.env switches them on, and limits their size.
   PARLIAMENT_MESSAGEBOOK: ${PARLIAMENT_MESSAGEBOOK:-}
+  PARLIAMENT_MESSAGEBOOK_LIMIT: ${PARLIAMENT_MESSAGEBOOK_LIMIT:-}
   # How much of old decrees the ledgers keep, and after how many decrees the priests save a snapshot.
   PARLIAMENT_HISTORY: ${PARLIAMENT_HISTORY:-}
   PARLIAMENT_SNAPSHOT_EVERY: ${PARLIAMENT_SNAPSHOT_EVERY:-}
@@ -90,39 +87,19 @@ services:
   # No priest depends on god: once founded, the parliament runs without it.
   god:
     <<: *process
-    # The priests log nothing more once they are up, since nobody writes. So a last record says what to try, as soon as
-    # `health` has seen a decree pass with all priests present. The tour, whose logs are not JSON, does without it.
-    entrypoint:
-      - sh
-      - -c
-      - |
-        greet() {
-          health=$$(parliament health --wait 5m --at ws://alpha:4701,ws://beta:4701,ws://gamma:4701,ws://delta:4701,ws://epsilon:4701 2>/dev/null) || return
-          president=$$(echo "$$health" | sed -n 's/^healthy: .* \([a-z0-9-]*\) presides.*/\1/p')
-          [ -n "$$president" ] || return
-          printf '{"level":30,"time":%s,"event":"works","president":"%s","msg":"%s %s %s %s"}\n' "$$(node -p 'Date.now()')" "$$president" \
-            "The parliament works, and $$president presides. In a second terminal," \
-            "write a key with 'docker compose run --rm parliament put colour blue'." \
-            "Kill the president with 'docker compose kill $$president', write again, and bring it back with 'docker compose start $$president'." \
-            "For a tour with readable logs, press Ctrl-C and run 'cp tour.env .env && docker compose up'." >&2
-        }
-        case "$$1 $$PARLIAMENT_LOG_FORMAT $$PARLIAMENT_LOG_LEVEL" in
-          "god json info" | "god json debug" | "god json trace") (greet &) ;;
-        esac
-        exec node /app/bin/paxon.js "$$@"
-      - parliament
     command: ["god"]
     volumes: ["secret:/secret:ro"]
     environment: {
-        <<: *logs,
+        <<: *client-settings,
+        # The priests log nothing more once they are up, unless somebody writes. So god says when the parliament works.
+        PARLIAMENT_GREET: "true",
         # With an empty value god founds nothing, as it should once the roll has changed.
         PARLIAMENT_FOUND: "${PARLIAMENT_FOUND-alpha,beta,gamma,delta,epsilon}",
-        PARLIAMENT_SECRET_FILE: /secret/secret,
         PARLIAMENT_LISTEN: "0.0.0.0:4700",
         PARLIAMENT_GOD: "ws://127.0.0.1:4700",
         # For `docker compose exec god parliament url`, whose URL is for programs on the host.
-        PARLIAMENT_AT: "ws://127.0.0.1:4701,ws://127.0.0.1:4702,ws://127.0.0.1:4703,ws://127.0.0.1:4704,ws://127.0.0.1:4705",
-        # The chamber page. Whoever opens it with #token=… may make priests absent, if a token is set.
+        PARLIAMENT_PUBLISHED_AT: "ws://127.0.0.1:4701,ws://127.0.0.1:4702,ws://127.0.0.1:4703,ws://127.0.0.1:4704,ws://127.0.0.1:4705",
+        # The console. Whoever opens it with #token=… may make priests absent, if a token is set.
         PARLIAMENT_CHAMBER: "http://127.0.0.1:4700",
         PARLIAMENT_CHAMBER_TOKEN: "${PARLIAMENT_CHAMBER_TOKEN:-}",
       }

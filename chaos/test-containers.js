@@ -20,6 +20,8 @@ import { testCutLedgers } from './containers/cut-ledgers-test.js'
 import { removePods, testKubernetes } from './containers/deploy-tests.js'
 import { ComposeParliament, compose, docker, ROOT, runOutside } from './containers/docker.js'
 import { removeMachines, testOperatorPage } from './containers/operator-test.js'
+import { testReadme } from './containers/readme-test.js'
+import { removeService, testService } from './containers/service-test.js'
 import { testFirstStart, testStory, WITH_CITIZENS } from './containers/story-test.js'
 import { patternOf, Shell, stepsOf } from './containers/walkthrough.js'
 import { HistoryFile, readHistory } from './history.js'
@@ -31,7 +33,8 @@ import { Random } from './random.js'
  * Runs every command of docs/operations/CONTAINERS.md with a real container engine, and waits for all output that the
  * page promises, while citizens read and write. No error may be logged, decrees must keep passing whenever a
  * majority is up, priests that come back must catch up, and every acknowledged decree must be in every ledger. The
- * other parts are the tests in containers/. The arguments `page`, `story`, `compose` and `deploy` run only these parts.
+ * other parts are the tests in containers/. Names from PARTS as arguments run only these parts.
+ * With `--record`, the part `readme` writes its log and its picture into the README.
  * Each run first builds the image. The argument `image` does only that, and `--built` takes the image that is there.
  * `--seed N` repeats the load of an earlier run. With TIMED=1 the bounds are tight, and no warning may be unexpected.
  * Set BUILD_NETWORK=host if image builds have no network of their own on this machine.
@@ -46,9 +49,9 @@ const SHOWN_ERRORS = 10
 const SHOWN_OUTPUT = 40
 const STEPS_MIN = 8
 
-const PARTS = ['image', 'story', 'page', 'compose', 'deploy']
+const PARTS = ['image', 'readme', 'story', 'page', 'service', 'compose', 'deploy']
 const { values, positionals } = parseArgs({
-  options: { built: { type: 'boolean' }, seed: { type: 'string' } },
+  options: { built: { type: 'boolean' }, record: { type: 'boolean' }, seed: { type: 'string' } },
   allowPositionals: true,
 })
 const parts = positionals.length > 0 ? positionals : PARTS
@@ -63,7 +66,7 @@ function removeAll() {
     cwd: ROOT,
     stdio: 'inherit',
   })
-  // Only the page runs with the settings of the tour. The other parts read the logs as JSON.
+  // Only the page and the README run with the settings of the tour. The other parts read the logs as JSON.
   rmSync(ENV, { force: true })
 }
 const seed = Number(values.seed ?? Date.now() % 1_000_000)
@@ -238,7 +241,7 @@ function cleanUp() {
 }
 
 // A run that was killed has left its containers, networks and volumes.
-await Promise.all([removeSignalled(), removeMachines(), removePods()])
+await Promise.all([removeSignalled(), removeMachines(), removePods(), removeService()])
 removeAll()
 process.once('SIGINT', () => {
   cleanUp()
@@ -248,6 +251,8 @@ try {
   if (!values.built) await testFirstStart()
   await runPart('story', () => testStory().then(removeAll))
   await runPart('page', () => testPage().then(removeAll))
+  await runPart('readme', () => testReadme(shell, values.record === true).then(removeAll))
+  await runPart('service', testService)
   await runPart('compose', testCompose)
   await runPart('deploy', testDeploy)
   cleanUp()

@@ -76,7 +76,7 @@ test('the manual, to which messages point, is packed', () => {
 })
 
 test('the commands for three machines in the README are among those of DEPLOYMENT, which are run on three hosts', () => {
-  const commands = [...read('README.md').matchAll(/^npx (parliament (?:init|serve|found) .*?) +#/gm)]
+  const commands = [...read('README.md').matchAll(/^npx (parliament (?:init|serve|found) .*)$/gm)]
   expect(commands).toHaveLength(3)
   for (const [, command] of commands) expect(read('docs/operations/DEPLOYMENT.md')).toContain(`\n${command}  `)
 })
@@ -85,3 +85,14 @@ test('the workflow runs on the oldest Node that package.json allows', () => {
   const [oldest] = /\d+\.\d+\.\d+/.exec(engines.node) ?? []
   expect(read('.github/workflows/ci.yml')).toContain(`node-version: "${oldest}"`)
 })
+
+test.each(['README.md', 'docs/operations/CONTAINERS.md'])(
+  'an interactive zsh, which takes # as a word, can run the lines of %s',
+  (page) => {
+    const lines = [...read(page).matchAll(/^```(?:ba)?sh\n([^`]*)^```/gm)].flatMap(([, block = '']) =>
+      block.split('\n'),
+    )
+    expect(lines.length).toBeGreaterThan(10)
+    expect(lines.filter((line) => /(?:^|\s)#/.test(line))).toEqual([])
+  },
+)

@@ -11,7 +11,7 @@ const FORCE = / (kill (?!god)|pause |disconnect )|^parliament absent /
 /** A true report of a busy machine. What follows from it is like the loss of a priest. */
 const STALL = / stalled: /
 const LOSS =
-  / (hears no president|finds \w+ (absent|present)|lost (a connection|\d+ more)|cannot take part: (?!it copies)|is told that)/
+  / (hears no president|finds \w+ (absent|present)|lost (a connection|\d+ more)|cannot take part: (?!it copies)|is told that|.*cut, it was never synced)/
 /** For so long a loss may still be told: a silent connection ends after 5 s, and a client's lock after 10 s. */
 const AFTERMATH_MS = 12_000
 const DAY_MS = 86_400_000

@@ -1,7 +1,8 @@
-import { spawnSync } from 'node:child_process'
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { isDeepStrictEqual } from 'node:util'
+import { isDeepStrictEqual, stripVTControlCharacters } from 'node:util'
 import { eventually } from '../../testing/eventually.js'
 import { bound } from '../bounds.js'
 import { OUTPUT_BYTES_MAX } from '../ledgers.js'
@@ -71,7 +72,7 @@ export async function testStory() {
   await eachLogs(two, back, { event: 'peer present', present: 5 })
   await eachLogs(two, back, { event: 'takes part' })
   await eachLogs(CITIZENS, back, { event: 'written' })
-  checkReadme(await linesOf([...PRIESTS, ...CITIZENS], start))
+  checkJsonLogs()
 }
 
 const without = (names, name) => names.filter((other) => other !== name)
@@ -127,18 +128,16 @@ async function eachLogs(names, span, fields) {
   for (const name of names) await oneLogs([name], span, fields)
 }
 
-/** A text without what differs from run to run: names, numbers, and what a LastVote or B3 has found. */
-const shapeOf = (text) =>
-  text
-    .replace(/(its LastVote|takes over|absent \().*/, '$1')
-    .replace(/\d+/g, '0')
-    .replace(new RegExp(`(?:\\b(?:${[...PRIESTS, ...CITIZENS].join('|')})\\b(?:, )?)+`, 'g'), 'NAMES')
-
-/** The lines that the README shows are such as were logged here. */
-function checkReadme(lines) {
-  const logged = new Set(lines.map(({ msg }) => shapeOf(msg)))
-  const shown = [...readFileSync(join(ROOT, 'README.md'), 'utf8').matchAll(/^.*\] (?:INFO|WARN): \w+ (.*)$/gm)]
-  if (shown.length === 0) throw new Error('The README shows no line of a log.')
-  const unreal = shown.find(([, text]) => !logged.has(shapeOf(text)))
-  if (unreal !== undefined) throw new Error(`No line was logged like this one of the README: ${unreal[0]}`)
+/** God logs nothing but JSON and greets once, and the lines of CONTAINERS for such logs work. */
+function checkJsonLogs() {
+  const run = (line) => execFileSync('bash', ['-o', 'pipefail', '-c', line], { cwd: ROOT, encoding: 'utf8' }).trim()
+  const ofGod = run(`docker logs ${containerOf('god')} 2>&1`).split('\n')
+  const greetings = ofGod.map((line) => JSON.parse(line)).filter(({ event }) => event === 'works')
+  assert.equal(greetings.length, 1)
+  assert.ok(PRIESTS.includes(greetings[0].president))
+  const page = readFileSync(join(ROOT, 'docs/operations/CONTAINERS.md'), 'utf8')
+  const [, jq, pretty] = /^```bash\n(.*)\n(.*)\n```/m.exec(page)
+  // A priest that joins after an election has had no NextBallot to answer.
+  assert.match(PRIESTS.map((name) => run(jq.replace('alpha', name))).join('\n'), /^\{"ballot":"\d+:\w+","votes":\[/m)
+  assert.match(stripVTControlCharacters(run(pretty)), /^\[[\d:.]+\] INFO: \w+ has a quorum/m)
 }

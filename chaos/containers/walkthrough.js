@@ -22,10 +22,7 @@ export function stepsOf(page) {
     title: index === 0 ? 'Start' : text.split('**')[1].replace(/\.$/, ''),
     blocks: [...text.matchAll(BLOCK)].map(([, kind, body]) => ({
       kind: kind === 'sh' ? 'commands' : 'output',
-      lines: body
-        .trimEnd()
-        .split('\n')
-        .map((line) => line.replace(/\s{2,}# .*$/, '')),
+      lines: body.trimEnd().split('\n'),
     })),
   }))
 }
@@ -45,7 +42,7 @@ const LINE_MS_MAX = 60_000
 const LOOP = 'while IFS= read -r line <&3; do eval "$line"; echo "#end $?"; done'
 
 /** The only programs that the page may need. Node is not among them. */
-const PROGRAMS = ['bash', 'cp', 'cut', 'docker', 'head', 'sed', 'sleep', 'tail']
+const PROGRAMS = ['bash', 'cp', 'cut', 'docker', 'grep', 'head', 'sed', 'sleep', 'tail']
 
 /** One bash for all lines, so that variables and functions of a line are there in the next. */
 export class Shell {

@@ -356,6 +356,12 @@ export class God {
     )
     send(connection, { type: 'god', id: this.id, hearsAgain: true })
     this.shareAddress(name, hello.address)
+    const peers = this.connected.filter((other) => other !== name)
+    if (peers.length > 0)
+      this.options.logger.info(
+        { event: 'introduced', priest: name, peers },
+        `is introduced by god to ${peers.join(', ')}: they get each other's addresses`,
+      )
     this.options.listener.onMet?.(hello)
     this.heard(hello)
   }

@@ -394,3 +394,15 @@ test('the address of a wanted priest of another parliament goes to the members, 
   await beta.dial()
   expect(gamma.book.has(BETA)).toBe(true)
 })
+
+test('god logs whom it introduces to whom', async () => {
+  const world = new World()
+  const lines: { event: string }[] = []
+  const logger = pino({}, { write: (line) => lines.push(JSON.parse(line)) })
+  await world.enter(world.god([ALPHA, BETA, GAMMA], undefined, { logger }))
+  for (const name of [ALPHA, BETA, GAMMA]) await new FakePriest(world, name).dial()
+  expect(lines.filter(({ event }) => event === 'introduced')).toMatchObject([
+    { priest: 'beta', peers: ['alpha'] },
+    { priest: 'gamma', peers: ['alpha', 'beta'] },
+  ])
+})

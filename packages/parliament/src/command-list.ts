@@ -20,16 +20,17 @@ export const commandName = ({ usage }: Pick<Entry, 'usage'>): string => usage.sp
 export const HELP_SECTIONS = {
   everyday: 'Everyday commands',
   operating: 'Deploy and operate',
+  inside: 'Look inside Paxos',
   keys: 'More about keys and locks',
   repairs: 'Maintain and recover',
   tools: 'Set up curl and your shell',
   law: 'Use your own state machine (law)',
-  paxos: 'Study Paxos and failures',
+  paxos: 'Try out failures',
   parts: 'Run without a charter',
 } as const
 
 /** The sections of a plain `parliament --help`, which must fit on one screen. `--all` adds the others. */
-export const USUAL_SECTIONS: readonly (keyof typeof HELP_SECTIONS)[] = ['everyday', 'operating']
+export const USUAL_SECTIONS: readonly (keyof typeof HELP_SECTIONS)[] = ['everyday', 'operating', 'inside']
 
 /** All that is known of a command before its module is loaded. */
 interface Row extends Entry {
@@ -289,20 +290,20 @@ export const COMMANDS: readonly Row[] = [
   {
     usage: 'ledger <folder>',
     describe: "print a priest's ledger; the priest may be running",
-    section: 'paxos',
+    section: 'inside',
     otherNames: ['dump'],
     load: async () => (await import('./commands/ledger.js')).ledger,
   },
   {
     usage: 'messagebook <folder>',
     describe: 'print the messages that a priest has received and sent',
-    section: 'paxos',
+    section: 'inside',
     load: async () => (await import('./commands/messagebook.js')).messagebook,
   },
   {
     usage: 'audit <folder>',
     describe: 'check that ledgers and messagebooks obey the rules of Paxos',
-    section: 'paxos',
+    section: 'inside',
     otherNames: ['check', 'verify', 'fsck'],
     load: async () => (await import('./commands/audit.js')).audit,
   },
@@ -364,7 +365,7 @@ export const COMMANDS: readonly Row[] = [
   {
     usage: 'synod',
     describe: "act out the paper's Synod, told step by step",
-    section: 'paxos',
+    section: 'inside',
     load: async () => (await import('./commands/synod.js')).synod,
   },
   {

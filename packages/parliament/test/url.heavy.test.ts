@@ -39,6 +39,14 @@ beforeAll(async () => {
 })
 
 describe('parliament url', () => {
+  test('prints published addresses without asking a priest, unless a flag names another parliament', async () => {
+    const variables = { PARLIAMENT_AT: 'ws://localhost:3', PARLIAMENT_PUBLISHED_AT: 'ws://127.0.0.1:4' }
+    const addressesOf = async (line: string) => readUrl((await parliament(line, variables)).stdout.trim()).at
+    expect(await addressesOf('url')).toEqual(['ws://127.0.0.1:4'])
+    expect(await addressesOf('url --at ws://127.0.0.1:5')).toEqual(['ws://127.0.0.1:5'])
+    expect(await addressesOf('url --at ws://127.0.0.1:5 --published-at ws://127.0.0.1:6')).toEqual(['ws://127.0.0.1:6'])
+  })
+
   test('has the founders, the secret and every certificate of a charter, and no key that is among them', async () => {
     const ca = read('ca.crt')
     writeFileSync('with-key.pem', read('ca.key') + ca)

@@ -6,6 +6,7 @@ import type { Logger } from 'pino'
 import { command } from '../define-command.js'
 import { logFormat, logLevel, openLog } from '../output/logger.js'
 import { EXIT, outliveReaders } from '../output/print-and-exit-codes.js'
+import { runningCommand } from '../running-command.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
 import { duration, name } from '../settings/value-parsers.js'
@@ -34,6 +35,7 @@ export const citizen = command({
     if (name === null) throw new ParliamentError('USAGE', 'this citizen has no name: give it one, such as --name ada')
     const { log, flush } = await openLog(values, { citizen: name }, null)
     outliveReaders()
+    runningCommand.name = name
     try {
       await asCitizen(values, async (citizen, signal, onServed) => {
         // The log says why there is no answer.
@@ -64,16 +66,17 @@ async function write({ citizen, name, log, signal }: Part): Promise<void> {
 }
 
 async function holdLock({ citizen, name, log, pauseMs, signal }: Part): Promise<void> {
-  const token = await citizen.lock(
+  await citizen.lock(
     LOCK,
     async ({ token, signal: lost }) => {
       log.info({ event: 'lock taken', token }, `is told that it has the lock, with token ${token}`)
       await pause(HOLDS_PAUSES * pauseMs, lost, signal)
-      return token
+      lost.throwIfAborted()
+      // The next holder may hear of the release before this client does, so the line must come first.
+      log.info({ event: 'lock released', token }, 'is done with the lock')
     },
     { value: name, signal },
   )
-  log.info({ event: 'lock released', token }, 'is done with the lock')
 }
 
 const FAILURES = {

@@ -41,6 +41,8 @@ export const webConsole = command({
       warn('the console has no TLS: listen on all addresses only in a container whose port is published on 127.0.0.1')
     else if (!isLoopback(listen.host))
       throw new ParliamentError('USAGE', 'the console has no TLS: listen on 127.0.0.1, and reach it with "ssh -L"')
+    else if (process.env.PARLIAMENT_CHAMBER)
+      warn(`a browser outside god's container cannot open this link: "parliament chamber" prints one that it can`)
     const addresses = await priestAddresses(values)
     const tlsFiles = await tlsFilesFrom(values)
     const access = accessWith(values['secret-file'], tlsFiles.tls, values.url)

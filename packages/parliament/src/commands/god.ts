@@ -1,7 +1,7 @@
 import { chamberPages, God, ISLAND_PORT, type Pages } from '@paxon/god'
-import { withTls } from '@paxon/messenger'
+import { type TlsOptions, withTls } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
-import { ParliamentError } from '@paxon/wire'
+import { type HealthReport, ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { logLevel, openStderrLog, stderrLogFormat } from '../output/logger.js'
 import { EXIT, outliveReaders, print } from '../output/print-and-exit-codes.js'
@@ -9,11 +9,20 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { chamberSite } from '../settings/chamber-site.js'
 import { chamberToken, godEnvironment } from '../settings/god.js'
-import { list, orNull, type Settings, type Values, value } from '../settings/settings.js'
-import { acceptSecrets, insecure, originFrom, refuseExposure, roundTrip, secretFile } from '../settings/shared-flags.js'
+import { flag, list, orNull, type Settings, type Values, value } from '../settings/settings.js'
+import {
+  acceptSecrets,
+  countdown,
+  insecure,
+  originFrom,
+  refuseExposure,
+  roundTrip,
+  secretFile,
+} from '../settings/shared-flags.js'
 import { tlsSettings } from '../settings/tls.js'
 import { type HostPort, hostPort, hostPortText, names } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
+import { greet } from './greeting.js'
 
 const settings = {
   listen: value<HostPort>('HOST:PORT to listen on', hostPort, {
@@ -33,6 +42,10 @@ const settings = {
     'PARLIAMENT_CHAMBER',
   ),
   'chamber-token': chamberToken,
+  greet: {
+    ...flag('for docker-compose.yml: write only the log, and say there when the parliament works'),
+    env: 'PARLIAMENT_GREET',
+  },
   'secret-file': secretFile,
   insecure,
   'round-trip': roundTrip,
@@ -74,6 +87,15 @@ function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boo
 
 const byName = (a: { readonly name: string }, b: { readonly name: string }) => (a.name < b.name ? -1 : 1)
 
+const CHECK_MS = 5_000
+
+/** The check of `parliament health`, which is loaded only for `--greet`. */
+async function checkHealth(urls: readonly string[], secretFile: string | null, tls: TlsOptions): Promise<HealthReport> {
+  const [{ examine }, { accessWith }] = await Promise.all([import('./health.js'), import('./ask-all-priests.js')])
+  const addresses = { urls, names: new Map(), guessed: false, folder: null, parliament: null }
+  return await examine(addresses, accessWith(secretFile, tls), countdown(CHECK_MS))
+}
+
 export const god = command({
   usage: 'god',
   describe:
@@ -93,6 +115,11 @@ export const god = command({
     const log = await openStderrLog(values)
     outliveReaders()
     const stops: ((() => void) | undefined)[] = []
+    const say = (fields: { readonly event: string; readonly [name: string]: string }, text: string) =>
+      values.greet && !json ? log.info(fields, text) : print(json, fields, text)
+    const peers = new Map<Name, string>()
+    const ending = new AbortController()
+    stops.push(() => ending.abort())
     const done = new Promise<number>((resolve, reject) => {
       const god = new God({
         ...godEnvironment(),
@@ -106,9 +133,9 @@ export const god = command({
         roundTripMs: values['round-trip'],
         logger: log,
         listener: {
-          onMet: () => {},
-          onLost: () => {},
-          onFounded: ({ parliament }) => print(json, { event: 'founded', parliament }, `parliament ${parliament}`),
+          onMet: ({ name, address }) => peers.set(name, address.peer),
+          onLost: (name) => peers.delete(name),
+          onFounded: ({ parliament }) => say({ event: 'founded', parliament }, `parliament ${parliament}`),
           onStopped: (why) => reject(new ParliamentError('USAGE', why)),
           onDown: async () => {
             await god.dismissAll()
@@ -123,12 +150,21 @@ export const god = command({
       stops.push(tlsFiles.follow(log, (certificates) => god.setTls(certificates)))
       const printListening = () => {
         const url = `${requiresTls(values) ? 'wss' : 'ws'}://${hostPortText({ host: listen.host, port: god.port })}`
-        print(json, { event: 'listening', god: url }, `god listens at ${url}`)
+        say({ event: 'listening', god: url }, `god listens at ${url}`)
         const { chamber } = values
         if (chamber !== null)
-          log.info({ event: 'chamber', chamber }, `the chamber is at ${chamber}: "parliament chamber" prints its link`)
+          log.info({ event: 'chamber', chamber }, `the console is at ${chamber}: "parliament chamber" prints its link`)
       }
       god.enter().then(printListening, reject)
+      if (values.greet)
+        void greet({
+          areAllHere: () =>
+            god.status.state === 'founded' && (god.roll?.seats ?? []).every(({ name }) => peers.has(name)),
+          check: () => checkHealth([...peers.values()], values['secret-file'], tlsFiles.tls),
+          log,
+          isJson: values['log-format'] === 'json',
+          signal: ending.signal,
+        })
     })
     return await done.finally(() => {
       for (const stop of stops) stop?.()

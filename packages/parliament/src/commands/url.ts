@@ -9,9 +9,10 @@ import { tlsFilesFrom } from '../reloading/certificates.js'
 import { readSecrets } from '../reloading/secrets.js'
 import { charter } from '../settings/charter.js'
 import { at, dir, ISLAND, priestAddresses } from '../settings/priests.js'
-import { flag, orNull, type Settings, type Values } from '../settings/settings.js'
+import { flag, list, orNull, rankOf, type Settings, type Values } from '../settings/settings.js'
 import { countdown, deadline, rightsFile, roundTrip, secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
+import { urls as urlsFrom } from '../settings/value-parsers.js'
 import { accessOf } from './account.js'
 import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
@@ -40,6 +41,11 @@ export const url = command({
       ...secretSettings.for,
       describe: `${secretSettings.for.describe}; for an account, the usual form is "parliament account url"`,
     },
+    'published-at': list<readonly string[] | null>(
+      'the addresses to print, if programs reach the priests at others than this command, as from outside a container',
+      urlsFrom,
+      { env: 'PARLIAMENT_PUBLISHED_AT', default: null },
+    ),
     present: flag('ask the priests which have seats now, and name those; by default it names those of the charter'),
   },
   examples: [
@@ -47,8 +53,13 @@ export const url = command({
     ['url --charter charter --for billing', 'for an entry of the rights file'],
     ['url --charter charter --present', 'after a change of the roll'],
   ],
-  run: async ({ values, json }) => {
-    const { urls, guessed } = await priestAddresses(values)
+  run: async ({ values, origins, json }) => {
+    // A flag may name another parliament than the one that a variable publishes.
+    const isOutranked = [origins.at, origins.dir, origins.charter].some(
+      (of) => rankOf(of) > rankOf(origins['published-at']),
+    )
+    const published = isOutranked ? null : values['published-at']
+    const { urls, guessed } = await priestAddresses({ ...values, at: published ?? values.at })
     if (guessed) throw usage(`there is no parliament in ${ISLAND}: name one with --charter, --dir or --at`)
     const secret = values.for === null ? secretFrom(values['secret-file']) : await secretFor(values.for, values)
     const { ca = [] } = (await tlsFilesFrom(values)).tls

@@ -1,7 +1,7 @@
 import { isLoopback, secretWeakness } from '@paxon/messenger'
 import { cleanText, fileText, ParliamentError, type ParliamentUrl, ROUND_TRIP_MS, stretch } from '@paxon/wire'
 import { flag, type Resolved, type Setting, type Settings, value } from './settings.js'
-import { duration, fileBytes, type HostPort, roundTripTime, secretPath, shownPath } from './value-parsers.js'
+import { duration, fileBytes, type HostPort, oneOf, roundTripTime, secretPath, shownPath } from './value-parsers.js'
 
 // Flags that several commands share.
 
@@ -103,6 +103,13 @@ export function secretIn(bytes: Uint8Array): string {
 }
 
 /** `--insecure` of every command that listens. */
+/** `--format` of `ledger` and `messagebook`. */
+export const archiveFormat = value<'prose' | 'csv' | 'first'>(
+  'prose, or csv for comma-separated values; first is another name for csv',
+  oneOf(['prose', 'csv', 'first']),
+  { defaultText: 'prose', default: 'prose' },
+)
+
 export const insecure = flag('listen beyond this machine without a secret, although anyone can connect')
 
 type ListenerValues = { readonly listen: HostPort; readonly 'secret-file': string | null; readonly insecure: boolean }
