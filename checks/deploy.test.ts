@@ -130,3 +130,13 @@ test('Kubernetes evicts one priest at a time however many there are, and takes n
 test('Kubernetes replaces no priest by itself, since it would not wait for one that is down already', () => {
   expect(read(KUBERNETES)).toContain('\n  updateStrategy: { type: OnDelete }\n')
 })
+
+test('each metric of the dashboard is chosen by job and namespace, which together name one parliament', () => {
+  const { panels, templating } = JSON.parse(
+    readFileSync(join(__dirname, '../deploy/monitoring/dashboard.json'), 'utf8'),
+  )
+  expect(templating.list).toMatchObject([{ name: 'datasource' }, { name: 'job' }, { name: 'namespace' }])
+  const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)).join('\n')
+  const metrics = queries.match(/\b(?:paxon|process|nodejs)_\w+(?:\{.*?\})?/g)
+  expect(metrics.filter((metric: string) => !metric.includes('{job="$job",namespace="$namespace"'))).toEqual([])
+})

@@ -339,7 +339,7 @@ withPrometheus('the dashboard', () => {
       }
       const row = panels.slice(panels.findIndex(({ type }) => type === 'row')).flatMap(({ targets }) => targets)
       const checks = row.map(({ expr }) => ({
-        expr: `topk(1, ${expr.replaceAll('$job', 'paxon').replaceAll('$__rate_interval', '45s')} > 0) > bool 0`,
+        expr: `topk(1, ${expr.replaceAll('$job', 'paxon').replaceAll('$namespace', '').replaceAll('$__rate_interval', '45s')} > 0) > bool 0`,
         eval_time: `${4 * SCRAPE_S}s`,
         exp_samples: [{ labels: expr.includes('by (prefix)') ? '{prefix="shop/"}' : '{account="shop"}', value: 1 }],
       }))

@@ -105,7 +105,9 @@ withPrometheus('the metrics', () => {
       expect(expr).toContain('and on (instance)')
     // Not even NaN is at least 0.
     for (const expr of queries)
-      await holds(`(${expr.replaceAll('$job', 'paxon').replaceAll('$__rate_interval', '1m')}) >= 0`)
+      await holds(
+        `(${expr.replaceAll('$job', 'paxon').replaceAll('$namespace', '').replaceAll('$__rate_interval', '1m')}) >= 0`,
+      )
 
     const second = await island.president(president)
     await island.signal(second, 'SIGKILL')
