@@ -201,8 +201,18 @@ export function secretTexts(all: readonly Sighting[]): string[] {
     (one) => one.oldSecretClients === undefined && one.onOtherSecrets && one.entry === undefined,
   )
   const counts = unsure.map(({ name, onOtherSecrets }) => `${onOtherSecrets} at ${name}`).join(', ')
+  // The clients of a priest that is silent, or lacks the new charter, are in no count.
+  const silent = seatedIn(all).filter((one) => one.pid === null)
+  const uncounted = [...told.filter((one) => one.oldSecretClients === undefined), ...silent]
+  const where = uncounted.map(({ name, url }) => name ?? url).join(', ')
+  const sum =
+    uncounted.length === 0
+      ? `${have} the old one`
+      : clients === 0
+        ? `clients at ${where} may still have the old one`
+        : `${have} the old one, not counting those at ${where}`
   const facts = [
-    ...(told.some((one) => one.oldSecretClients !== undefined) ? [`${have} the old one`] : []),
+    ...(told.some((one) => one.oldSecretClients !== undefined) ? [sum] : []),
     ...(unsure.length > 0 ? [`some connections use another secret than their priest: ${counts}`] : []),
   ]
   return facts.length === 0 ? [] : [`main secret is being changed, and ${facts.join(', and ')}`]
