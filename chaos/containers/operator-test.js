@@ -158,6 +158,22 @@ async function operate(machines, follow) {
   await allHave('third', [D])
   doesNotMatch(await follow('Choose the backup 3', { FILE: await backUpNow() }), /warning/)
   match(await machines.run(A, 'as_root ls restored'), /^alpha\nbeta\ndelta\n/)
+  await changeAuthority(machines, [B, D])
+  await allHave('third', [A, B, D])
+}
+
+/** Pastes the lines that `authority` and `charter` print into the shell of a machine. @param {Machines} machines */
+async function changeAuthority(machines, others) {
+  const begun = await machines.run(A, 'docker compose run --rm tool authority')
+  const check = `${/"(docker compose .*?)"/.exec(begun)[1]} --wait 1m`
+  let printed = begun
+  for (const step of [/^ +cat .*/m, /^# Issue.*?\n\n/ms, /^# Stop.*?\n\n/ms]) {
+    match(printed, step)
+    await machines.run(A, `as_root sh -e <<'LINES'\n${step.exec(printed)[0]}\nLINES`)
+    for (const host of others) await machines.run(A, `scp -rp charter ${host}:`)
+    printed = await machines.run(A, check)
+  }
+  match(printed, /No step is left/)
 }
 
 /** @param {Promise<string>} ended the line of the page, which runs until Ctrl-C */

@@ -229,6 +229,10 @@ describe('after a change of the roll', () => {
     expect(report.text.match(/beta/g)).toHaveLength(1)
   })
 
+  test('a config.json that differs is a step that is left', async () => {
+    expect((await check({}, roll)).text).toMatch(/Correct config\.json[^\n]*$/)
+  })
+
   test('no copy is advised by name while nobody tells the roll, or a priest is about to be removed', async () => {
     write(BOTH_SECRETS)
     const leaving = { wanted: ['alpha', 'gamma'] }
@@ -280,15 +284,40 @@ describe('a client with the old secret', () => {
       beta: use({ isConnected: true }),
     })
     expect(report).toMatchObject({ isReady: false, next: [], oldSecretUsers: [{ hasMoved: false }] })
-    expect(report.text).toMatch(/job .*account shop\)\n.*parliament account url shop/)
+    expect(report.text).toMatch(/job .*account shop\).* 9 s ago\n.*parliament account url shop/)
   })
 
   test.each([
     [1_000, true],
     [20_000, false],
-  ])('is named after it has left; a use of the new one %d ms ago clears it: %s', async (agoMs, hasMoved) => {
-    const report = await check({ alpha: use({ secret: 'this', agoMs }), beta: use({}) })
-    expect(report).toMatchObject({ steps: ['end old secret'], oldSecretUsers: [{ hasMoved }] })
+  ])(
+    'is named with its age and a caution after it has left, also if its name used the new one %d ms ago',
+    async (agoMs, hasMoved) => {
+      const report = await check({ alpha: use({ secret: 'this', agoMs }), beta: use({}) })
+      expect(report).toMatchObject({ steps: ['end old secret'], oldSecretUsers: [{ hasMoved }] })
+      expect(report.text).toMatch(/job .*9 s ago.*account url shop.*Once you have checked.*\nrm /s)
+    },
+  )
+
+  test('is told apart from a command of the operator', async () => {
+    expect((await check({ beta: use({ name: 'parliament health' }) })).text).toMatch(/commands.*\n +parliament health/)
+  })
+
+  test('is unchecked before a new CA is used, unless a change of the secret has shown that its URL is new', async () => {
+    write({ ...NEW_CA, ...BOTH_CAS })
+    const machines = {
+      alpha: use({ isConnected: true, secret: 'this' }),
+      beta: use({ isConnected: true, secret: 'entry', name: 'cron' }),
+    }
+    expect((await check(machines)).uncheckedClients).toEqual([expect.stringMatching(/^cron /)])
+    for (const name of Object.keys(BOTH_SECRETS)) rmSync(join(dir, name))
+    const text = expect.stringMatching(/unchecked.*\n +job .*\n +cron /)
+    expect(await check(machines)).toMatchObject({ isReady: true, steps: ['use new key'], text })
+  })
+
+  test('gets a line that can be pasted under Compose', async () => {
+    const text = reportText(await check({ beta: use({}) }), await readLocalCharter(dir), true)
+    expect(text).toMatch(/: docker compose run --rm tool account url shop.*: docker compose run --rm tool charter/s)
   })
 
   test('is not a priest that has asked the others at its start', async () => {

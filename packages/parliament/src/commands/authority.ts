@@ -2,16 +2,16 @@ import { ParliamentError, shellWord } from '@paxon/wire'
 import { readCharter } from '../charter/charter.js'
 import { writeAllOrNone } from '../charter/write-charter.js'
 import { command } from '../define-command.js'
-import { advice } from '../output/advice.js'
+import { advice, forCompose } from '../output/advice.js'
 import { EXIT, print } from '../output/print-and-exit-codes.js'
-import { charterDir } from '../settings/charter.js'
+import { charterDir, compose, pastablePath } from '../settings/charter.js'
 
 export const authority = command({
   usage: 'authority',
   describe: 'write a new authority into a charter, as ca.crt.new and ca.key.new; nothing uses it yet',
-  settings: { charter: charterDir },
+  settings: { charter: charterDir, compose },
   examples: [['authority --charter charter', 'after a machine with the charter was lost or given away']],
-  run: async ({ values: { charter }, json }) => {
+  run: async ({ values: { charter, compose }, json }) => {
     if (charter === null)
       throw new ParliamentError('USAGE', 'an authority belongs to a charter: name it with --charter')
     const { files } = readCharter(charter)
@@ -20,15 +20,13 @@ export const authority = command({
     const check = advice('charter', [], { charter })
     const begun = `so a change of the authority has begun: "${check}" prints its next step`
     await writeAllOrNone(charter, begun, { [cert]: made.cert, [key]: made.key })
-    print(
-      json,
-      { cert, key },
-      [
-        `The new authority is in ${cert} and ${key}. Let all priests and clients trust it before it is used:`,
-        `  cat ${shellWord(cert)} >> ${shellWord(files.ca)}`,
-        `Then copy the charter to all machines. "${check}" checks them, and prints each further step.`,
-      ].join('\n'),
-    )
+    const pasted = (path: string) => shellWord(pastablePath(path, compose))
+    const text = [
+      `The new authority is in ${pasted(cert)} and ${pasted(key)}. Let all priests and clients trust it before it is used:`,
+      `  cat ${pasted(cert)} >> ${pasted(files.ca)}`,
+      `Then copy the charter to all machines. "${check}" checks them, and prints each further step.`,
+    ].join('\n')
+    print(json, { cert, key }, compose ? forCompose(text) : text)
     return EXIT.DONE
   },
 })

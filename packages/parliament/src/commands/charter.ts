@@ -7,7 +7,7 @@ import { obstacleIn, reportText } from '../charter/checking/report-text.js'
 import { command } from '../define-command.js'
 import { EXIT, print, printNote } from '../output/print-and-exit-codes.js'
 import { STATUS_ROUND_TRIPS } from '../scaled-timeouts.js'
-import { charterPath, requiredCharter } from '../settings/charter.js'
+import { charterPath, compose, pastablePath, requiredCharter } from '../settings/charter.js'
 import { godEnvironment } from '../settings/god.js'
 import { at } from '../settings/priests.js'
 import { value } from '../settings/settings.js'
@@ -27,10 +27,11 @@ export const charter = command({
     deadline: value('how long each priest may take', duration, networkDefault(5_000, STATUS_ROUND_TRIPS)),
     wait: value<number | null>('try again for so long, until it can exit with 0', duration, { default: null }),
     'round-trip': roundTrip,
+    compose,
   },
   examples: [['charter --charter charter --wait 2m', 'after you have copied a changed charter to the machines']],
   run: async ({ values, json }) => {
-    const dir = requiredCharter(values)
+    const dir = pastablePath(requiredCharter(values), values.compose)
     const waitMs = countdown(values.wait ?? 0)
     const environment = godEnvironment()
     let reached: string[] = []
@@ -47,7 +48,7 @@ export const charter = command({
       )
       const report = reportOn(local, found)
       if (report.isReady || isOver(waitMs)) {
-        print(json, report, reportText(report, local))
+        print(json, report, reportText(report, local, values.compose))
         return report.isReady ? EXIT.DONE : EXIT.DEGRADED
       }
       reached = [...found.priests.values()].flatMap((visit) => (visit?.status ? visit.url : []))

@@ -24,3 +24,7 @@ export const forCommandLine = (message: string): string =>
   withReach(message).replace(/the option `(\w+)`/g, (_, option: string) =>
     option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   )
+
+/** Lets the lines that a text advises, after a colon or in quotation marks, run in the service `tool` of deploy/compose. */
+export const forCompose = (text: string): string =>
+  text.replace(/(: |")parliament /g, '$1docker compose run --rm tool ')

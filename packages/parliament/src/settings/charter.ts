@@ -1,3 +1,4 @@
+import { relative } from 'node:path'
 import { withTls } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { flag, orNull, type Resolved, type Setting, type Settings, value } from './settings.js'
@@ -78,3 +79,7 @@ export function requiredCharter({ charter }: { readonly charter: string | null }
   if (charter !== null) return charter
   throw new ParliamentError('USAGE', 'no charter is named: write one with "parliament init", and give it as --charter')
 }
+
+/** Under Compose the working folder is the user's, but has another path. So only a relative path can be pasted. */
+export const pastablePath = (dir: string, isForCompose: boolean): string =>
+  isForCompose ? relative('.', dir) || '.' : dir

@@ -1,6 +1,6 @@
 import { withoutControls } from '@paxon/law'
-import { timeText } from '@paxon/wire'
-import { advice } from '../../output/advice.js'
+import { shellWord, timeText } from '@paxon/wire'
+import { advice, forCompose } from '../../output/advice.js'
 import { counted } from '../../output/print-and-exit-codes.js'
 import type { Charter } from '../charter.js'
 import type { Compared } from './differences.js'
@@ -46,7 +46,7 @@ const STEPS: Readonly<Record<Step['does'], string>> = {
 const HOW_TO_COPY = 'The copy must also delete files that you have removed, as "rsync --delete" does.'
 
 /** The report for people. It ends with what to do next. */
-export function reportText(report: CharterReport, { files }: Charter): string {
+export function reportText(report: CharterReport, { dir, files }: Charter, isForCompose = false): string {
   const paragraphs = [
     [`${SECRET[report.secret]} ${AUTHORITY[report.authority]}`],
     report.priests.map(
@@ -57,9 +57,11 @@ export function reportText(report: CharterReport, { files }: Charter): string {
     configLines(report, files.config),
     usersLines(report),
     trustLines(report, files.ca),
-    nextLines(report),
+    // Under Compose root makes the new files, and the priest of this machine reads the same folder as user 1000.
+    nextLines(report, isForCompose ? [`chown -R 1000 ${shellWord(dir)}`] : []),
   ]
-  return withoutControls(paragraphs.flatMap((lines) => (lines.length > 0 ? lines.join('\n') : [])).join('\n\n'), '\n')
+  const text = paragraphs.flatMap((lines) => (lines.length > 0 ? lines.join('\n') : [])).join('\n\n')
+  return withoutControls(isForCompose ? forCompose(text) : text, '\n')
 }
 
 /** Why a report is not ready. */
@@ -92,24 +94,25 @@ function usersLines({ oldSecretUsers: users, secret, hasMoreClients }: CharterRe
     ...[...new Set(some.map(({ line }) => line))].flatMap((line) => [
       ...some
         .filter((user) => user.line === line)
-        .map(({ label, isConnected, agoMs }) => `  ${label}${isConnected ? '' : `, ${timeText(agoMs)} ago`}`),
+        .map(({ label, agoMs }) => `  ${label}, last used ${timeText(agoMs)} ago`),
       `    The new access is printed by: ${line}`,
     ]),
   ]
-  const moved = users.filter(({ hasMoved }) => hasMoved)
+  const gone = users.filter(({ isConnected }) => !isConnected)
+  const isCommand = ({ label }: OldSecretUser) => label.startsWith('parliament ')
   return [
     ...named(
       'These clients are connected with the old secret, and need a new URL or token:',
       users.filter(({ isConnected }) => isConnected),
     ),
     ...named(
-      'These have used the old secret lately. If they run again, they need a new URL or token, or the new charter:',
-      users.filter(({ isConnected, hasMoved }) => !isConnected && !hasMoved),
+      'These clients have used the old secret, and may still do so. They need a new URL or token:',
+      gone.filter((user) => !isCommand(user)),
     ),
-    ...(moved.length > 0
-      ? ['These seem to be done, since the same name and machine have used the new secret since:']
-      : []),
-    ...moved.map(({ label }) => `  ${label}`),
+    ...named(
+      'These commands, perhaps your own, have run with the old secret. They need this charter, or else a new URL:',
+      gone.filter(isCommand),
+    ),
     ...(hasMoreClients && users.length > 0 ? ['The priests know more clients than these lists can show.'] : []),
     ...(secret === 'old accepted'
       ? ['A priest forgets a client after a day, or when it restarts, so think of jobs that run rarely.']
@@ -117,7 +120,8 @@ function usersLines({ oldSecretUsers: users, secret, hasMoreClients }: CharterRe
   ]
 }
 
-function trustLines({ mustTrust, config, oldCertificates }: CharterReport, ca: string): string[] {
+function trustLines(report: CharterReport, ca: string): string[] {
+  const { mustTrust, config, oldCertificates, uncheckedClients, hasMoreClients } = report
   if (mustTrust === null)
     return oldCertificates.map((name) => `The old CA must stay until ${name} has a --tls-cert from another one.`)
   return [
@@ -125,12 +129,17 @@ function trustLines({ mustTrust, config, oldCertificates }: CharterReport, ca: s
     `  for the main secret: ${advice('url', [], { present: config !== null })}`,
     `  for each account: ${advice('account url', ['NAME'])}`,
     ...mustTrust.entries.map(({ name, line }) => `  for the entry ${name}: ${line}`),
+    ...(uncheckedClients.length > 0
+      ? ['These connected clients are unchecked. With an old URL they work until a priest restarts, and then fail:']
+      : []),
+    ...uncheckedClients.map((label) => `  ${label}`),
+    ...(hasMoreClients ? ['The priests know more clients than they can list.'] : []),
     `Give ${ca} to proxies, to monitoring and to all callers over HTTP${mustTrust.http.length > 0 ? ', such as:' : '.'}`,
     ...mustTrust.http.map((label) => `  ${label}`),
   ]
 }
 
-function nextLines(report: CharterReport): string[] {
+function nextLines(report: CharterReport, afterSteps: readonly string[]): string[] {
   const { isReady, priests, next, authority, oldSecretUsers, secret, mustTrust, isRollKnown, leaving } = report
   const again = advice('charter', [], { wait: '2m' })
   if (!isReady) {
@@ -148,15 +157,17 @@ function nextLines(report: CharterReport): string[] {
       `Check again with: ${again}`,
     ]
   }
+  if (next.length === 0 && report.config !== null) return ['Correct config.json as shown above, and copy the charter.']
   if (next.length === 0)
     return authority === 'settled' && secret === 'settled'
       ? ['No step is left. If you have replaced the CA, clients trust the old one until they get a new URL or ca.crt.']
       : []
-  const needsCare = mustTrust !== null || oldSecretUsers.some(({ hasMoved }) => !hasMoved)
+  const needsCare = mustTrust !== null || oldSecretUsers.length > 0
   return [
     `${needsCare ? 'The priests are ready. Once you have checked the clients above, run' : 'Run'} the next step where you edit the charter:`,
     '',
     ...next.flatMap(({ does, lines }) => [`# ${STEPS[does]}`, ...lines]),
+    ...afterSteps,
     '',
     `Then copy the charter to ${priests.map(({ name }) => name).join(', ')}, and to machines that only run commands. ${HOW_TO_COPY}`,
     `Check again with: ${again}`,

@@ -20,7 +20,7 @@ export interface OldSecretUser {
   readonly account: string | null
   readonly isConnected: boolean
   readonly agoMs: number
-  /** A program of this name and machine has used the new secret since. */
+  /** A program of this name and machine has used the new secret since. That may be another program. */
   readonly hasMoved: boolean
   /** Prints its new URL, or its token. */
   readonly line: string
@@ -42,6 +42,8 @@ export interface CharterReport {
   readonly hasMoreClients: boolean
   /** Those who need the new CA before the next step, although their secret may not show that. */
   readonly mustTrust: { readonly entries: readonly { name: string; line: string }[]; readonly http: string[] } | null
+  /** Before `ca.key` is swapped: the connected library clients whose URL no change of the secret has shown to be new. */
+  readonly uncheckedClients: readonly string[]
   /** The priests whose `--tls-cert` is from the old CA. */
   readonly oldCertificates: readonly string[]
   /** `config.json` as it should be, if it differs. An address is null if no priest tells it. */
@@ -71,6 +73,10 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
     uses.filter(({ via }) => via === 'http'),
     userOf,
   ).map(labelOf)
+  const endsSecret = secretStageOf(local) === 'old accepted'
+  const unchecked = uses.filter(
+    ({ via, isConnected, secret }) => via !== 'http' && isConnected && (secret === 'entry' || !endsSecret),
+  )
   return {
     isReady,
     isRollKnown: found.roll !== null,
@@ -83,6 +89,7 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
     oldSecretUsers,
     hasMoreClients: loaded.some(({ hasMoreUses }) => hasMoreUses),
     mustTrust: changesCertificates ? { entries, http } : null,
+    uncheckedClients: changesCertificates ? [...new Set(unchecked.map(labelOf))] : [],
     oldCertificates: [...found.priests].flatMap(([name, visit]) =>
       visit?.loaded && needsOldAuthority(visit.loaded, local) ? name : [],
     ),
