@@ -20,9 +20,9 @@ test('at a terminal, up says how to follow the logs, and who presides after each
 test('a citizen has its name, logs the end of its turn before it releases the lock, and not for a lost one', async () => {
   const { pid } = await terminal.raiseOnePriest()
   const ada = terminal.start(['citizen', '--name', 'ada', '--every', '1m'])
-  await ada.line('lock taken')
+  const { token } = JSON.parse(await ada.line('lock taken'))
   expect(JSON.stringify(await terminal.json(['clients']))).toContain('"ada"')
-  await terminal.json(['unlock', 'citizens/floor'])
+  await terminal.json(['unlock', 'citizens/floor', '--token', String(token)])
   expect(JSON.parse(await ada.line('lock failed'))).toMatchObject({ code: 'LEASE_ENDED' })
   expect(ada.stdout).not.toContain('lock released')
 
