@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
-import { Citizen } from '@paxon/citizen'
+import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { God, ISLAND_NAMES } from '@paxon/god'
 import { SimulatedDisk } from '@paxon/ledger'
 import { httpToken, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { MemoryNote, nodeEnvironment, Priest, type PriestOptions, silentLog } from '@paxon/priest'
 import { Door } from '../../packages/http/src/door.js'
 import { HTTP_LIMITS, type HttpLimits } from '../../packages/http/src/limits.js'
+import { inStep, waitAfterChanges } from '../administration.js'
 import { chanceOf } from '../chance.js'
 import { eventually, soon } from '../eventually.js'
 import { samplesOf } from '../scrape.js'
@@ -40,6 +41,8 @@ export class HttpIsland {
   disksGoOn = Promise.resolve()
   /** The same for the disk of the priest that requests go to. */
   firstDiskGoesOn = Promise.resolve()
+  /** The priests that a test holds back, so that no change waits for them. */
+  lagging: readonly Priest[] = []
   private readonly endings: (() => unknown)[] = []
 
   static async start({ priests = 1, secret, limits, priest: more }: TestIslandOptions = {}): Promise<HttpIsland> {
@@ -84,6 +87,7 @@ export class HttpIsland {
       await priest.enter()
     }
     await Promise.all(island.priests.map((priest) => priest.ready({ deadlineMs: 20_000 })))
+    await island.inStep()
     await god.close()
     return island
   }
@@ -97,11 +101,16 @@ export class HttpIsland {
     return `http://127.0.0.1:${this.priest.port}`
   }
 
-  /** A client of the library, with all rights. */
-  citizen(priest = this.priest): Citizen {
-    const citizen = new Citizen({ at: priest })
+  /** A client of the library, with all rights. Its administrative changes wait for `inStep`. */
+  citizen(priest = this.priest, options: Partial<CitizenOptions> = {}): Citizen {
+    const citizen = new Citizen({ at: priest, ...options })
     this.endings.push(() => citizen.close())
-    return citizen
+    return waitAfterChanges(citizen, () => this.inStep())
+  }
+
+  /** Waits until the priests have applied what one of them has. */
+  inStep(): Promise<void> {
+    return inStep(async () => this.priests.filter((each) => !this.lagging.includes(each)).map((each) => each.status()))
   }
 
   open(path: string, init: RequestInit = {}): Promise<Response> {

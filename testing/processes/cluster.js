@@ -4,9 +4,10 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen, ParliamentError } from 'paxon/client'
+import { inStep, isAdministrative, waitAfterChanges } from '../administration.js'
 import { DEADLINE_MS, eventually } from '../eventually.js'
 import { liveAWhile } from './ageing.js'
-import { freePorts, haveEnded, isOwn, processesIn, runsWith, signal } from './machine.js'
+import { freePorts, haveEnded, isAlive, isFrozen, isOwn, processesIn, runsWith, signal } from './machine.js'
 import { linesOf, Process } from './process.js'
 import { programOf, THIS_BUILD } from './releases.js'
 
@@ -59,8 +60,12 @@ export class Cluster {
    * @type {((request: import('./process.js').ShortCommand) => Promise<import('./process.js').Ended>) | null}
    */
   static runShort = null
+  /** Those that have started a process since their last stop. @type {Set<Cluster>} */
+  static #running = new Set()
   /** The priests that were started and not retired. @type {readonly Priest[]} */
   priests = []
+  /** The priests that a test holds back, so that no change waits for them. @type {readonly string[]} */
+  lagging = []
   #options
   #deadlineMs
   /** @type {readonly string[]} */
@@ -103,9 +108,14 @@ export class Cluster {
    * @param {readonly string[]} flags of `up`, or of each `serve`
    */
   async start(...flags) {
+    this.#flags = flags
+    // A test that has prepared the folder may have done so to keep a priest out.
+    const isNew = !existsSync(this.dir)
     try {
       const line = await (this.mode === 'up' ? this.#startUp(flags) : this.#startServe(flags))
       this.#ready = /** @type {Ready} */ (line)
+      // `found` waits for all priests, but `up` is ready with a majority.
+      if (this.mode === 'up' && isNew && this.#isPlain) await this.inStep()
       return this.ready
     } catch (error) {
       await this.stop('SIGKILL')
@@ -115,10 +125,14 @@ export class Cluster {
 
   /** @param {readonly string[]} flags */
   async #startServe(flags) {
-    this.#flags = flags
     if (!existsSync(this.charter)) await this.init()
     for (const name of this.#hosts.keys()) this.startPriest(name)
-    return await this.#succeed(['found', '--deadline', `${START_MS}ms`], 2 * START_MS)
+    return await this.found()
+  }
+
+  /** Founds the parliament of `serve`. It waits longer than other commands, since the priests may still be starting. */
+  found() {
+    return this.#succeed(['found', '--deadline', `${START_MS}ms`], 2 * START_MS)
   }
 
   /** @param {readonly string[]} flags @returns {Promise<Json>} */
@@ -231,6 +245,7 @@ export class Cluster {
   async stop(how = 'SIGTERM') {
     for (const citizen of this.#citizens.splice(0)) citizen.close()
     this.#observers.clear()
+    Cluster.#running.delete(this)
     this.thaw()
     for (const each of this.#processes) this.#stopped.add(each)
     const running = this.#processes.filter(({ hasEnded }) => !hasEnded)
@@ -334,6 +349,7 @@ export class Cluster {
   launch(command, options) {
     const started = new Process(command, { ...this.#options.spawn, ...options })
     this.#processes.push(started)
+    Cluster.#running.add(this)
     return started
   }
 
@@ -362,16 +378,24 @@ export class Cluster {
 
   /** @param {readonly string[]} words @param {number} deadlineMs */
   async #finish(words, deadlineMs) {
-    const isPlain = this.release === THIS_BUILD && !this.#options.command && !this.#options.spawn
     try {
-      if (isPlain && Cluster.runShort !== null)
+      if (this.#isPlain && Cluster.runShort !== null)
         return await Cluster.runShort({ args: [...words, ...this.target, '--json'], cwd: process.cwd(), deadlineMs })
       const command = this.spawn(...words, ...this.target)
-      await command.end(deadlineMs)
+      if ((await command.end(deadlineMs)) === 0 && isAdministrative(words)) await this.inStep()
       return await command.ended
     } catch (error) {
       throw new Error(`${error}\n${JSON.stringify(await this.statuses())}\n${this.#report()}`)
     }
+  }
+
+  /** Waits after a command that has succeeded, at whichever parliament of a test. @param {readonly string[]} words */
+  static async afterCommand(words) {
+    if (isAdministrative(words)) await Promise.all([...Cluster.#running].map((cluster) => cluster.inStep()))
+  }
+
+  get #isPlain() {
+    return this.release === THIS_BUILD && !this.#options.command && !this.#options.spawn
   }
 
   #commandOf(release = this.release) {
@@ -392,7 +416,7 @@ export class Cluster {
   // Asking the priests
 
   /**
-   * A client of all priests, or one that stays with this priest.
+   * A client of all priests, or one that stays with this priest. Its administrative changes wait for `inStep`.
    * @param {string} [name]
    * @param {CitizenOptions} [options]
    */
@@ -400,7 +424,26 @@ export class Cluster {
     const at = name === undefined ? this.urls : this.urlOf(name)
     const citizen = new Citizen({ at, learn: name === undefined, ...this.access, ...options })
     this.#citizens.push(citizen)
-    return citizen
+    return waitAfterChanges(citizen, () => this.inStep())
+  }
+
+  /** Waits until the priests have applied what one of them has, except those that are dead, frozen or `lagging`. */
+  async inStep() {
+    const lacksSecret = this.#flags.includes('--secret-file') && this.access.secret === undefined
+    const running = () =>
+      (this.#last.has('up') ? this.record().priests : this.priests).filter(
+        ({ name, url, pid }) => url && pid && isAlive(pid) && !isFrozen(pid) && !this.lagging.includes(name),
+      )
+    if (lacksSecret || running().length < 2) return
+    // These clients leave at once and have the name of a command, so that no table of clients shows them.
+    const ask = (/** @type {Priest} */ { url }) => {
+      const observer = new Citizen({ at: url, learn: false, name: 'parliament status', ...this.access })
+      return observer
+        .status({ deadlineMs: this.#deadlineMs / 4 })
+        .catch(() => null)
+        .finally(() => observer.close())
+    }
+    await inStep(() => Promise.all(running().map(ask)), this.#deadlineMs)
   }
 
   /** Null if it does not answer soon. To insist, use `becomes`. @param {string} name */

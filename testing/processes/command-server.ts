@@ -94,7 +94,11 @@ const server = new CommandServer()
 afterAll(() => server.end())
 
 /** Runs a short command to its end. */
-export const runShort = (request: ShortCommand): Promise<Ended> => server.run(request)
+export async function runShort(request: ShortCommand): Promise<Ended> {
+  const ended = await server.run(request)
+  if (ended.code === 0) await Cluster.afterCommand(request.args)
+  return ended
+}
 Cluster.runShort = runShort
 
 /** The same with `--json`. */

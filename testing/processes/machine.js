@@ -23,6 +23,15 @@ export function isAlive(pid) {
   }
 }
 
+/** Whether SIGSTOP has stopped a process. It needs Linux. @param {number} pid */
+export function isFrozen(pid) {
+  try {
+    return /^State:\s+T/m.test(readFileSync(`/proc/${pid}/status`, 'latin1'))
+  } catch {
+    return false
+  }
+}
+
 /**
  * Whether a process lives and has this text among its arguments, since the system may have given its id to another one.
  * @param {number} pid

@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import type { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import type { HttpHost } from '@paxon/priest'
 import { eventually } from '../../../testing/eventually.js'
@@ -12,17 +12,17 @@ let goOn = () => {}
 beforeEach(async () => {
   island = await HttpIsland.start({ priests: 3, secret: SECRET })
   const [, president = island.priest] = island.priests
-  admin = new Citizen({ at: president.address.citizens, secret: SECRET })
+  admin = island.citizen(president, { at: president.address.citizens, secret: SECRET })
   await admin.preside(president.name)
   island.token = httpToken((await admin.accounts.add('billing', { write: ['billing/'] })).secret)
 })
 afterEach(async () => {
   goOn()
-  admin.close()
   await island.stop()
 })
 
 function stallLaw(): void {
+  island.lagging = [island.priest]
   island.firstDiskGoesOn = new Promise((resolve) => {
     goOn = resolve
   })
@@ -30,7 +30,18 @@ function stallLaw(): void {
 
 const put = (value: string, deadlineMs = 10_000) => island.post('put', { key: 'billing/a', value, deadlineMs })
 
+test('a change waits for a follower unless the test asks for its lag', async () => {
+  stallLaw()
+  island.lagging = []
+  const change = admin.accounts.rotate('billing').then(({ decree }) => island.priest.status().applied - decree)
+  await eventually('the rotation', async () => (await admin.accounts.list()).accounts[0]?.isRotating ?? false)
+  goOn()
+  expect(await change).toBeGreaterThanOrEqual(0)
+})
+
 test('a new token works at once, and is not called wrong by a priest that cannot catch up', async () => {
+  island.lagging = [island.priest]
+  island.token = httpToken((await admin.accounts.add('mail', { write: ['billing/'] })).secret)
   expect(await put('1')).toMatchObject({ status: 200 })
   stallLaw()
   island.token = httpToken((await admin.accounts.add('shop', { write: ['billing/'] })).secret)

@@ -160,7 +160,7 @@ test('a released client has the rights of an account as those of an entry', asyn
   expect(await tried(RELEASE, secretIn(stdout), cluster.urlOf('alpha'))).toEqual(outcomesOf('FORBIDDEN', 'FORBIDDEN'))
 })
 
-test.each(['frozen', 'cut off'])('a removal holds at a priest that is %s', async (how) => {
+test('a removal holds at a priest that is frozen or cut off', async () => {
   // The others reach gamma through the proxy, and its own client reaches it directly.
   await proxy.open()
   cluster = new Cluster({ hosts: [{}, {}, { address: proxy.at }] })
@@ -168,8 +168,15 @@ test.each(['frozen', 'cut off'])('a removal holds at a priest that is %s', async
   const [port = 0] = await freePorts(1)
   proxy.target = port
   for (const name of ['alpha', 'beta']) cluster.startPriest(name)
-  const gamma = cluster.startPriest('gamma', { flags: ['--listen', `127.0.0.1:${port}`] })
-  await cluster.json('found')
+  cluster.startPriest('gamma', { flags: ['--listen', `127.0.0.1:${port}`] })
+  await cluster.found()
+  await removeBehindGamma('frozen', port)
+  await removeBehindGamma('cut off', port)
+})
+
+/** @param port at which gamma listens, behind the proxy */
+async function removeBehindGamma(how: 'frozen' | 'cut off', port: number): Promise<void> {
+  const gamma = cluster.processOf('gamma')
   await cluster.citizen().preside('alpha')
   const secret = secretIn(await urlFrom('account', 'add', ...BILLING))
   const atGamma = { ...cluster.access, at: `wss://127.0.0.1:${port}`, learn: false }
@@ -177,6 +184,7 @@ test.each(['frozen', 'cut off'])('a removal holds at a priest that is %s', async
   expect(await billing('put', 'billing/a', 'before')).toEqual({})
   expect(await billing('get', 'billing/a', { level: 'local' })).toEqual({ value: 'before' })
 
+  cluster.lagging = ['gamma']
   if (how === 'frozen') gamma.kill('SIGSTOP')
   else {
     proxy.target = null
@@ -195,8 +203,10 @@ test.each(['frozen', 'cut off'])('a removal holds at a priest that is %s', async
   const waiting = calls({ deadlineMs: 3_000 })
   proxy.target = port
   gamma.kill('SIGCONT')
+  cluster.lagging = []
+  await cluster.inStep()
   await gamma.line('"event":"account removed"')
   expect(await waiting).toEqual([FAILED, FAILED])
   expect(await service({ ...atGamma, secret })('get', 'billing/a')).toMatchObject({ code: 'WRONG_SECRET' })
   expect((await admin.get('billing/a')).value).toBe('later')
-})
+}

@@ -22,6 +22,22 @@ test('each priest runs its release, also after a kill, and the data outlive a st
   expect(await cluster.json('get', 'colour')).toMatchObject({ value: 'green' })
 })
 
+test('an administrative change ends only when the followers have applied it, except for a frozen one', async () => {
+  cluster = new Cluster()
+  await cluster.start()
+  const citizen = cluster.citizen('alpha')
+  await citizen.preside('alpha')
+  await cluster.signal('gamma', 'SIGSTOP')
+  const follower = cluster.citizen('beta')
+  expect(await follower.status()).toMatchObject({ president: 'alpha' })
+  const inStep = jest.spyOn(cluster, 'inStep')
+  const { decree } = await citizen.limitPrefix('a/', 10_000)
+  expect((await follower.status()).applied).toBeGreaterThanOrEqual(decree)
+  await cluster.json('decree', 'limit', '1MiB', '--at', cluster.urlOf('alpha'))
+  expect((await follower.status()).applied).toBeGreaterThan(decree)
+  expect(inStep).toHaveBeenCalledTimes(2)
+})
+
 test('the keys of an aged parliament are older than its history', async () => {
   cluster = new Cluster({ count: 1 })
   await cluster.start()

@@ -42,11 +42,13 @@ test(`priests of ${FIRST_OF_THIS_LEVEL.release} and of this build save the same 
       'agree on a snapshot',
       ({ snapshot }, other) => snapshot?.state === 'agreed' && snapshot.decree === other.snapshot?.decree,
     )
-    const said = cluster.names.map((name) => cluster.processOf(name).said)
     const isLast = ({ event, number }: Record<string, unknown>) =>
       event === 'snapshot saved' && number === first?.snapshot?.decree
-    expect(new Set(said.map((lines) => lines.find(isLast)?.digest))).toEqual(new Set([expect.any(String)]))
-    expect(said.flat().filter(({ event }) => event === 'law rebuilt')).toEqual([])
+    // A line of the log may come after the status that shows its event.
+    const priests = cluster.names.map((name) => cluster.processOf(name))
+    const saved = await Promise.all(priests.map((priest) => priest.says(isLast)))
+    expect(new Set(saved.map(({ digest }) => digest))).toEqual(new Set([expect.any(String)]))
+    expect(priests.flatMap(({ said }) => said).filter(({ event }) => event === 'law rebuilt')).toEqual([])
   }
   async function replaceDisk(name: string): Promise<void> {
     await cluster.stopPriest(name)

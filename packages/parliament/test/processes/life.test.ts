@@ -7,7 +7,7 @@ import { Citizen } from '@paxon/citizen'
 import { eventually, TEST_MS } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { runShort } from '../../../../testing/processes/command-server.js'
-import type { Json, Wanted } from '../../../../testing/processes/process.js'
+import type { Json } from '../../../../testing/processes/process.js'
 import type { CharterReport } from '../../src/charter/checking/report.js'
 import { copyCharter, recipes, runLines } from './charter-steps.js'
 
@@ -46,7 +46,6 @@ const charterOf = (name: string) => file(`charter-of-${name}`)
 const addMachines = (names: readonly string[]) =>
   cluster.addHosts(...names.map((name) => ({ name, charter: charterOf(name) })))
 const portOf = (name: string) => Number(new URL(cluster.urlOf(name)).port)
-const logs = (name: string, wanted: Wanted) => cluster.processOf(name).says(wanted, TEST_MS)
 
 async function start(name: string, ...flags: readonly string[]): Promise<void> {
   copyCharter(cluster.charter, charterOf(name))
@@ -136,7 +135,7 @@ async function loseDisk(machine: string): Promise<void> {
   rmSync(cluster.diskOf(machine), { recursive: true })
   await program?.goesOn()
   await start(machine)
-  await logs(machine, 'readmitted')
+  await cluster.becomes(machine, 'votes again', ({ state }) => state === 'legislator', TEST_MS)
   await healthy()
 }
 

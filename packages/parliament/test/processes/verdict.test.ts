@@ -50,7 +50,7 @@ test('a rights file that misses a machine is told to the operator and the team, 
   writeFileSync(inCharter('rights.json'), JSON.stringify({ billing }))
   for (const name of ['alpha', 'beta']) cluster.startPriest(name)
   cluster.startPriest('gamma', { flags: ['--rights', missed] })
-  await cluster.json('found')
+  await cluster.found()
   const health = (...flags: string[]) => cluster.run('health', '--deadline', '15s', ...flags)
   expect(await health()).toMatchObject({ code: 7, said: [{ problems: [{ problem: 'rights' }] }] })
   const problems = [{ priest: 'gamma', text: expect.stringContaining('secret') }]
