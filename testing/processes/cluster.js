@@ -112,7 +112,7 @@ export class Cluster {
     // A test that has prepared the folder may have done so to keep a priest out.
     const isNew = !existsSync(this.dir)
     try {
-      const line = await (this.mode === 'up' ? this.#startUp(flags) : this.#startServe(flags))
+      const line = await (this.mode === 'up' ? this.#startUp(flags) : this.#startServe())
       this.#ready = /** @type {Ready} */ (line)
       // `found` waits for all priests, but `up` is ready with a majority.
       if (this.mode === 'up' && isNew && this.#isPlain) await this.inStep()
@@ -123,8 +123,7 @@ export class Cluster {
     }
   }
 
-  /** @param {readonly string[]} flags */
-  async #startServe(flags) {
+  async #startServe() {
     if (!existsSync(this.charter)) await this.init()
     for (const name of this.#hosts.keys()) this.startPriest(name)
     return await this.found()

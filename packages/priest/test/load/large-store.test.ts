@@ -1,4 +1,5 @@
 import { KeyValueLaw } from '@paxon/law'
+import type { Ledger } from '@paxon/ledger'
 import type { PriestStatus } from '@paxon/wire'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host, HostOptions } from '../../../../testing/priest/host.js'
