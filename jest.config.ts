@@ -58,10 +58,12 @@ const config: Config = {
       '/(?:test|checks)/(?:processes|seeds|load|browser|upgrades|timing)/',
       `/checks/(?:${Object.values(INSTALLING).flat().join('|')})\\.test`,
     ]),
-    // Tests in memory that take more than about a second for each file.
+    // Tests in memory that take more than about a second for each file, or need openssl or git.
     project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'),
     // Real processes, started and killed by the command line.
-    { ...project('processes', 'packages/*/test/processes/**/*.test.ts'), ...patient },
+    { ...project('processes', 'packages/*/test/processes/**/*.test.ts', ['\\.long\\.test\\.ts$']), ...patient },
+    // The same for long stories, with many restarts, old releases or much data.
+    { ...project('long', 'packages/*/test/processes/**/*.long.test.ts'), ...patient },
     // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
     project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
     // Priests and laws in memory, with hundreds of MiB or many thousands of decrees.

@@ -1,4 +1,5 @@
-// A service with the client library of a release, see accounts.test.ts: node released-account.js MODULE OPTIONS
+// A service with the client library of a release, see accounts.long.test.ts:
+// node released-account.js MODULE OPTIONS
 // Each line of its input is a call as JSON, such as [1,"put","a","1"]. It prints how each one ends.
 import { createInterface } from 'node:readline'
 
