@@ -35,11 +35,15 @@ export async function testReadme(shell, records) {
   const shown = tour.split('\n').filter((line) => LOG_LINE.test(line))
   assert.ok(shown.length > 0, 'The README shows no line of a log.')
   const unseen = new Set(Object.keys(SHOWS))
+  let page = null
   const after = {
     'docker compose up': () => logs(/The parliament works/),
+    'parliament chamber': async () => {
+      if (records) page = await openConsole()
+    },
     'get colour': async () => {
       await checkLog(shown)
-      if (records) await record(shown)
+      if (records) await record(shown, page)
     },
     'kill gamma delta': checkWithoutMajority,
     'compose start': async () => assert.match(await inGod('health', '--wait', '2m'), /^healthy/),
@@ -90,7 +94,7 @@ async function checkWithoutMajority() {
 }
 
 /** The first line that the README shows is the tour's write, and the others are those of the next president. */
-async function record(shown) {
+async function record(shown, page) {
   const { version } = JSON.parse(await inGod('get', 'colour', '--json'))
   const lines = await loggedLines()
   const [president] = lines.findLast((line) => line.includes(' is president ')).split(' ')
@@ -101,14 +105,15 @@ async function record(shown) {
       .map((old) => lines.findLast((line) => line.startsWith(president) && shapeOf(line) === shapeOf(old))),
   ].map((line) => line.replace(/^\S+ +/, (name) => name.trim().padEnd('epsilon-1  '.length)))
   writeFileSync(README, readFileSync(README, 'utf8').replace(shown.join('\n'), real.join('\n')))
+  await page.locator('.letter', { hasText: 'Voted' }).first().waitFor()
+  await page.screenshot({ path: join(ROOT, 'docs/operations/live.png'), animations: 'disabled' })
+  await page.context().browser().close()
+}
+
+async function openConsole() {
   const browser = await launchBrowser()
-  try {
-    const page = await browser.newPage({ viewport: { width: 1_280, height: 860 }, colorScheme: 'light' })
-    await page.goto(await inGod('chamber'))
-    await page.locator('#caption', { hasText: /presides in ballot/ }).waitFor()
-    await page.waitForTimeout(6_000)
-    await page.screenshot({ path: join(ROOT, 'docs/operations/live.png') })
-  } finally {
-    await browser.close()
-  }
+  const page = await browser.newPage({ viewport: { width: 1_280, height: 860 }, reducedMotion: 'reduce' })
+  await page.goto(await inGod('chamber'))
+  await page.locator('.letter').first().waitFor()
+  return page
 }

@@ -4,7 +4,10 @@ import { fileURLToPath } from 'node:url'
 import { launchBrowser } from '../../../../testing/browser.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 
-/** Takes the manual's pictures of the console, from parliaments with a few made-up services. Build first. */
+/**
+ * Takes the manual's pictures of the console, from a parliament with a few made-up services. Build first.
+ * That of the README comes from `./scripts/test-system containers readme --record`.
+ */
 
 const DOCS = fileURLToPath(new URL('../../../../docs/operations', import.meta.url))
 /** The time of each phase: calm, a flood, and after the kill. */
@@ -45,10 +48,6 @@ try {
     await page.evaluate('document.activeElement.blur()')
     await page.locator('.past').screenshot({ path: join(DOCS, 'key-history.png') })
   })
-  await withParliament({ count: 5, mode: 'up' }, async (cluster, page) => {
-    await watchElection(cluster, page, cluster.up.said[0].chamber)
-    await page.screenshot({ path: join(DOCS, 'live.png'), animations: 'disabled' })
-  })
 } finally {
   await browser.close()
 }
@@ -84,15 +83,4 @@ async function startService(cluster, name, host, pauseMs, call) {
       }
     })`
   cluster.launch([process.execPath, '--eval', program])
-}
-
-async function watchElection(cluster, page, link) {
-  await page.goto(link)
-  await sleep(PHASE_MS)
-  const president = await cluster.president()
-  await page.locator(`[data-priest=${president}]`).click()
-  await page.getByRole('button', { name: 'Kill its process' }).click()
-  await page.evaluate('document.activeElement.blur()')
-  await cluster.president(president)
-  await sleep(PHASE_MS / 2)
 }
