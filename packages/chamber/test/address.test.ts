@@ -18,6 +18,8 @@ test.each<Address>([
   { play: { ...STORY, seed: 7, present: 0.4 }, acts, step: 12 },
   { play: STORY, acts: [], step: 0 },
   { play: { kind: 'tour', tour: 'rivals' }, acts: [], step: 3 },
+  { play: { kind: 'tour', tour: 'death' }, acts: [], step: 0 },
+  { play: { kind: 'tour', tour: 'death' }, acts, step: 16 },
   { play: { kind: 'stage', priests: 5, quorum: 2 }, acts, step: 40 },
   { play: { kind: 'stage', priests: 4, quorum: null }, acts: [], step: 0 },
 ])('%j can be read back from its address', (address) => {

@@ -1,6 +1,7 @@
 import { type Chamber, type ChamberEvent, Story, type StoryEvent, type StoryOptions, storyText } from '@paxon/simulator'
 import { type BrokenInvariant, brokenInvariants, type Chronicle, ISLAND_NAMES, isName, type Name } from '@paxon/synod'
 import type { SceneEvent } from '../scene/events.js'
+import { IDEAS, type Idea, ideasUpTo } from '../scene/ideas.js'
 import { Recording } from '../scene/recording.js'
 import type { Act } from './acts.js'
 import { fromChamber } from './from-chamber.js'
@@ -34,6 +35,7 @@ class Performance {
   private readonly events: SceneEvent[] = []
   private readonly lines: string[] = []
   private caption: string | null = null
+  private ideas: readonly Idea[] = IDEAS
   /** Which invariants do not hold for each decree number. */
   private readonly judged = new Map<number, readonly BrokenInvariant[]>()
   private readonly chamber: Chamber
@@ -55,7 +57,8 @@ class Performance {
     } else {
       const tour = play.kind === 'tour' ? TOURS[play.tour] : null
       const { priests, quorum } = play.kind === 'tour' ? TOURS[play.tour] : play
-      const say = (caption: string) => {
+      const say = (caption: string, idea?: Idea) => {
+        if (idea !== undefined) this.ideas = ideasUpTo(idea)
         this.caption = caption
       }
       const onCut = (side: readonly Name[]) => void this.events.push({ type: 'cut', side })
@@ -75,6 +78,7 @@ class Performance {
       if (act !== undefined && act.at <= this.recording.length) {
         this.acts.shift()
         this.act(act)
+        this.ideas = IDEAS
         // Who interferes with a tour goes on alone. A story goes on by its lots.
         if (this.events.length > 0) this.caption = ''
         this.closeFrame()
@@ -92,8 +96,9 @@ class Performance {
   /** A step in which nothing happened has no frame. */
   private closeFrame(): void {
     if (this.events.length === 0 && this.lines.length === 0 && this.caption === null) return
+    const { caption, ideas } = this
     const broken = this.brokenInvariants()
-    this.recording.add({ events: this.events.splice(0), lines: this.lines.splice(0), caption: this.caption, broken })
+    this.recording.add({ events: this.events.splice(0), lines: this.lines.splice(0), caption, ideas, broken })
     this.caption = null
   }
 

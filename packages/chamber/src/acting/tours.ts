@@ -1,13 +1,19 @@
 import { nameOf } from '@paxon/synod'
+import type { Idea } from '../scene/ideas.js'
 import type { Stage } from './stage.js'
+
+/** Sets what the page says from the next step on. With `idea`, it shows that one and those before it. */
+type Say = (caption: string, idea?: Idea) => void
 
 export interface Tour {
   readonly title: string
   readonly priests: number
   /** How many priests each priest takes for a majority; null for what is one. */
   readonly quorum: number | null
-  /** Acts the tour out. `say` sets what the page says from the next step on. */
-  readonly play: (stage: Stage, say: (caption: string) => void) => Generator<void>
+  /** The step at which the page opens it; default 0. */
+  readonly opensAt?: number
+  /** Acts the tour out. Shared links name steps and letters by their numbers, so none may be added or removed. */
+  readonly play: (stage: Stage, say: Say) => Generator<void>
 }
 
 export type TourName = 'decree' | 'death' | 'rivals' | 'minority'
@@ -20,23 +26,28 @@ const EPSILON = nameOf('epsilon')
 const OLIVES = 'olive tax: 3 drachmas'
 const GOATS = 'no goats in the temple'
 
+/** The steps of {@link alphaPresides}, which only repeat the first tour. */
+const ELECTION_STEPS = 16
+
 /** The guided tours. Only what people do is written here: every message is the real legislator's. */
 export const TOURS: Readonly<Record<TourName, Tour>> = {
   decree: { title: 'A decree passes', priests: 3, quorum: null, play: aDecreePasses },
-  death: { title: 'The president dies', priests: 3, quorum: null, play: thePresidentDies },
-  rivals: { title: 'Two presidents at once', priests: 3, quorum: null, play: twoPresidents },
+  death: { title: 'The president dies', priests: 3, quorum: null, opensAt: ELECTION_STEPS, play: thePresidentDies },
+  rivals: { title: 'Two presidents at once', priests: 3, quorum: null, opensAt: ELECTION_STEPS, play: twoPresidents },
   minority: { title: 'A minority decides', priests: 5, quorum: 2, play: aMinorityDecides },
 }
 
 export const isTour = (text: string): text is TourName => Object.hasOwn(TOURS, text)
 
-function* aDecreePasses(stage: Stage, say: (caption: string) => void): Generator<void> {
+function* aDecreePasses(stage: Stage, say: Say): Generator<void> {
   say(
-    'Three priests keep a ledger each, as three servers keep a log. All ledgers are to hold the same decrees, though letters may be late or get lost.',
+    'Three priests keep a ledger each. Paxos has one aim: all ledgers hold the same decrees, whatever fails.',
+    'decree',
   )
   yield
   say(
-    'Alpha hears no president, so it stands for president itself. It takes a ballot number that nobody else can use, 1:alpha, and asks everyone for a promise.',
+    'Alpha hears no president, so it stands for president itself. It takes a ballot number that nobody else can use, 1:alpha (condition B1), and asks everyone for a promise.',
+    'B1',
   )
   stage.stand(ALPHA)
   yield
@@ -66,10 +77,12 @@ function* aDecreePasses(stage: Stage, say: (caption: string) => void): Generator
   yield* stage.deliverAll()
 }
 
-function* thePresidentDies(stage: Stage, say: (caption: string) => void): Generator<void> {
+function* thePresidentDies(stage: Stage, say: Say): Generator<void> {
   const { chamber } = stage
   yield* alphaPresides(stage, say)
-  say('A citizen asks for a decree. The messenger to gamma is slow, so gamma hears nothing of it.')
+  say(
+    'Alpha presides, as in the first tour, and a citizen asks it for a decree. The messenger to gamma is slow, so gamma hears nothing of it.',
+  )
   stage.ask(ALPHA, OLIVES)
   const [slow] = stage.hold(({ to, message }) => to === GAMMA && message.type === 'BeginBallot')
   yield
@@ -83,10 +96,14 @@ function* thePresidentDies(stage: Stage, say: (caption: string) => void): Genera
   say('Gamma hears no president any more, and stands. It has never heard of the decree.')
   stage.stand(GAMMA)
   yield
-  say('Any majority includes somebody who voted for the decree. Here it is beta: its LastVote tells gamma.')
+  say(
+    'Any two majorities share a priest (condition B2), so gamma must hear from one who voted for the decree. Here it is beta, whose LastVote tells gamma.',
+    'B2',
+  )
   yield* stage.deliverUntil(() => stage.hasVotedFor(GAMMA, OLIVES))
   say(
     'Condition B3: gamma must propose what its quorum voted for last. So a decree that has passed can only pass again.',
+    'B3',
   )
   yield
   yield* stage.deliverAll()
@@ -96,11 +113,12 @@ function* thePresidentDies(stage: Stage, say: (caption: string) => void): Genera
   yield* stage.deliverAll()
 }
 
-function* twoPresidents(stage: Stage, say: (caption: string) => void): Generator<void> {
+function* twoPresidents(stage: Stage, say: Say): Generator<void> {
   const { chamber } = stage
   yield* alphaPresides(stage, say)
   say(
-    'Gamma has not heard from alpha for a while. Alpha may be dead or only slow, so gamma stands too, with a higher ballot. Its letter to alpha is delayed.',
+    'Alpha presides, but gamma has not heard from it for a while. Alpha may be dead or only slow, so gamma stands too, with a higher ballot. Its letter to alpha is delayed.',
+    'B3',
   )
   stage.stand(GAMMA)
   const slow = stage.hold(({ to }) => to === ALPHA)
@@ -134,8 +152,11 @@ function* twoPresidents(stage: Stage, say: (caption: string) => void): Generator
   yield* stage.deliverAll()
 }
 
-function* aMinorityDecides(stage: Stage, say: (caption: string) => void): Generator<void> {
-  say('Here a condition is switched off: these five priests are content with a quorum of two. Gamma is on a voyage.')
+function* aMinorityDecides(stage: Stage, say: Say): Generator<void> {
+  say(
+    'Here a condition is switched off: these five priests are content with a quorum of two. Gamma is on a voyage.',
+    'B3',
+  )
   stage.chamber.leave(GAMMA)
   yield
   say('A storm cuts the island in two, and no letter gets through. Alpha stands for president on one side.')
@@ -143,7 +164,10 @@ function* aMinorityDecides(stage: Stage, say: (caption: string) => void): Genera
   stage.stand(ALPHA)
   yield
   yield* stage.deliver()
-  say('Alpha presides with two promises. It passes a decree with the votes of alpha and beta.')
+  say(
+    'Alpha presides with two promises, and passes a decree with two votes. The proof of Paxos rests on seven invariants, and I6 is broken already: this quorum is not a majority.',
+    'invariants',
+  )
   stage.ask(ALPHA, OLIVES)
   yield
   yield* stage.deliverAll()
@@ -166,8 +190,8 @@ function* aMinorityDecides(stage: Stage, say: (caption: string) => void): Genera
   yield
 }
 
-function* alphaPresides(stage: Stage, say: (caption: string) => void): Generator<void> {
-  say('Alpha stands for president, gets its promises, and passes an olive-day, as in the first tour.')
+function* alphaPresides(stage: Stage, say: Say): Generator<void> {
+  say('Alpha stands for president, gets its promises, and passes an olive-day, as in the first tour.', 'B1')
   stage.stand(ALPHA)
   yield
   yield* stage.deliverAll()

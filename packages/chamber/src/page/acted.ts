@@ -4,10 +4,21 @@ import { TOURS, type TourName } from '../acting/tours.js'
 import { LINES_MAX, replayBook } from '../replay/book.js'
 import type { LetterInScene } from '../scene/events.js'
 import { asSentence, contents, explanation } from '../scene/explain.js'
+import { IDEAS } from '../scene/ideas.js'
 import { Recording } from '../scene/recording.js'
-import { type Address, addressText, PRIESTS_MAX, parseAddress, STORY, STORY_FIELDS } from './address.js'
+import {
+  type Address,
+  addressText,
+  firstStep,
+  linkTo,
+  PRIESTS_MAX,
+  parseAddress,
+  STORY,
+  STORY_FIELDS,
+} from './address.js'
 import { Drawing } from './drawing.js'
-import { byId, html } from './elements.js'
+import { button, byId, html } from './elements.js'
+import { showLegend } from './legend.js'
 import { showConditions, showLedgers, Words } from './panels.js'
 import { Player } from './player.js'
 import { type MenuItem, showMenu } from './popup-menu.js'
@@ -40,8 +51,15 @@ export class ActedPage {
     this.player.pause()
     this.player.go(step)
   })
+  /** In a tour, the reader has asked for more than it has brought in. */
+  private showsAll = false
+  private readonly toggle = button('', () => {
+    this.showsAll = !this.showsAll
+    this.show(this.player.shown, null)
+  })
 
   start(): void {
+    byId('details').append(this.toggle)
     byId('drawing').append(this.drawing.element)
     document.addEventListener('dragover', (event) => event.preventDefault())
     document.addEventListener('drop', (event) => {
@@ -55,7 +73,9 @@ export class ActedPage {
   private open({ play, acts, step }: Address): void {
     this.source = { kind: 'play', play }
     this.acts = acts
-    this.load(perform(play, acts), step)
+    const first = firstStep(play, acts)
+    // A link may lead into the prelude of a tour.
+    this.load(perform(play, acts), step, step < first ? 0 : first)
   }
 
   /** Plays a messagebook, which somebody has chosen or dropped. */
@@ -64,7 +84,7 @@ export class ActedPage {
     const recording = replayBook(await file.slice(0, BOOK_BYTES_MAX).text())
     if (recording === null) {
       byId('settings').replaceChildren(
-        html('b', { role: 'alert' }, `${file.name} is no messagebook: none of its lines can be read.`),
+        html('b', { role: 'alert' }, `${file.name} is not a messagebook: none of its lines can be read.`),
       )
       return
     }
@@ -74,12 +94,12 @@ export class ActedPage {
     this.load(recording, 0)
   }
 
-  private load(recording: Recording, step: number): void {
+  private load(recording: Recording, step: number, first = 0): void {
     this.recording = recording
     this.words.load(recording)
     this.showSources()
     this.showSettings()
-    this.player.load(recording, step)
+    this.player.load(recording, step, first)
   }
 
   /** @param from the step that was shown before; null if the scene is to appear at once */
@@ -88,7 +108,13 @@ export class ActedPage {
     const scene = recording.sceneAt(step)
     const frame = recording.frames[step]
     this.drawing.show(scene, from !== null && step === from + 1 ? (frame?.events ?? []) : from === step + 1 ? [] : null)
-    showConditions(scene, frame?.broken ?? null, recording.isComplete)
+    const isTour = this.source.kind === 'play' && this.source.play.kind === 'tour'
+    const ideas = this.showsAll ? IDEAS : (frame?.ideas ?? IDEAS)
+    showLegend(ideas)
+    showConditions(scene, frame?.broken ?? null, recording.isComplete, ideas)
+    this.toggle.textContent = this.showsAll ? 'Show only what the tour needs' : 'Show all conditions and the trace'
+    byId('details').hidden = !isTour
+    byId('text').hidden = isTour && !this.showsAll
     showLedgers(scene)
     this.words.show(step)
     this.showCaption(step)
@@ -122,7 +148,7 @@ export class ActedPage {
     const next = names[names.indexOf(tour) + 1]
     const play: Play = next === undefined ? STAGE : { kind: 'tour', tour: next }
     const title = next === undefined ? 'try it by hand' : TOURS[next].title
-    return html('a', { href: addressText({ play, acts: [], step: 0 }) }, `Next: ${title}`)
+    return html('a', { href: linkTo(play) }, `Next: ${title}`)
   }
 
   // What is shown.
@@ -131,11 +157,7 @@ export class ActedPage {
     const { source } = this
     const play = source.kind === 'play' ? source.play : null
     const entry = (title: string, isCurrent: boolean, to: Play) =>
-      html(
-        'a',
-        { href: addressText({ play: to, acts: [], step: 0 }), 'aria-current': isCurrent ? 'page' : null },
-        title,
-      )
+      html('a', { href: linkTo(to), 'aria-current': isCurrent ? 'page' : null }, title)
     const file = html('input', { type: 'file', accept: '.jsonl', id: 'book' })
     file.addEventListener('change', () => void this.openBook(file.files?.[0]))
     const tours = Object.entries(TOURS).map(([name, { title }]) =>

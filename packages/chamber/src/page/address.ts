@@ -1,6 +1,6 @@
 import { type Act, actText, parseAct } from '../acting/acts.js'
 import type { Play } from '../acting/perform.js'
-import { isTour } from '../acting/tours.js'
+import { isTour, TOURS } from '../acting/tours.js'
 
 /** What the part of the address after `#` says, so that a link leads to the same step of the same play. */
 export interface Address {
@@ -47,8 +47,18 @@ export const STORY_FIELDS: readonly (readonly [
 export function parseAddress(hash: string): Address {
   const fields = new URLSearchParams(hash.replace(/^#/, ''))
   const acts = fields.getAll('act').flatMap((text) => parseAct(text) ?? [])
-  return { play: playOf(fields), acts, step: number(fields, 'step', 0, 1e6, 0) }
+  const play = playOf(fields)
+  return { play, acts, step: number(fields, 'step', 0, 1e6, firstStep(play, acts)) }
 }
+
+/** Where a play opens. A tour skips its prelude, unless somebody has interfered with that. */
+export function firstStep(play: Play, acts: readonly Act[]): number {
+  const opensAt = play.kind === 'tour' ? (TOURS[play.tour].opensAt ?? 0) : 0
+  return acts.every(({ at }) => at > opensAt) ? opensAt : 0
+}
+
+/** The address at which a play opens. */
+export const linkTo = (play: Play): string => addressText({ play, acts: [], step: firstStep(play, []) })
 
 function playOf(fields: URLSearchParams): Play {
   const tour = fields.get('tour')
@@ -80,7 +90,7 @@ export function addressText({ play, acts, step }: Address): string {
   } else
     for (const [name, field] of STORY_FIELDS)
       if (name === 'seed' || play[field] !== STORY[field]) fields.set(name, `${play[field]}`)
-  if (step > 0) fields.set('step', `${step}`)
+  if (step !== firstStep(play, acts)) fields.set('step', `${step}`)
   for (const act of acts) fields.append('act', actText(act))
   return `#${fields}`
 }

@@ -1,3 +1,4 @@
+import { IDEAS, type Idea } from '../scene/ideas.js'
 import { byId, html, svg } from './elements.js'
 
 /** The paper's word, the usual one, how the drawing shows it, and the class and path of a small picture. */
@@ -11,8 +12,8 @@ const WORDS = [
 ] as const
 
 /** Says what the drawing shows, with the usual words beside the paper's. */
-export function showLegend(): void {
-  const items = WORDS.map(([word, usual, look, style, d]) =>
+export function showLegend(ideas: readonly Idea[] = IDEAS): void {
+  const items = WORDS.filter(([word]) => ideas.includes(word)).map(([word, usual, look, style, d]) =>
     html(
       'li',
       { title: `In the drawing: ${look}` },

@@ -1,13 +1,19 @@
 import { type BrokenInvariant, ballotText } from '@paxon/synod'
 import { headingOf, invariantVerdicts, type Verdict, verdicts } from '../scene/conditions.js'
+import type { Idea } from '../scene/ideas.js'
 import { shortNumber } from '../scene/labels.js'
 import type { Recording } from '../scene/recording.js'
 import type { Scene } from '../scene/scene.js'
 import { byId, html } from './elements.js'
 
 /** Shows whether the conditions hold, and why. @param broken null where the source does not tell enough for I1 to I7 */
-export function showConditions(scene: Scene, broken: readonly BrokenInvariant[] | null, isComplete: boolean): void {
-  const all = verdicts(scene, isComplete)
+export function showConditions(
+  scene: Scene,
+  broken: readonly BrokenInvariant[] | null,
+  isComplete: boolean,
+  ideas: readonly Idea[],
+): void {
+  const all = verdicts(scene, isComplete, ideas)
   const rows = all.map((verdict) =>
     html(
       'li',
@@ -17,7 +23,8 @@ export function showConditions(scene: Scene, broken: readonly BrokenInvariant[] 
     ),
   )
   const ofProof = broken === null ? [] : invariantVerdicts(broken)
-  const invariants = broken === null ? [] : [invariantRow(ofProof)]
+  const isDue = ideas.includes('invariants') || ofProof.some(({ holds }) => !holds)
+  const invariants = broken === null || !isDue ? [] : [invariantRow(ofProof)]
   const title = headingOf([...all, ...ofProof])
   byId('conditions').replaceChildren(html('h2', {}, title), html('ul', {}, ...rows), ...invariants)
 }

@@ -18,6 +18,8 @@ export class Player {
   private recording: Recording | null = null
   private timer: ReturnType<typeof setTimeout> | null = null
   private current = 0
+  /** The step at which the timeline begins. */
+  private first = 0
 
   /** @param onShow is called with the step to show, and the one that was shown before */
   constructor(onShow: (step: number, from: number) => void) {
@@ -57,8 +59,9 @@ export class Player {
     return this.current
   }
 
-  load(recording: Recording, step: number): void {
+  load(recording: Recording, step: number, first: number): void {
     this.pause()
+    this.first = first
     this.extend(recording)
     this.current = -2
     this.go(step)
@@ -68,14 +71,18 @@ export class Player {
   extend(recording: Recording): void {
     this.recording = recording
     const last = Math.max(0, recording.length - 1)
+    const { first } = this
+    this.range.min = `${first}`
     this.range.max = `${last}`
-    const marks = recording.frames.flatMap(({ caption, lines }, index) =>
-      caption !== null || lines.some((line) => /^Ballot \d+\. /.test(line)) ? [index] : [],
-    )
+    const marks = recording.frames
+      .slice(first)
+      .flatMap(({ caption, lines }, index) =>
+        caption !== null || lines.some((line) => /^Ballot \d+\. /.test(line)) ? [index] : [],
+      )
     this.marks.replaceChildren(
       ...marks.map((index) => {
         const mark = html('i')
-        mark.style.left = `${(100 * index) / Math.max(1, last)}%`
+        mark.style.left = `${(100 * index) / Math.max(1, last - first)}%`
         return mark
       }),
     )
@@ -84,10 +91,11 @@ export class Player {
   go(step: number): void {
     const last = Math.max(0, (this.recording?.length ?? 1) - 1)
     const before = this.current
-    this.current = Math.min(Math.max(0, step), last)
+    this.current = Math.min(Math.max(this.first, step), last)
     this.range.value = `${this.shown}`
-    this.range.setAttribute('aria-valuetext', `step ${this.shown + 1} of ${last + 1}`)
-    this.place.value = `${this.shown + 1} / ${last + 1}`
+    const [place, count] = [this.shown - this.first + 1, last - this.first + 1]
+    this.range.setAttribute('aria-valuetext', `step ${place} of ${count}`)
+    this.place.value = `${place} / ${count}`
     this.onShow(this.shown, before)
   }
 

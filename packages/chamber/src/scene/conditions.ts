@@ -9,6 +9,7 @@ import {
   maxVote,
 } from '@paxon/synod'
 import { asSentence } from './explain.js'
+import { IDEAS } from './ideas.js'
 import { listed } from './labels.js'
 import type { Scene } from './scene.js'
 
@@ -35,8 +36,9 @@ interface Decided {
  * B1 to B3 (the paper, section 2.1), judged by the predicates of `@paxon/synod`, and what follows from them: no two
  * ledgers differ.
  * @param isComplete whether the source tells every vote; without that B3 cannot be judged
+ * @param ideas a condition that is not among them is left out, unless it is broken
  */
-export function verdicts(scene: Scene, isComplete = true): Verdict[] {
+export function verdicts(scene: Scene, isComplete = true, ideas: readonly string[] = IDEAS): Verdict[] {
   const all = [...scene.ballots].map(([number, ballots]): Decided => {
     return { number, ballots: [...ballots].sort((a, b) => compareBallots(a.ballot, b.ballot)) }
   })
@@ -58,8 +60,11 @@ export function verdicts(scene: Scene, isComplete = true): Verdict[] {
     judge('B2', 'Any two quorums have a priest in common.', breachesOfB2, whyB2),
     isComplete ? judge('B3', B3, breachesOfB3, whyB3) : { name: 'B3', claim: B3, holds: null, why: NOT_TOLD },
   ]
-  const isProved = conditions.every(({ holds }) => holds)
-  return [...conditions, agreement(scene, isProved)]
+  const isProved = conditions.every(({ name, holds }) => holds && ideas.includes(name))
+  return [
+    ...conditions.filter(({ name, holds }) => holds === false || ideas.includes(name)),
+    agreement(scene, isProved),
+  ]
 }
 
 /** The heading above verdicts. It promises no more than all of them together. */
@@ -113,7 +118,7 @@ function agreement({ priests }: Scene, isProved: boolean): Verdict {
       ? 'No decree has passed yet.'
       : isProved
         ? 'This follows from B1, B2 and B3.'
-        : 'This is so for all that was heard of so far.'
+        : 'This holds for every decree seen so far.'
   return { name, claim, holds: true, why }
 }
 

@@ -1,5 +1,6 @@
 import type { BrokenInvariant } from '@paxon/synod'
 import type { SceneEvent } from './events.js'
+import type { Idea } from './ideas.js'
 import { after, emptyScene, type Scene } from './scene.js'
 
 /** One step on the timeline. */
@@ -9,6 +10,8 @@ export interface Frame {
   readonly lines: readonly string[]
   /** What a guided tour says about it; null for what it said before. It is empty once somebody goes on by hand. */
   readonly caption: string | null
+  /** What a guided tour has brought in so far; by default everything. */
+  readonly ideas?: readonly Idea[]
   /** Which of I1 to I7 do not hold after it; null where the source does not tell enough to judge them. */
   readonly broken: readonly BrokenInvariant[] | null
 }

@@ -49,10 +49,11 @@ inBrowser('the page', isFile, (newPage) => {
     await open()
     await page.getByRole('link', { name: TOURS[tour].title }).click()
     await page.locator('[aria-current=page]', { hasText: TOURS[tour].title }).waitFor()
-    expect(await place()).toBe(`1 / ${recording.length}`)
+    const steps = recording.length - (TOURS[tour].opensAt ?? 0)
+    expect(await place()).toBe(`1 / ${steps}`)
     await page.getByRole('button', { name: 'Play', exact: true }).click()
     await page.clock.runFor(TOUR_MS_MAX)
-    expect(await place()).toBe(`${recording.length} / ${recording.length}`)
+    expect(await place()).toBe(`${steps} / ${steps}`)
     expect(await page.locator('#caption .said').textContent()).toBe(recording.captionAt(recording.length - 1))
     const broken = await page.locator('#conditions li.broken b').allTextContents()
     expect(broken).toEqual(tour === 'minority' ? ['B2', 'Agreement'] : [])
@@ -60,8 +61,12 @@ inBrowser('the page', isFile, (newPage) => {
     expect(await page.locator('.drawing .priest').count()).toBe(TOURS[tour].priests)
   })
 
-  test('the first screen has the usual words, and a letter tells its way, its ballot and its decree', async () => {
+  test('the first screen has one idea and the rest on request, and a letter tells its way, its ballot and its decree', async () => {
     await open()
+    const shown = () => page.locator('#conditions li, .invariants, #text').filter({ visible: true }).count()
+    expect([await shown(), await page.locator('#legend li').count()]).toEqual([1, 3])
+    await page.locator('#details button').click()
+    expect(await shown()).toBe(6)
     expect(await page.locator('#legend').textContent()).toMatch(/leader.*term.*log entry/)
     const { frames } = perform({ kind: 'tour', tour: 'decree' })
     const step = frames.findIndex(({ events }) => events.some((one) => one.type === 'begun' && one.from === 2))
@@ -221,7 +226,8 @@ inBrowser('the page', isFile, (newPage) => {
   ] as const)('in a window of %i px every text of the tours can be read, also in %s', async (width, colorScheme) => {
     const check = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
     for (const tour of Object.keys(TOURS)) {
-      await open(`#tour=${tour}`, { viewport: { width, height: 1_800 }, colorScheme, reducedMotion: 'reduce' })
+      await open(`#tour=${tour}&step=0`, { viewport: { width, height: 1_800 }, colorScheme, reducedMotion: 'reduce' })
+      await page.locator('#details button').click()
       const { frames } = perform({ kind: 'tour', tour: tour as TourName })
       for (const [step, { caption }] of frames.entries()) {
         if (caption === null) continue
