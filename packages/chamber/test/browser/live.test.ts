@@ -120,7 +120,8 @@ inBrowser('the live page', isHere, (newPage) => {
       for (const one of document.querySelectorAll('.letter'))
         seen.push(one.ariaLabel + ' ' + getComputedStyle(one).transitionDuration)
     }).observe(document.querySelector('.letters'), { childList: true })`)
-    await write('citizens/bob', '2027-01-02T15:00:00.000Z')
+    const citizen = patientCitizen()
+    await citizen.put('citizens/bob', '2027-01-02T15:00:00.000Z').finally(() => citizen.close())
     await page.locator('.drawing .decree', { hasText: 'put citizens/bob 2027-01-02T15:00:00.000Z' }).first().waitFor()
     await eventually('a vote for the last decree was drawn, without motion', async () => {
       const president = await island.president()
