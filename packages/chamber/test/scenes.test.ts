@@ -4,11 +4,12 @@ import { judgeHealth, type ListedClient, SAMPLE_MS, type Sample } from '@paxon/w
 import { legislator } from '../../../testing/wire/status.js'
 import { flooderOf, ratesOf, useOf } from '../src/live/account-use.js'
 import { bannerOf, slowDisks, slowedTeams } from '../src/live/banner.js'
-import { PageHistory } from '../src/live/history.js'
-import { hourOf, type Life, sampleWith } from '../src/live/hour.js'
+import { PageHistory, storeOf } from '../src/live/history.js'
+import { causeAt, hourOf, type Life, sampleWith } from '../src/live/hour.js'
 import { marksOf } from '../src/live/hour-marks.js'
 import { furthestOf, type LivePriest, sightingOf, wholeParliament } from '../src/live/live-scene.js'
 import { captionOf, stateOf } from '../src/live/priest-rows.js'
+import { quotaRefusals, refusedTeams } from '../src/live/refused-writes.js'
 import type { Settings } from '../src/live/settings.js'
 import { clientOf, listOf } from './listed-clients.js'
 
@@ -99,6 +100,7 @@ const RESEATED = answering({
     former: [],
   },
 })
+const REFUSED = { writes: 100, refusals: 100, passed: 0, writtenBytes: 10_240_000, passedBytes: 0 }
 const OUTAGE = /no write can pass|No majority|has a majority|absent|is back|there again/
 
 function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), clients = [] }: Scene): string {
@@ -107,9 +109,15 @@ function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), cli
   for (const [at, told] of accounts.entries()) history.compare(OPENED + at, { accounts: told })
   const priests = wholeParliament(looks.at(-1) ?? [])
   const rated = ratesOf(listOf(...clients))
-  const teams = (accounts.at(-1) ?? []).map((account) => useOf(account, rated, undefined))
+  const teams = (accounts.at(-1) ?? []).map((account) => useOf(account, rated, storeOf(priests)))
+  const refused = quotaRefusals(refusedTeams(rated, teams, storeOf(priests)))
   const verdict = judgeHealth(priests.map((priest) => sightingOf(priest)))
-  const { word, summary, items } = bannerOf(priests, verdict, [...slowedTeams(teams), ...slowDisks([life], OPENED)])
+  const { word, summary, items } = bannerOf(priests, verdict, [
+    ...refused,
+    ...slowedTeams(teams),
+    ...slowDisks([life], OPENED),
+  ])
+  const hour = hourOf([life], OPENED)
   const marks = marksOf([life], { from: 0, to: OPENED }, furthestOf(priests)?.roll)
   const happenings = history.completedBy(marks.happenings, (decree) => sampleWith(decree, [life])?.to ?? null)
   return [
@@ -119,7 +127,7 @@ function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), cli
     captionOf(priests),
     ...priests.map(stateOf),
     flooderOf(rated)?.text,
-    hourOf([life], OPENED).cause,
+    causeAt(hour, hour.times.length - 1, false)?.text,
   ].join(' | ')
 }
 
@@ -197,7 +205,12 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     /full|The store/,
   ],
   ['an account comes and goes', { accounts: [[], [BILLING], []] }, /billing was added.*billing was removed/, /limit/],
-  ['its limit is lifted', { accounts: [[BILLING], [{ ...BILLING, rate: null }]] }, /now has no limit/, /added|rights/],
+  [
+    'its limit is lifted',
+    { accounts: [[BILLING], [{ ...BILLING, rate: null }]] },
+    /now has no rate limit/,
+    /added|rights/,
+  ],
   ['it gets other rights', { accounts: [[BILLING], [{ ...BILLING, read: [''] }]] }, /other rights/, /limit/],
   [
     'it is rotated',
@@ -205,7 +218,7 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     /second secret.*only its new/,
     /rights/,
   ],
-  ['it was changed earlier', { accounts: [[{ ...BILLING, changedAt: 20 }]] }, /changed, with a limit of 40/, /slowed/],
+  ['it was changed earlier', { accounts: [[{ ...BILLING, changedAt: 20 }]] }, /settings, with a limit of 40/, /slowed/],
   ['a team sees its new limit', { looks: [asTeam(40), asTeam(7)] }, /now has a limit of 7/, /added/],
   [
     'a team may read a prefix with an old quota',
@@ -254,10 +267,49 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   ['a disk is slow', { life: lifeWith(null, () => ({ syncUs: 4e5 })) }, /alpha.* 400 ms.*#a-slow-or-hung-disk/, OUTAGE],
   ['one sync was', { life: lifeWith(null, (step) => ({ syncUs: step === 11 ? 4e6 : 900 })) }, /^Healthy: /, /disk/],
   [
-    'few refusals follow many',
-    { life: lifeWith(null, (step) => ({ refusals: 12 - step, cause: step < 9 ? 'limits' : 'store' })) },
-    /limits$/,
+    'few refusals have followed many, and then none',
+    {
+      life: lifeWith(null, (step) => (step < 11 ? { refusals: 12 - step, cause: step < 9 ? 'limits' : 'store' } : {})),
+    },
+    /earlier mostly limits$/,
     /store/,
+  ],
+  [
+    'refusals have another cause now',
+    { life: lifeWith(null, (step) => ({ refusals: 12 - step, cause: step < 9 ? 'limits' : 'store' })) },
+    /mostly store$/,
+    /earlier/,
+  ],
+  [
+    'a quota refuses large writes before it is full',
+    { looks: [quota(120)], accounts: [[BILLING]], clients: [clientOf(REFUSED)] },
+    /team billing are being refused.*quota of "billing\/" \S+#a-full-prefix.*200 KiB of refused writes/,
+    /slowed/,
+  ],
+  [
+    'it refuses those of the main secret',
+    { looks: [quota(120)], clients: [clientOf(REFUSED, { entry: null, isAccount: undefined, lastKey: 'billing/a' })] },
+    /writes are being refused.*billing/,
+    /team/,
+  ],
+  ...Object.entries({
+    'only the rate limit refuses': { ...REFUSED, limited: REFUSED.refusals },
+    'only reads are refused': { writes: 9, reads: 9, refusals: 9 },
+    'writes are under way': { writes: 9, passed: 0 },
+    'an older priest does not tell what passes': { ...REFUSED, passed: undefined },
+  }).map(([what, counts]): [string, Scene, RegExp, RegExp] => [
+    `a quota is nearly full, and ${what}`,
+    { looks: [quota(120)], accounts: [[BILLING]], clients: [clientOf(counts)] },
+    /% full/,
+    /being refused/,
+  ]),
+  ['two of three are left', { looks: [DEAD] }, /^Degraded.*one more legislator/, /No majority/],
+  ['the third is only hidden', { looks: [HIDDEN] }, /out of sight/, /one more/],
+  [
+    'four of five are left',
+    { looks: [answering({}, ['gamma'], [...NAMES, 'delta', 'epsilon'])] },
+    /^Degraded/,
+    /one more/,
   ],
 ])('%s', (_, scene, says, never) => {
   const sentences = sentencesOf(scene)

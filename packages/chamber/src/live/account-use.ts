@@ -9,6 +9,7 @@ import {
   loadOf,
   NO_COUNTS,
   programOf,
+  STORE_WARN_PERCENT,
   sumOfCounts,
   writeLoadOf,
 } from '@paxon/wire'
@@ -23,7 +24,7 @@ export const hasLimit = ({ rate, bandwidth }: Limits): boolean => rate !== null 
 /** @param lead stands before the limits, if there are any */
 export function limitsText({ rate, bandwidth }: Limits, lead = ''): string {
   const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
-  return limits.length === 0 ? 'no limit' : `${lead}${limits.join(' and ')} a second`
+  return limits.length === 0 ? 'no rate limit' : `${lead}${limits.join(' and ')} a second`
 }
 
 /** The secrets of an entry with the same name have no limit, so its clients do not count. */
@@ -72,10 +73,16 @@ export function flooderOf(clients: readonly RatedClient[]): { client: RatedClien
   const [client] = clients
   if (client === undefined || loadOf(client.rates) < FLOOD_LOAD_MIN) return null
   const percent = Math.floor((100 * loadOf(client.rates)) / loadOf(sumOfRates(clients)))
-  return percent > 50 ? { client, text: `${percent}% of the load shown` } : null
+  // The tables show only the bytes that have passed, but refused ones are load too.
+  const { refusals, writtenBytes, passedBytes = writtenBytes } = client.rates
+  const isInVain = refusals > 0 && writtenBytes > 2 * passedBytes
+  const refused = isInVain ? `, with ${bytesText(writtenBytes - passedBytes)} of refused writes a second` : ''
+  return percent > 50 ? { client, text: `${percent}% of the load shown${refused}` } : null
 }
 
 export type Quota = ReturnType<typeof fullestPrefixes>[number]
+
+export const isTight = ({ usedPercent }: Quota): boolean => usedPercent >= STORE_WARN_PERCENT
 
 export interface TeamUse {
   readonly account: Account

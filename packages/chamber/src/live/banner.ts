@@ -2,7 +2,7 @@ import { type HealthReport, type Note, runbookAt, SAMPLE_MS } from '@paxon/wire'
 import { asSentence } from '../scene/explain.js'
 import { limitsText, type TeamUse } from './account-use.js'
 import type { Life } from './hour.js'
-import { isBlind, type LivePriest } from './live-scene.js'
+import { isBlind, isDown, type LivePriest, seatedOf } from './live-scene.js'
 import { countText } from './value-texts.js'
 
 // Decides what stands above every tab. What the page cannot see is never an outage.
@@ -53,11 +53,18 @@ export function bannerOf(
     return priests.some(({ refusesSecret }) => refusesSecret)
       ? REFUSED
       : { ...UNSEEN, runbook: runbookAt('no-majority') }
-  const { health, summary, runbook, problems, notes, code } = verdict
+  const summary = `${verdict.summary}${hasNoSpare(priests, verdict) ? '. If one more legislator fails, all writes stop' : ''}`
+  const { health, runbook, problems, notes, code } = verdict
   const items = [...problems, ...notes, ...warnings]
   const but = health === 'healthy' && items.length > 0 ? ', with warnings' : ''
   const word = code === 'NO_MAJORITY' ? 'No majority' : `${asSentence(health)}${but}`
   return { health, word, summary, runbook: items.some((item) => item.runbook === runbook) ? null : runbook, items }
+}
+
+/** A priest that is hidden only from this page may still vote, so then the page cannot tell. */
+function hasNoSpare(priests: readonly LivePriest[], { code, present, seats }: HealthReport): boolean {
+  const areAllKnown = seatedOf(priests).every((priest) => priest.silence === null || isDown(priest))
+  return code === null && areAllKnown && present < seats && present === Math.floor(seats / 2) + 1
 }
 
 /** The alert for a slow disk has the same bound. Three samples in a row keep a snapshot or a hiccup out. */

@@ -80,6 +80,16 @@ export function hourOf(lives: readonly Life[], end: number, spanMs = SAMPLED_MS)
   }
 }
 
+/** What is said of refusals beside the values of a step. If the last step has none, it is about the earlier ones. */
+export function causeAt(
+  { causes, cause }: Hour,
+  step: number,
+  isPointedAt: boolean,
+): { text: string; isPast: boolean } | null {
+  if (causes[step]) return { text: `mostly ${causes[step]}`, isPast: false }
+  return cause && !isPointedAt ? { text: `earlier mostly ${cause}`, isPast: true } : null
+}
+
 function mainCause(parts: readonly Part[]): string {
   const counts = new Map<string, number>()
   for (const { sample, share } of parts)

@@ -61,7 +61,7 @@ export function lastChanges({ roll, accounts = [] }: Settings): { decree: number
     ...(roll?.former ?? []).map(({ name, until }) => ({ decree: until, text: removed(name) })),
     ...accounts.map(({ name, changedAt = 0, ...limits }) => ({
       decree: changedAt,
-      text: `The account ${name} was added or changed, with ${limitsText(limits, 'a limit of ')}.`,
+      text: `The account ${name} got its present settings, with ${limitsText(limits, 'a limit of ')}.`,
     })),
   ]
 }

@@ -6,6 +6,7 @@ import type { Follower } from './follower.js'
 import { storeOf } from './history.js'
 import { areAllAsked, isBlind, pauseOf } from './live-scene.js'
 import { RefreshedAnswer } from './refreshed-answer.js'
+import { type RefusedTeam, refusedTeams } from './refused-writes.js'
 
 /** Priests are asked for their clients and accounts at most so often. */
 export const CLIENTS_MS = 2_000
@@ -49,6 +50,12 @@ export class UseReading {
       ? [{ ...team.rights, name: team.name, isRotating: false }]
       : this.accounts.answer
     return (accounts ?? []).map((account) => useOf(account, this.clients.answer?.clients ?? [], storeOf(priests)))
+  }
+
+  /** It is empty while the whole parliament refuses writes, since the verdict has the reason for that. */
+  get refused(): RefusedTeam[] {
+    const { verdict, priests } = this.follower
+    return verdict?.code === null ? refusedTeams(this.clients.answer?.clients ?? [], this.teams, storeOf(priests)) : []
   }
 
   /** The accounts are read for every tab, so that their changes get the right time. */

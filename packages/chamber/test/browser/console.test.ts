@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ClientList } from '@paxon/wire'
 import type { Page } from 'playwright-core'
-import { DEADLINE_MS } from '../../../../testing/eventually.js'
+import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { HOSTILE } from '../book.js'
 import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
@@ -247,7 +247,7 @@ inBrowser(
       expect(await limits()).toEqual([[5_000, null]])
       await press('Lift… billing')
       await press('Lift the limits')
-      await shows('.accounts [data-name=billing]', 'no limit')
+      await shows('.accounts [data-name=billing]', 'no rate limit')
       expect(await limits()).toEqual([[null, null]])
       flooder.close()
       await show('All accounts and clients')
@@ -259,7 +259,11 @@ inBrowser(
 
     test("opens no tab on an error with a team's URL, is refused nothing, and says when that URL has ended", async () => {
       const admin = client()
-      const { url } = await admin.accounts.add('shop', { write: ['teams/shop/'], read: ['cfg/', 'cfg/db/'], rate: 50 })
+      const { url, secret } = await admin.accounts.add('shop', {
+        write: ['teams/shop/'],
+        read: ['cfg/', 'cfg/db/'],
+        rate: 50,
+      })
       await admin.putAll(['cfg/plan', 'teams/shop/plan', 'teams/other/plan'].map((key) => [key, 'gold'] as const))
       const own = cluster.spawn('console', '--url', url)
       const main = link
@@ -272,7 +276,7 @@ inBrowser(
           expect(await page.locator('main .bad').filter({ visible: true }).allTextContents()).toEqual([])
         }
         await opens('Overview', '#decrees li', /^put teams\/shop\/plan\d/)
-        await shows('#teams .bar', '0 of 50')
+        await shows('#teams .bar', '0 (the limit is 50)')
         await opens('Priests', '#machines', 'alpha')
         await opens('Clients', '.accounts tbody', /^shop.*teams\/shop\/.*cfg\/.*50 writes a second$/)
         await opens('Locks', '#locks tbody', /^cfg\/readteams\/shop\/read and write$/)
@@ -291,6 +295,16 @@ inBrowser(
         const { clients } = (await cluster.json('clients')) as unknown as ClientList
         const refusals = clients.filter(({ entry }) => entry === 'shop').map(({ total }) => total.refusals)
         expect(new Set(refusals)).toEqual(new Set([0]))
+        await admin.limitPrefix('teams/shop/', 100_000)
+        await admin.put('teams/shop/large', 'x'.repeat(95_000))
+        await page.keyboard.press('Escape')
+        await page.evaluate("location.hash = 'view=overview'")
+        const shop = cluster.citizen(undefined, { secret })
+        await eventually('the page says that the quota refuses writes', async () => {
+          await expect(shop.put('teams/shop/more', 'x'.repeat(9_000))).rejects.toThrow('teams/shop/')
+          return /shop are being refused.*teams\/shop\//.exec(`${await page.locator('#problems').textContent()}`)
+        }).finally(() => shop.close())
+        await admin.limitPrefix('teams/shop/', null)
         await admin.accounts.remove('shop')
         await shows('#verdict.unknown', 'Access refused')
       } finally {

@@ -55,7 +55,7 @@ export class AccountsPanel {
     if (answer === null) return [failure === null ? remark('The accounts are being read…') : trouble]
     const shown = teams.filter(({ account }) => only === undefined || account.name === only)
     if (shown.length > 0) return [trouble, ...this.tableOf(shown, only !== undefined)]
-    const none = only === undefined ? 'There is no account' : 'This team has no account, and so no limit'
+    const none = only === undefined ? 'There is no account' : 'This team has no account, and so no rate limit'
     return [trouble, remark(`${none}. "parliament account add" adds one.`)]
   }
 
@@ -66,12 +66,17 @@ export class AccountsPanel {
     const whyNot = whyNoLimit(null, circumstancesOf(follower))
     const busiest = accounts.toSorted((a, b) => loadOf(b.rates) - loadOf(a.rates)).slice(0, ACCOUNTS_SHOWN)
     const shown = accounts.filter((account) => this.showsAll || busiest.includes(account))
+    const refused = this.use.refused.map(({ name }) => name)
     const rows = shown.map(({ account, clients, rates, quotas, isSlowed }) => {
       const { name, read, write, isRotating } = account
       const connected = clients.filter((one) => one.connections > 0 && !isBystander(one))
       const old = connected.filter((one) => one.olderSecret || one.otherMainSecret).length
       const facts = [isTold && countOf(connected.length, 'client'), isRotating && 'two secrets work'].filter(Boolean)
-      const marks = [old > 0 && `${old} with an old secret`, isSlowed && 'is being slowed']
+      const marks = [
+        old > 0 && `${old} with an old secret`,
+        isSlowed && 'is being slowed',
+        refused.includes(name) && 'its writes are being refused',
+      ]
       const [isLimited, before] = [hasLimit(account), limitsBefore(follower, account)]
       const act = (label: string, run: () => unknown) => button(label, run, { 'aria-label': `${label} ${name}` })
       const actions = [

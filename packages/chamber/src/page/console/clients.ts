@@ -100,7 +100,9 @@ export function showBusiest(follower: Follower, use: UseReading): void {
       const cells = [teamCell(follower, client), ...rateCells(client.rates).slice(0, -1)]
       return rowOf(client, flooder, [clientLink(client, client.name ?? 'no name'), where], cells)
     })
-    return [table(['client', 'team', ...RATES.slice(0, -1)], rows), runbookLink(flooder && runbookAt('too-much-load'))]
+    const isFull = use.refused.some(({ clients, quota }) => quota && flooder && clients.includes(flooder.client))
+    const advice = flooder && runbookAt(isFull ? 'a-full-prefix' : 'too-much-load')
+    return [table(['client', 'team', ...RATES.slice(0, -1)], rows), runbookLink(advice)]
   }
   patch(
     byId('busiest'),

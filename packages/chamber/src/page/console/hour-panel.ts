@@ -1,6 +1,6 @@
 import { SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
-import { type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
+import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
 import type { Marks, Span } from '../../live/hour-marks.js'
 import { type HourReading, whyUnasked } from '../../live/hour-reading.js'
 import type { LivePriest } from '../../live/live-scene.js'
@@ -168,8 +168,9 @@ export class HourPanel {
         const text = html('b', {}, value === null ? 'no sample' : scale.text(value))
         return name === null ? text : html('span', { class: `key ${colour}` }, `${name} `, text)
       })
-      const main = this.pointedAt === to ? hour.causes[step] : hour.cause
-      const cause = field === 'refusals' && main ? [html('span', {}, `mostly ${main}`)] : []
+      const main = causeAt(hour, step, this.pointedAt === to)
+      const cause =
+        field === 'refusals' && main ? [html('span', { class: main.isPast ? 'past-cause' : null }, main.text)] : []
       const text = [title, ...[...cause, ...values].map(({ textContent }) => textContent)].join(', ')
       patch(caption, html('span', { class: 'title' }, title, ...cause), ...values)
       return element.hidden ? '' : `${text}.`

@@ -6,6 +6,7 @@ import { type Basis, changeKey } from '../../live/keys.js'
 import { LetterReplay } from '../../live/letter-replay.js'
 import { hasOwnLaw, isBlind, liveScene } from '../../live/live-scene.js'
 import { captionOf } from '../../live/priest-rows.js'
+import { quotaRefusals } from '../../live/refused-writes.js'
 import { relayedNetwork } from '../../live/relayed-network.js'
 import { UseReading } from '../../live/use-reading.js'
 import type { SceneEvent } from '../../scene/events.js'
@@ -260,12 +261,17 @@ class LivePage {
     this.use?.refresh(hasClients)
     // Other tabs read neither clients nor samples, so there these warnings would be out of date.
     const teams = (hasClients && this.use?.teams) || []
+    const refused = (hasClients && this.use?.refused) || []
     const told = isOverview && this.hour?.told
-    const warnings = [...slowedTeams(teams), ...(told ? slowDisks(told.lives, told.end) : [])]
+    const warnings = [
+      ...quotaRefusals(refused),
+      ...slowedTeams(teams),
+      ...(told ? slowDisks(told.lives, told.end) : []),
+    ]
     showBanner(this.isConsoleGone ? NO_CONSOLE : bannerOf(priests, verdict, warnings))
     showParliament(follower, this.facts.priests)
     byId('views').classList.toggle('blind', isBlind(priests))
-    if (isOverview) showTeams(follower, teams)
+    if (isOverview) showTeams(follower, teams, refused)
     this.notice.show(follower.priests, systemClock.now())
     if (this.view === 'machines') showMachines(follower)
     else if (Object.hasOwn(LISTS, this.view)) this.lists[this.view]?.draw()

@@ -1,8 +1,10 @@
 import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT } from '@paxon/wire'
-import { hasLimit, type Quota, type TeamUse } from '../../live/account-use.js'
+import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
 import { storeOf } from '../../live/history.js'
+import { type RefusedTeam, refusalText } from '../../live/refused-writes.js'
 import { bytesText, countText, oneLine } from '../../live/value-texts.js'
+import { asSentence } from '../../scene/explain.js'
 import { byId, type Child, html, patch, remark } from '../elements.js'
 import { link } from './place.js'
 
@@ -28,8 +30,6 @@ function bar(name: Child, text: string, share: number, isTight: boolean): HTMLEl
   return html('div', { class: 'bar' }, html('span', {}, name), isTight ? warning(text) : html('span', {}, text), meter)
 }
 
-const isTight = ({ usedPercent }: Quota): boolean => usedPercent >= STORE_WARN_PERCENT
-
 export function quotaBar(quota: Quota): HTMLElement {
   const { prefix, usedPercent, limitBytes } = quota
   const name = link({ view: 'keys', prefix }, oneLine(prefix))
@@ -46,22 +46,30 @@ function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
     const share = (passed ?? tried) / limit
     return bar(
       name,
-      `${passedText(text, passed, tried)} of ${text(limit)}`,
+      `${passedText(text, passed, tried)} (the limit is ${text(limit)})`,
       share,
       isSlowed && 100 * share >= STORE_WARN_PERCENT,
     )
   })
 }
 
-const SLOWED = 'Writes beyond the limit wait, and fail at their deadline.'
-const FULL = 'New keys fail once a quota is used up. The team can delete keys, or an operator can raise the quota.'
+const SLOWED = 'After a short burst, writes beyond the limit wait, and fail at their deadline.'
+const FULL =
+  'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
 
 /** A team sees its own limits first. An operator sees the teams that have reached theirs, beside the charts. */
-export function showTeams({ team, priests }: Follower, teams: readonly TeamUse[]): void {
+export function showTeams(
+  { team, priests }: Follower,
+  teams: readonly TeamUse[],
+  refused: readonly RefusedTeam[],
+): void {
   const [panel, next] = [byId('teams'), byId(team === null ? 'busiest' : 'hour')]
   if (panel.nextElementSibling !== next) next.before(panel)
   const all = fullestPrefixes(storeOf(priests))
-  const contents = team === null ? tightTeams(teams, all) : ownTeam(teams[0], teams[0]?.quotas ?? all)
+  const contents = [
+    ...refused.map((one) => remark(warning(`${asSentence(refusalText(one))}.`))),
+    ...(team === null ? tightTeams(teams, all) : ownTeam(teams[0], teams[0]?.quotas ?? all)),
+  ]
   panel.hidden = contents.length === 0
   patch(panel, html('h2', {}, team === null ? 'Limits of teams' : `Your team, ${team.name}`), ...contents)
 }
@@ -71,7 +79,7 @@ const ownTeam = (use: TeamUse | undefined, quotas: readonly Quota[]): Child[] =>
     ? quotas.map(quotaBar)
     : [remark('No quota is set on a prefix that your team may read and write.')]),
   quotas.some(isTight) ? remark(FULL) : '',
-  ...(use === undefined ? [] : hasLimit(use.account) ? limitBars(use) : [remark('Its writes have no limit.')]),
+  ...(use === undefined ? [] : hasLimit(use.account) ? limitBars(use) : [remark('Your team has no rate limit.')]),
   use?.isSlowed ? remark(warning('Your team is being slowed.'), ` ${SLOWED}`) : '',
 ]
 
@@ -87,6 +95,6 @@ function tightTeams(teams: readonly TeamUse[], all: readonly Quota[]): Child[] {
       return [quotaBar(quota), writers.length > 0 ? remark('Accounts that may write there: ', ...names(writers)) : '']
     }),
     ...(all.some(isTight) ? [remark(FULL)] : []),
-    ...(others.length > 0 ? [remark('Accounts with a limit on their writes: ', ...names(others))] : []),
+    ...(others.length > 0 ? [remark('Accounts with a rate limit: ', ...names(others))] : []),
   ]
 }

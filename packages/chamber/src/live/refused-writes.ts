@@ -1,0 +1,48 @@
+import type { PriestStatus } from '@paxon/citizen'
+import { type ClientCounts, fullestPrefixes, type Note, runbookAt } from '@paxon/wire'
+import { isTight, type Quota, type RatedClient, type TeamUse } from './account-use.js'
+import { oneLine } from './value-texts.js'
+
+// Priests count a client's refusals, but of their causes they tell only the limit of its account. So the refusals are a
+// fact, and a quota is only ever named as their probable cause.
+
+export interface RefusedTeam {
+  /** Its account or entry; null for the clients that have neither. */
+  readonly name: string | null
+  readonly clients: readonly RatedClient[]
+  /** A nearly full quota under which these clients write. */
+  readonly quota: Quota | undefined
+}
+
+/** Reads can be refused too, and a write that has not passed may be under way, so both counts must show it. */
+const isRefused = ({ refusals, writes, passed = writes, limited = 0 }: ClientCounts): boolean =>
+  // Rates are fractions, so equal counts can differ by a rounding error.
+  Math.min(refusals, writes - passed) - limited > 1e-6
+
+/** The teams whose writes are refused for another reason than their rate limit. */
+export function refusedTeams(
+  all: readonly RatedClient[],
+  teams: readonly TeamUse[],
+  store: PriestStatus['store'],
+): RefusedTeam[] {
+  const refused = all.filter(({ rates }) => isRefused(rates))
+  const tight = fullestPrefixes(store).filter(isTight)
+  return [...new Set(refused.map(({ entry }) => entry))].flatMap((name) => {
+    const clients = refused.filter(({ entry }) => entry === name)
+    const quota =
+      tight.find(({ prefix }) => clients.some(({ lastKey }) => lastKey?.startsWith(prefix))) ??
+      teams.find(({ account }) => account.name === name)?.quotas.find(isTight)
+    return name === null && quota === undefined ? [] : { name, clients, quota }
+  })
+}
+
+export function refusalText({ name, quota }: RefusedTeam): string {
+  const writes = name === null ? 'writes' : `writes of the team ${name}`
+  return quota === undefined
+    ? `${writes} were refused just now. The priests do not tell why, but the errors in its programs do`
+    : `${writes} are being refused, probably because they do not fit into the quota of "${oneLine(quota.prefix)}"`
+}
+
+/** For the banner. Other refusals stay out of it, since each election causes some that clients repeat by themselves. */
+export const quotaRefusals = (refused: readonly RefusedTeam[]): Note[] =>
+  refused.flatMap((team) => (team.quota ? { text: refusalText(team), runbook: runbookAt('a-full-prefix') } : []))
