@@ -77,6 +77,13 @@ export const LOADS = {
     inFlight: 64,
     operationOf: transactions,
   },
+  atomically: {
+    title: '`atomically` on one key each, 64 in flight',
+    beside: [],
+    inFlight: 64,
+    operationOf: atomicAdds,
+  },
+  'atomically-1': { title: '`atomically`, one at a time', beside: [], inFlight: 1, operationOf: atomicAdds },
   typed: { title: 'typed puts, 64 in flight', beside: [], inFlight: 64, operationOf: typedPuts },
   expiry: { title: 'puts with a TTL, 64 in flight', beside: [], inFlight: 64, operationOf: expiringPuts },
   medium: {
@@ -149,6 +156,12 @@ function oneLock(client) {
 /** @type {OperationOf} */
 function updates(client) {
   return () => client.update('counter', (value) => `${Number(value ?? 0) + 1}`)
+}
+
+/** @type {OperationOf} */
+function atomicAdds(client, worker) {
+  const key = `added-${worker}`
+  return () => client.atomically(async (tx) => tx.put(key, `${Number((await tx.get(key)).value) + 1}`))
 }
 
 /** @type {OperationOf} */

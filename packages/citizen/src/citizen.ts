@@ -24,6 +24,7 @@ import {
   page,
 } from './keys/list.js'
 import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.js'
+import { noteGet, noteWrite } from './keys/plain-reads.js'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -263,7 +264,7 @@ export class Citizen {
    * @example const { value } = await citizen.get('colour', { level: 'local' })
    */
   get(key: string, options?: InquiryOptions): Promise<Got> {
-    return this.#parts.plainReads.note(key, get(this.#calls, key, options))
+    return noteGet(this.#parts, key, options, get(this.#calls, key, options))
   }
 
   /**
@@ -638,6 +639,8 @@ export class Citizen {
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
+    // These bytes may write any key.
+    noteWrite('', 'prefix')
     return this.#calls.propose(body, options)
   }
 

@@ -19,7 +19,6 @@ import { LastSeen } from './connection/last-seen.js'
 import type { Introduction } from './connection/priest-connection.js'
 import type { SearchOptions } from './connection/priest-search.js'
 import { closedError } from './errors.js'
-import { PlainReads } from './keys/plain-reads.js'
 import { Turns } from './keys/turns.js'
 import { HandedLeases, type Writing, writingThrough } from './locks/handed-leases.js'
 import { LeaseRenewer } from './locks/lease-renewer.js'
@@ -44,7 +43,6 @@ export interface Parts {
   readonly locks: LockTaker
   readonly named: NamedCalls
   readonly turns: Turns
-  readonly plainReads: PlainReads
   readonly onceQueues: OnceQueues
   readonly chance: () => number
   readonly watches: OpenWatches
@@ -83,7 +81,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const locks = new LockTaker(calls, clock, leases, watches)
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const ofKeys = { turns: new Turns(), plainReads: new PlainReads(), onceQueues: new OnceQueues(clock) }
+  const ofKeys = { turns: new Turns(), onceQueues: new OnceQueues(clock) }
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 

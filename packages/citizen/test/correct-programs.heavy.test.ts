@@ -29,7 +29,6 @@ test('orders that cannot conflict run once each beside a reader of a key that th
   const ordered = atRate(50, (i) => ada.atomically((tx) => order(tx, i)))
   await soon(Promise.all([...ordered, ...atRate(100, () => ada.json('').get('latest'))]))
   expect(order).toHaveBeenCalledTimes(600)
-  expect(expectWarnings('PAXON_UNCHECKED_READ')).toEqual([expect.stringMatching(/"latest".*elsewhere/)])
 })
 
 test('a timeout around one mail costs a consumer no other mail, and sends none twice', async () => {

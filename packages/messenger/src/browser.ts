@@ -28,6 +28,16 @@ export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 export const inBackground = <T>(start: () => T): T => start()
 
 /**
+ * Makes an `AsyncLocalStorage`, which browsers do not have.
+ * @internal
+ */
+export const asyncStorage = <Store>(): {
+  run<T>(store: Store, start: () => T): T
+  getStore(): Store | undefined
+  disable(): void
+} | null => null
+
+/**
  * Makes the network of a client trust these authorities.
  * @internal
  */

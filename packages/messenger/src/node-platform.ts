@@ -1,5 +1,5 @@
 /** Node's own HMAC, warnings and channels, in the place of those in `browser.ts`. */
-import { AsyncResource } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
 import { doorKeyText, optionChecks } from '@paxon/wire'
@@ -47,3 +47,6 @@ const background = new AsyncResource('paxon')
 
 /** @internal */
 export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)
+
+/** @internal */
+export const asyncStorage = <Store>(): AsyncLocalStorage<Store> | null => new AsyncLocalStorage()

@@ -2,7 +2,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, isThenable, nameValue, quoted } from '@paxon/wire'
 import type { Caller } from '../calls/caller.js'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
-import { type AtomicallyOptions, type AtomicParts, atomically } from '../keys/atomically.js'
+import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
 import { Attempt, type Tx } from '../keys/attempt.js'
 import type { WriteOptions } from '../keys/fence.js'
 import { deleteKey, get } from '../keys/get-and-delete.js'
@@ -17,6 +17,7 @@ import {
   type PageOptions,
   page,
 } from '../keys/list.js'
+import { noteGet } from '../keys/plain-reads.js'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -28,7 +29,7 @@ import {
 import { type CasChange, cas, put, type Swapped } from '../keys/put-cas-increment.js'
 import type { Deleted, Got, Put } from '../keys/results.js'
 import { TimeBudget } from '../keys/time-budget.js'
-import { checkChange, type Updated, type UpdateOptions, update } from '../keys/updates.js'
+import { checkChange, type Updated, type UpdateOptions, type UpdateParts, update } from '../keys/updates.js'
 import { type KeyTtl, type PutOptions, termsOf } from '../keys/write-options.js'
 import { type RegisterParts, type Registration, register, signalIn } from '../lasting/register.js'
 import type { LastingOptions } from '../lasting/retry-loop.js'
@@ -58,7 +59,7 @@ export interface JsonOptions {
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
 
-type JsonParts = AtomicParts & RegisterParts & { readonly calls: Caller }
+type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
 
 /**
  * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
@@ -94,8 +95,9 @@ export class JsonKeys<Input, Output = Input> {
   async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
     const whole = this.#whole(key)
     const budget = new TimeBudget(this.#parts, { deadlineMs: options?.deadlineMs, signal: options?.signal })
-    const { end, calls, plainReads } = this.#parts
-    return await this.#typed(whole, await end.admit(() => plainReads.note(whole, get(calls, whole, options))), budget)
+    const { end, calls } = this.#parts
+    const got = await end.admit(() => noteGet(this.#parts, whole, options, get(calls, whole, options)))
+    return await this.#typed(whole, got, budget)
   }
 
   /**

@@ -4,7 +4,7 @@ import { storedIn } from '../calls/law-calls.js'
 import { checkFunction } from '../options.js'
 import { Attempt, type Ending, type TxCall } from './attempt.js'
 import { checkHeld, type Fence, NO_FENCE, type WriteOptions } from './fence.js'
-import type { PlainReads } from './plain-reads.js'
+import { PlainReads } from './plain-reads.js'
 import { TimeBudget } from './time-budget.js'
 import { type TransactStep, transact } from './transactions.js'
 import type { KeyState, Turn } from './turns.js'
@@ -29,13 +29,11 @@ const ATOMICALLY: TxCall = {
   onLate: ({ message }) => warn('PAXON_LATE_WRITE', message),
 }
 
-export type AtomicParts = UpdateParts & { readonly plainReads: PlainReads }
-
 type States = ReadonlyMap<string, KeyState>
 
 /** Runs a function until all that it has read is still true when its writes pass. */
 export async function atomically<T>(
-  parts: AtomicParts,
+  parts: UpdateParts,
   work: (tx: Attempt) => T | Promise<T>,
   options?: AtomicallyOptions,
 ): Promise<T> {
@@ -47,17 +45,19 @@ export async function atomically<T>(
 
 /** One call of `atomically`. Its keys are only known once its function has run, so it takes its turn after that. */
 class AtomicCall {
-  readonly #parts: AtomicParts
+  readonly #parts: UpdateParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
+  readonly #plainReads: PlainReads
   #turn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
 
-  constructor(parts: AtomicParts, options: AtomicallyOptions | undefined) {
+  constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
     this.#fence = termsOf('atomically', options).fence
     this.#parts = parts
     this.#budget = new TimeBudget(parts, options)
+    this.#plainReads = new PlainReads(parts)
   }
 
   async run<T>(work: (tx: Attempt) => T | Promise<T>): Promise<Ending<T>> {
@@ -76,6 +76,7 @@ class AtomicCall {
         await this.#prepareRetry(reads)
       }
     } finally {
+      this.#plainReads.close()
       this.#turn?.leave()
     }
   }
@@ -90,13 +91,12 @@ class AtomicCall {
       return await read
     }
     const attempt = new Attempt(readKey, this.#fence.conditions.length, ATOMICALLY)
-    const endReads = this.#parts.plainReads.begin()
+    const running = this.#plainReads.beginRun(() => attempt.run(work))
     try {
-      const ending = await this.#budget.awaitProgram('The function of atomically', attempt.run(work), this.#turn)
-      endReads((key) => attempt.writes.has(key) && !attempt.reads.has(key))
+      const ending = await this.#budget.awaitProgram('The function of atomically', running, this.#turn)
+      this.#plainReads.endRun('result' in ending ? attempt : null)
       return { attempt, ending }
     } catch (error) {
-      endReads(() => false)
       attempt.end(error)
       // A read has the same deadline. If the function waits for one, its error tells the cause.
       await Promise.all(underWay)
@@ -120,6 +120,8 @@ class AtomicCall {
       this.#tellTurn(attempt, decree)
       return ending
     } catch (error) {
+      const isTooLarge = error instanceof ParliamentError && error.code === 'TOO_LARGE'
+      if (isTooLarge && this.#plainReads.withdrawOne(attempt)) return await this.#confirm(attempt, ending)
       const isUnchecked = error instanceof ParliamentError && REFUSED_UNCHECKED.includes(error.code)
       if (isUnchecked) return await this.#confirm(attempt, { error })
       throw error

@@ -107,6 +107,14 @@ export class Attempt implements Tx {
     this.#isOver = true
   }
 
+  /** Adds a read that the function has made outside of this transaction. @returns false if there is no room */
+  adopt(key: string, state: KeyState): boolean {
+    if (this.#size >= TRANSACTION_SIZE_MAX) return false
+    this.#size += 1
+    this.reads.set(key, state)
+    return true
+  }
+
   get(key: string): Promise<Stored> {
     return this.getWith(key, (stored) => stored)
   }

@@ -1,45 +1,164 @@
-import { warn } from '@paxon/messenger'
+import { asyncStorage, warn } from '@paxon/messenger'
 import { quoted } from '@paxon/wire'
+import { storedIn } from '../calls/law-calls.js'
+import { type InquiryOptions, levelFrom } from '../options.js'
+import type { KeyState } from './turns.js'
 
-interface Read {
-  readonly key: string
-  next: Read | null
+// A function of `atomically` that calls `citizen.get` in place of `tx.get` would overwrite what others have written
+// since. The async context tells which run has made a get, so that it can become a read of that transaction.
+
+/** A run keeps so many characters of the values that it has got, since it may go through the whole store. */
+const KEPT_CHARS_MAX = 16 * 1024 * 1024
+
+/** Why a get cannot be a read of the transaction. */
+const UNCHECKED = {
+  stale: 'its level may give a stale value',
+  written: 'the function also writes that key outside of tx',
+  full: 'the transaction has no room for it',
+} as const
+type Unchecked = keyof typeof UNCHECKED
+
+/** What is needed of the transaction of a run. */
+interface Attempt {
+  readonly reads: Map<string, KeyState>
+  readonly writes: ReadonlyMap<string, unknown>
+  adopt(key: string, state: KeyState): boolean
 }
 
-let hasWarned = false
+/** One run of a function. */
+interface Run {
+  readonly call: PlainReads
+  /** The first answer for each key; null once the function has ended. */
+  gets: Map<string, KeyState | Unchecked> | null
+  chars: number
+}
 
-/**
- * The gets that a program makes through its citizen while functions of `atomically` run. A function that calls
- * `citizen.get` in place of `tx.get` may overwrite what others have written since. Whose get it was cannot be told
- * without `AsyncLocalStorage`, which would slow the whole program on Node 20. So this is a guess, and it only warns.
- */
+const storage = asyncStorage<Run | undefined>()
+/** Without a storage, a run is only known until its first `await`. */
+let beginning: Run | undefined
+const openCalls = new Set<PlainReads>()
+
+const currentRun = (): Run | undefined => (storage === null ? beginning : storage.getStore())
+
+function within<T>(run: Run | undefined, start: () => T): T {
+  if (storage !== null) return storage.run(run, start)
+  const before = beginning
+  beginning = run
+  try {
+    return start()
+  } finally {
+    beginning = before
+  }
+}
+
+/** What the function of one call of `atomically` reads and writes outside of `tx`. */
 export class PlainReads {
-  #running = 0
-  /** The end of a list, of which each function keeps only the part since it began. */
-  #last: Read = { key: '', next: null }
+  /** A process warns only once. */
+  static hasWarned = false
+  readonly citizen: object
+  /** The run that has made this call. It is forgotten at the end, or a job that starts itself would keep all runs. */
+  outer = currentRun()
+  /** Those of all runs, since a write that one has not awaited may leave during the next. */
+  readonly written = { key: new Set<string>(), prefix: new Set<string>() }
+  #run: Run | undefined
+  #adopted: string[] = []
 
-  note<T>(key: string, got: T): T {
-    if (this.#running === 0 || hasWarned) return got
-    const read: Read = { key, next: null }
-    this.#last.next = read
-    this.#last = read
-    return got
+  /** Begins a call, which must be closed. @param citizen the parts of the citizen whose gets count */
+  constructor(citizen: object) {
+    this.citizen = citizen
+    openCalls.add(this)
   }
 
-  /** A function begins. @returns ends it, and warns if a key was read meanwhile that it writes without a condition */
-  begin(): (isUnchecked: (key: string) => boolean) => void {
-    const before = this.#last
-    this.#running += 1
-    return (isUnchecked) => {
-      this.#running -= 1
-      for (let read = before.next; read !== null && !hasWarned; read = read.next) {
-        if (!isUnchecked(read.key)) continue
-        hasWarned = true
-        warn(
-          'PAXON_UNCHECKED_READ',
-          `atomically writes ${quoted(read.key)}, which was read with citizen.get while its function ran. If that function has read it, use tx.get, or it may overwrite the changes of others. If the get was elsewhere in your program, nothing is wrong.`,
-        )
-      }
+  get isRunning(): boolean {
+    return Boolean(this.#run?.gets)
+  }
+
+  beginRun<T>(start: () => T): T {
+    this.#run = { call: this, gets: new Map(), chars: 0 }
+    this.#adopted = []
+    return within(this.#run, start)
+  }
+
+  /** @param attempt gets the reads of the keys that it writes; null if it is not going to write */
+  endRun(attempt: Attempt | null): void {
+    const gets = this.#run?.gets ?? []
+    if (this.#run !== undefined) this.#run.gets = null
+    for (const [key, state] of gets) {
+      if (!attempt?.writes.has(key) || attempt.reads.has(key)) continue
+      if (typeof state === 'string') warnOf(key, state)
+      else if (this.#hasWritten(key)) warnOf(key, 'written')
+      else if (attempt.adopt(key, state)) this.#adopted.push(key)
+      else warnOf(key, 'full')
     }
   }
+
+  /** Takes one of these reads back from a transaction that is too large. @returns false if it has none */
+  withdrawOne(attempt: Attempt): boolean {
+    const key = this.#adopted.pop()
+    if (key === undefined) return false
+    warnOf(key, 'full')
+    return attempt.reads.delete(key)
+  }
+
+  close(): void {
+    this.endRun(null)
+    this.outer = undefined
+    openCalls.delete(this)
+    if (openCalls.size > 0) return
+    try {
+      // Before Node 24, each promise of the process is slower while a storage is on.
+      storage?.disable()
+    } catch {
+      // Cloudflare's workerd cannot turn a storage off.
+    }
+  }
+
+  #hasWritten(key: string): boolean {
+    return this.written.key.has(key) || [...this.written.prefix].some((prefix) => key.startsWith(prefix))
+  }
+}
+
+/** Tells the innermost run of this citizen, if any, of a get that the program has made. */
+export function noteGet<Got extends KeyState>(
+  citizen: object,
+  key: string,
+  options: InquiryOptions | undefined,
+  getting: Promise<Got>,
+): Promise<Got> {
+  if (openCalls.size === 0) return getting
+  let run = currentRun()
+  while (run !== undefined && run.call.citizen !== citizen) run = run.call.outer
+  if (!run?.gets) return getting
+  const own = run
+  return getting.then((got) => {
+    if (own.gets === null || own.gets.has(key)) return got
+    own.chars += got.value?.length ?? 0
+    const level = levelFrom(options)
+    if (level === 'local' || level === 'at-least') own.gets.set(key, 'stale')
+    else own.gets.set(key, own.chars > KEPT_CHARS_MAX ? 'full' : { decree: got.decree, ...storedIn(got) })
+    return got
+  })
+}
+
+/**
+ * Tells the runs that make a write, through any citizen. With a condition on that key, each would conflict with itself
+ * until its deadline. Without a storage, the write may be that of any function that runs.
+ */
+export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
+  if (openCalls.size === 0) return
+  if (storage === null) for (const call of openCalls) if (call.isRunning) call.written[kind].add(name)
+  for (let run = currentRun(); run !== undefined; run = run.call.outer)
+    if (openCalls.has(run.call)) run.call.written[kind].add(name)
+}
+
+/** Starts work whose gets are not those of the run that happens to start it. */
+export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
+
+function warnOf(key: string, why: Unchecked): void {
+  if (PlainReads.hasWarned) return
+  PlainReads.hasWarned = true
+  warn(
+    'PAXON_UNCHECKED_READ',
+    `The function of atomically reads ${quoted(key)} with citizen.get and writes it. That read is not checked, because ${UNCHECKED[why]}, so the write may overwrite the changes of others. Read and write the key only through tx.`,
+  )
 }

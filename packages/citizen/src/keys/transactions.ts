@@ -12,6 +12,7 @@ import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
 import { type Lease, leaseId } from '../locks/lease-renewer.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOptions } from './fence.js'
+import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
 
 /** One operation of a transaction. It sees what those before it have changed. */
@@ -127,7 +128,10 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   const passing = calls.petition(
     () => {
       fence = termsOf('transact', options).fence
-      return bodyOf(given, fence)
+      const body = bodyOf(given, fence)
+      given.then.forEach(noteStep)
+      given.else?.forEach(noteStep)
+      return body
     },
     options,
     ({ decree, body }) => {
@@ -143,6 +147,12 @@ export function transact<const Then extends readonly TransactStep[], const Else 
     await checkHeld(calls, fence, restOf(calls, options, begunAt))
     return passed
   })
+}
+
+function noteStep(step: Partial<Record<StepName, string>>): void {
+  const key = step.put ?? step.increment ?? step.delete
+  if (key !== undefined) noteWrite(key)
+  if (step.deletePrefix !== undefined) noteWrite(step.deletePrefix, 'prefix')
 }
 
 /** @throws ParliamentError BAD_REQUEST, TOO_LARGE */

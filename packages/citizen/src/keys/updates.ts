@@ -7,6 +7,7 @@ import type { Ending } from './attempt.js'
 import { type Basis, SentWrite } from './chains.js'
 import { checkHeld, type Fence } from './fence.js'
 import { get } from './get-and-delete.js'
+import { noteWrite } from './plain-reads.js'
 import type { Got } from './results.js'
 import { type BudgetParts, TimeBudget } from './time-budget.js'
 import type { Following, KeyState, Turn, Turns } from './turns.js'
@@ -77,6 +78,7 @@ class UpdateCall {
     this.#keepLease = keepLease
     this.#fence = fence
     this.#turn = parts.turns.enter([key])
+    noteWrite(key)
   }
 
   async run(): Promise<Updated> {

@@ -18,6 +18,7 @@ import { decode, encode, type LawCalls, type Stored, storedIn } from '../calls/l
 import type { CallOptions } from '../options.js'
 import type { SentWrite } from './chains.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.js'
+import { noteWrite } from './plain-reads.js'
 
 // Each write of one key takes this path: a call describes it, `operationOf` chooses the operation of the law, and
 // `passWrite` sends that. write-options.ts says how options become a lifetime and a fence.
@@ -133,6 +134,7 @@ export function passWrite<Value extends NewValue, T>(
   let [op, fence]: [Operation['op'], Fence] = ['put', NO_FENCE]
   const body = () => {
     const write = describe()
+    noteWrite(write.key)
     const operation = operationOf(write)
     op = operation.op
     fence = write.fence
@@ -156,6 +158,7 @@ export function tryWrite(
   sent: SentWrite | null = null,
 ): Promise<Written> {
   const { fence, condition } = write
+  noteWrite(write.key)
   const [operation, begunAt] = [operationOf(write), calls.clock.now()]
   const passing = calls.petition(
     () => bodyOf(write, operation),

@@ -2,6 +2,7 @@ import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, cursorOf, nameValue, ParliamentError, quoted } from '@paxon/wire'
 import { abortedError, closedError } from '../errors.js'
 import { get } from '../keys/get-and-delete.js'
+import { outsideRuns } from '../keys/plain-reads.js'
 import { cas } from '../keys/put-cas-increment.js'
 import type { Got } from '../keys/results.js'
 import type { OwnLock } from '../locks/held-lock.js'
@@ -68,7 +69,7 @@ export function consume(
   ready.promise.catch(() => {})
   const checkAndRun = async () =>
     await run(parts, job, orderFrom(parts, name, what, handle, options), options, ready.resolve)
-  const ended = yielding(parts.clock, checkAndRun()).then(
+  const ended = yielding(parts.clock, outsideRuns(checkAndRun)).then(
     () => {
       const signal = [options.signal, job.signal].find((each) => each?.aborted)
       ready.reject(signal === undefined ? closedError('none') : abortedError(signal, 'none'))

@@ -1,9 +1,11 @@
 /// <reference lib="esnext.disposable" preserve="true" />
+
 import { badRequest, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import type { LawCalls } from '../calls/law-calls.js'
 import { abortedError, closedError } from '../errors.js'
 import { NO_FENCE } from '../keys/fence.js'
 import { get } from '../keys/get-and-delete.js'
+import { noteWrite } from '../keys/plain-reads.js'
 import type { Got } from '../keys/results.js'
 import { bodyOf, tryWrite, unchanged, type Write } from '../keys/write.js'
 import { isLease, type KeptLease, type LeaseRenewer, ttlFrom } from '../locks/lease-renewer.js'
@@ -125,6 +127,7 @@ class KeptKey {
     bodyOf(this.#writeOf(value, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
     const call = { ...settleable(), value, isSent: false }
     this.#unwritten.add(call)
+    noteWrite(this.#key)
     this.#wake()
     if (signal === undefined) return call.promise
     const stopListening = whenAborted(signal, () => {

@@ -2,6 +2,7 @@ import { type Clock, warn } from '@paxon/messenger'
 import { type ErrorCode, mayHeal, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { refuseFence } from '../keys/fence.js'
+import { outsideRuns } from '../keys/plain-reads.js'
 import { checkCall, checkFunction, deadlineFrom, OF_EVERY_CALL } from '../options.js'
 import type { OrderlyEnd } from '../orderly-end.js'
 import { repeating } from '../repeating.js'
@@ -119,5 +120,5 @@ export function report({ onError }: LastingOptions, error: ParliamentError): voi
   const heard = heardBy.get(onError) ?? new WeakSet()
   if (heard.has(error) || heard.has(Object(error.cause))) return
   heardBy.set(onError, heard.add(error))
-  void Promise.resolve(error).then(onError)
+  void outsideRuns(() => Promise.resolve(error).then(onError))
 }

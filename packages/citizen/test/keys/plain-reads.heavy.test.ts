@@ -1,0 +1,173 @@
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { attachedPut } from '@paxon/law'
+import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
+import { expectWarnings } from '../../../../testing/warnings.js'
+import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.js'
+import type { Citizen, Tx } from '../../src/index.js'
+import { PlainReads } from '../../src/keys/plain-reads.js'
+
+/** What becomes of a `citizen.get` within the function of `atomically`. */
+
+beforeEach(() => {
+  PlainReads.hasWarned = false
+})
+
+const times = <T>(length: number, call: (at: number) => T) => Array.from({ length }, (_, at) => call(at))
+
+/** Runs a function and writes `k`, which a rival changes at the end of the first run. @returns how often it has run */
+async function runsBesideRival(work: (ada: Citizen, tx: Tx, bob: Citizen) => unknown): Promise<number> {
+  const { island, ada, bob, soon, pause, read } = await twoPrograms()
+  let runs = 0
+  const call = ada.atomically(async (tx) => {
+    await work(ada, tx, bob)
+    runs += 1
+    await pause(50)
+    tx.put('k', 'last')
+  })
+  await island.until(() => runs === 1)
+  await soon(Promise.all([bob.put('k', '7'), bob.put('other', '7'), call]))
+  expect(await read('k')).toBe('last')
+  return runs
+}
+
+test.each<[string, (citizen: Citizen) => Promise<{ value: unknown }>]>([
+  ['plain', (citizen) => citizen.get('n/count')],
+  ['typed', (citizen) => citizen.json('n/').get('count')],
+  ['later', (citizen) => citizen.get('other').then(() => citizen.get('n/count', { level: 'decree' }))],
+])('no update is lost with a %s get', async (_, get) => {
+  const { island, ada, bob, soon, read } = await twoPrograms()
+  island.delayMs = () => 1
+  const add = (by: Citizen) => by.atomically(async (tx) => tx.put('n/count', `${Number((await get(by)).value) + 1}`))
+  await soon(Promise.all(times(40, (i) => add(i % 2 === 0 ? ada : bob))))
+  expect(await read('n/count')).toBe('40')
+})
+
+test.each<[string, number, Parameters<typeof runsBesideRival>[0]]>([
+  ['of a key that it writes', 2, (ada) => ada.get('k')],
+  ['under a lock that it takes', 2, (ada) => ada.lock('l', () => ada.get('k'))],
+  ['beside a plain write of another key', 2, (ada) => Promise.all([ada.get('k'), ada.put('k2', '')])],
+  ['of a key that it does not write', 1, (ada) => ada.get('other')],
+  ['through another citizen', 1, (_ada, _tx, bob) => bob.get('k')],
+  ['of a nested run', 1, (ada) => ada.atomically(() => ada.get('k'))],
+  ['that fails', 1, (ada) => ada.get('k', { signal: AbortSignal.abort() }).catch(() => {})],
+  [
+    'in a listener of a mirror that it starts',
+    1,
+    (ada) => new Promise((done) => ada.mirror({ key: 'm' }).onChange(() => done(ada.get('k')))),
+  ],
+  [
+    'in a consumer that it starts',
+    1,
+    (ada) =>
+      new Promise((done) =>
+        ada.consume('c', { key: 'o' }, () => done(ada.get('k'))).ready?.then(() => ada.put('o', '')),
+      ),
+  ],
+])('with a get %s, the function runs %i times', async (_, runs, work) => {
+  expect(await runsBesideRival(work)).toBe(runs)
+})
+
+test.each(['citizen', 'tx'])('a later get does not hide that the first one, of %s, is outdated', async (first) => {
+  const { island, ada, bob, soon, pause, read } = await twoPrograms()
+  const call = ada.atomically(async (tx) => {
+    const { value } = await (first === 'tx' ? tx : ada).get('k')
+    await pause(100)
+    await ada.get('k')
+    tx.put('k', `after ${value}`)
+  })
+  await island.pass(50)
+  await soon(Promise.all([bob.put('k', 'bob'), call]))
+  expect(await read('k')).toBe('after bob')
+})
+
+test('a get that an earlier run has left behind does not count for the next', async () => {
+  const { island, ada, bob, soon, pause } = await twoPrograms()
+  let runs = 0
+  const call = ada.atomically(async (tx) => {
+    runs += 1
+    await tx.get('other')
+    await pause(100)
+    void pause(20).then(() => ada.get('k'))
+    tx.put('k', '')
+  })
+  await island.pass(50)
+  await soon(bob.put('other', ''))
+  await island.until(() => runs === 2)
+  await island.pass(60)
+  await soon(Promise.all([bob.put('k', ''), call]))
+  expect(runs).toBe(2)
+})
+
+test('a get in the function of consume repeats no batch', async () => {
+  const { island, ada, bob, soon, pause } = await twoPrograms()
+  const handle = jest.fn(async (_, tx: Tx) => tx.put('k', `${await ada.get('k').then(() => pause(100))}`))
+  await soon(Promise.resolve(ada.consume('c', { key: 'o' }, handle).ready))
+  await soon(bob.put('o', ''))
+  await island.pass(50)
+  await soon(bob.put('k', ''))
+  await island.pass(300)
+  expect(handle).toHaveBeenCalledTimes(1)
+})
+
+describe('a get that cannot be checked only warns', () => {
+  afterEach(() => expect(expectWarnings('PAXON_UNCHECKED_READ')).toEqual([expect.stringContaining('"k')]))
+
+  test.each<[string, Parameters<typeof runsBesideRival>[0]]>([
+    ['put', (ada) => ada.put('k', '1')],
+    ['a put of another citizen', (_ada, _tx, bob) => bob.put('k', '1')],
+    ['a typed put', (ada) => ada.json('').put('k', 1)],
+    ['cas', (ada) => ada.cas('k', { ifAbsent: true, to: '1' })],
+    ['increment', (ada) => ada.increment('k')],
+    ['update', (ada) => ada.update('k', (old) => `${old}1`)],
+    ['putAll', (ada) => ada.putAll([['k', '1']])],
+    ['deletePrefix', (ada) => ada.deletePrefix('k')],
+    ['transact', (ada) => ada.transact({ if: [{ key: 'k', is: '' }], then: [], else: [{ increment: 'k' }] })],
+    ['propose', (ada) => ada.propose(attachedPut('k', '1'))],
+    ['a nested run', (ada) => ada.atomically((tx) => tx.put('k', '1'))],
+    ['a put in a nested run', (ada) => ada.atomically(() => ada.put('k', '1'))],
+    ['a full transaction', (_, tx) => times(127, (i) => tx.put(`${i}`, ''))],
+  ])('before %s', async (_, write) => {
+    expect(await runsBesideRival((ada, ...more) => ada.get('k').then(() => write(ada, ...more)))).toBe(1)
+  })
+
+  test.each([{ level: 'local' }, { atLeast: 1 }] as const)('with %j', async (options) => {
+    expect(await runsBesideRival((ada) => ada.get('k', options))).toBe(1)
+  })
+
+  test.each(['update', 'set'])('before %s, which sends its write later', async (call) => {
+    const { ada, soon } = await twoPrograms()
+    const registration = await soon(ada.register('k', '', { onError() {} }))
+    const work = jest.fn(async (tx: Tx) => {
+      const { value } = await ada.get('k')
+      if (call === 'set') await registration.set(`${value}1`)
+      else void ada.update('k', (old) => `${old}1`, { keepLease: true })
+      tx.put('k', '')
+    })
+    await soon(ada.atomically(work))
+    expect(work).toHaveBeenCalledTimes(1)
+  })
+
+  test('if the transaction has no bytes left for it', async () => {
+    const { ada, soon, read } = await twoPrograms()
+    const long = 'k'.repeat(1_000)
+    await soon(
+      ada.atomically(async (tx) => {
+        for (const key of ['k', long]) await ada.get(key)
+        for (const key of ['k', long]) tx.put(key, 'x'.repeat(BODY_BYTES_MAX / 2 - 700))
+      }),
+    )
+    expect(await read('k')).not.toBeNull()
+  })
+})
+
+test('the storage is turned off after the last call, also if its function hangs', async () => {
+  const { island, ada, soon } = await twoPrograms()
+  const disable = jest.spyOn(AsyncLocalStorage.prototype, 'disable')
+  const hanging = ada.atomically(() => new Promise(() => {}), { deadlineMs: 200 }).catch(({ reason }) => reason)
+  await soon(ada.atomically((tx) => tx.put('k', '')))
+  const before = disable.mock.calls.length
+  await island.pass(300)
+  const after = disable.mock.calls.length
+  disable.mockRestore()
+  expect([before, await hanging, after]).toEqual([0, 'late-function', 1])
+})
