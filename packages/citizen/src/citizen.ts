@@ -490,7 +490,7 @@ export class Citizen {
     what?: { readonly prefix?: string | undefined },
     options?: CallOptions,
   ): AsyncIterableIterator<ListedLock, undefined> {
-    return yieldingItems(this.#parts.clock, listLocks(this.#calls.list, what, options))
+    return yieldingItems(this.#parts.clock, listLocks(this.#calls, what, options))
   }
 
   /**
@@ -509,13 +509,20 @@ export class Citizen {
   /**
    * Goes through keys in the order of their bytes in UTF-8. All entries show the state as of one decree.
    * @throws ParliamentError `STATE_GONE` in the loop if the priest that keeps this state fails or has no room for it,
-   * or if the program takes over 60 s for a page of up to 1 MiB: begin again then; others as {@link get}
+   * or if the program takes no entry for about a minute. The error says how to go on after the last key. Others as
+   * {@link get}
    * @example for await (const { key, value } of citizen.list({ prefix: 'nodes/' })) console.log(key, value)
    */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined>
   list(what: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry, undefined> {
-    return yieldingItems(this.#parts.clock, list(this.#calls.list, what, options))
+    return yieldingItems(this.#parts.clock, list(this.#calls, what, options))
+  }
+
+  /** @internal A list that keeps its view until its loop ends, for a command that may wait long for its pipe. */
+  static heldList(citizen: Citizen, what: KeyRange, options: ListOptions): AsyncGenerator<Entry, undefined> {
+    const { clock, list: ask } = citizen.#calls
+    return yieldingItems(clock, list({ clock, list: ask, isHeld: true }, what, options))
   }
 
   /**

@@ -238,7 +238,8 @@ export class JsonKeys<Input, Output = Input> {
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
-    return this.#entries(yieldingItems(this.#parts.clock, list(this.#list, this.#range(what), options)))
+    const reader = { list: this.#list, clock: this.#parts.clock, prefix: this.#prefix }
+    return this.#entries(yieldingItems(reader.clock, list(reader, this.#range(what), options)))
   }
 
   /** Reads one page of that list. */

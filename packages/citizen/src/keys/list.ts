@@ -1,8 +1,10 @@
 import { attachedQuestion, type ListRange, readListAnswer } from '@paxon/law'
-import { badRequest, nameSchema, nameValue, type OptionNames } from '@paxon/wire'
+import type { Clock } from '@paxon/messenger'
+import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
-import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { keepingView } from './kept-view.js'
 
 /** A key with its value. */
 export interface Entry<Value = string> {
@@ -130,29 +132,48 @@ function placeFrom(next: unknown): StateCopy & { readonly key: string } {
   return { by: priest, decree: Number(decree), key }
 }
 
+/** Who reads a list. */
+export interface ListReader {
+  readonly list: ListInquiry
+  readonly clock: Clock
+  /** That of typed keys, which the program leaves out of its keys. */
+  readonly prefix?: string
+  /** It keeps its view also while it takes no entry. */
+  readonly isHeld?: boolean
+}
+
+/** A refresh reads one key, so it can be frequent. That leaves the reader nearly a minute for each entry. */
+const REFRESH_MS = 1_000
+
 /** All entries, page by page. Nothing is read ahead of the program. */
-export async function* listEntries(
-  ask: ListInquiry,
+async function* listEntries(
+  { list: ask, clock, prefix = '', isHeld }: ListReader,
   what: KeyRange,
-  { limit, ...options }: ListOptions,
+  options: ListOptions,
 ): AsyncGenerator<Entry, undefined> {
-  let left = limit ?? Number.POSITIVE_INFINITY
-  let after: string | null | undefined
-  while (after !== null && left > 0) {
-    const { entries, next }: Page = await readPage(ask, what, {
-      ...options,
-      ...(after === undefined ? {} : { after }),
-      ...(left === Number.POSITIVE_INFINITY ? {} : { limit: left }),
-    })
-    yield* entries
-    left -= entries.length
-    after = next
+  let { limit } = options
+  let { entries, next } = await readPage(ask, what, options)
+  while (next !== null && entries.length !== limit) {
+    const { key, ...copy } = placeFrom(next)
+    const askView: ListInquiry = (build, limits, _, read) => ask(build, limits, copy, read)
+    const refresh = (limits: CallOptions) => readPage(askView, what, { ...limits, limit: 1, values: false })
+    yield* keepingView(entries, { clock, refresh, everyMs: REFRESH_MS, isHeld })
+    if (limit !== undefined) limit -= entries.length
+    try {
+      ;({ entries, next } = await readPage(ask, what, { ...options, limit, after: next }))
+    } catch (cause) {
+      if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
+      const from = JSON.stringify(`${key.slice(prefix.length)}\0`)
+      const message = `${copy.by} does not keep this list's state as of decree ${copy.decree} any more, or cannot be reached. To go on after the last key in the present state, list again with from: ${from} in the range. If all keys must be of one state, begin again.`
+      throw new ParliamentError('STATE_GONE', message, 'none', { cause })
+    }
   }
+  yield* entries
 }
 
 /** Checks the arguments at the call, since a generator would only do so when it is read. */
-export function list(ask: ListInquiry, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
+export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)
-  return listEntries(ask, what, options)
+  return listEntries(reader, what, { ...options })
 }

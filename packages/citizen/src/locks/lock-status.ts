@@ -13,7 +13,8 @@ import { badRequest, nameSchema, nameValue, ParliamentError, quoted } from '@pax
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
-import type { ListInquiry } from '../keys/list.js'
+import { keepingView } from '../keys/kept-view.js'
+import type { ListInquiry, ListReader } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-option-checks.js'
 
@@ -110,14 +111,14 @@ export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptio
 
 /** Checks the arguments at the call, since a generator would only do so when it is read. */
 export function listLocks(
-  ask: ListInquiry,
+  { list: ask, clock }: ListReader,
   what: { readonly prefix?: string | undefined } = {},
   options: CallOptions = {},
 ): AsyncGenerator<ListedLock, undefined> {
   if (typeof what === 'string') throw badRequest(`The range of locks is ${nameValue(what)}: write { prefix: … }.`)
   checkKeys('the range of locks', what, ['prefix'])
   checkCall('listLocks', options)
-  return locksIn(new LockPages(ask, what.prefix, limitsIn(options)))
+  return locksIn(new LockPages(ask, what.prefix, limitsIn(options)), clock)
 }
 
 /** The holders and waiters of all locks with a prefix, as of one decree. Nothing of a page is kept here. */
@@ -138,6 +139,15 @@ export class LockPages {
     return this.#range !== null
   }
 
+  /** Asks for the first page again, so that the priest keeps the state. */
+  readonly refresh = (limits: CallOptions): Promise<void> =>
+    this.#ask(
+      () => locksQuestion({ prefix: this.#prefix }),
+      limits,
+      this.#copy,
+      () => {},
+    )
+
   /** The holders of a lock come before its waiters, and both may go on in the next page. */
   next(): Promise<(readonly [name: string, place: LockHolder | LockWaiter])[]> {
     const question = () => encode(() => locksQuestion({ ...this.#range, prefix: this.#prefix }), {})
@@ -153,10 +163,15 @@ export class LockPages {
   }
 }
 
-async function* locksIn(pages: LockPages): AsyncGenerator<ListedLock, undefined> {
+/** A list of locks has no limit, so a refresh costs a whole page. */
+const REFRESH_MS = 15_000
+
+async function* locksIn(pages: LockPages, clock: ListReader['clock']): AsyncGenerator<ListedLock, undefined> {
   let lock: { name: string; holders: LockHolder[]; waiting: LockWaiter[] } | null = null
-  while (pages.hasMore)
-    for (const [name, place] of await pages.next()) {
+  const view = { clock, refresh: pages.refresh, everyMs: REFRESH_MS }
+  while (pages.hasMore) {
+    const places = await pages.next()
+    for (const [name, place] of pages.hasMore ? keepingView(places, view) : places) {
       if (lock === null || lock.name !== name) {
         if (lock !== null) yield lock
         lock = { name, holders: [], waiting: [] }
@@ -164,6 +179,7 @@ async function* locksIn(pages: LockPages): AsyncGenerator<ListedLock, undefined>
       if ('token' in place) lock.holders.push(place)
       else lock.waiting.push(place)
     }
+  }
   if (lock !== null) yield lock
 }
 

@@ -1,13 +1,17 @@
+import { Citizen } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
+import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
+import { advice } from '../output/advice.js'
 import { EXIT, printLines } from '../output/print-and-exit-codes.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, value } from '../settings/settings.js'
-import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
+import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
 const settings = {
   ...citizenSettings,
   keys: flag('print the keys alone'),
+  after: value<string | null>('only the keys after this one', keyArgument, { default: null, defaultText: 'all' }),
   limit: value<number | null>('the most entries', wholeNumber(1, Number.MAX_SAFE_INTEGER), {
     default: null,
     defaultText: 'all',
@@ -29,16 +33,26 @@ export const list = command({
   ],
   run: async ({ values, args, json }) => {
     const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
-    const limit = values.limit ?? undefined
+    const { keys } = values
+    let { after, limit } = values
     await asCitizen(values, async (citizen, signal) => {
-      const what = { prefix }
-      if (values.keys) {
-        for await (const entry of citizen.list(what, { values: false, limit, signal }))
-          await printLines([json ? jsonLine(entry) : line(entry.key)])
-        return
+      const what = { prefix, from: after === null ? undefined : `${after}\0` }
+      try {
+        for await (const entry of Citizen.heldList(citizen, what, {
+          values: !keys,
+          limit: limit ?? undefined,
+          signal,
+        })) {
+          await printLines([json ? jsonLine(entry) : keys ? line(entry.key) : line(entry.key, entry.value)])
+          after = entry.key
+          if (limit !== null) limit -= 1
+        }
+      } catch (cause) {
+        if (!(cause instanceof ParliamentError && cause.code === 'STATE_GONE')) throw cause
+        const rest = advice('list', prefix === '' ? [] : [prefix], { after, keys, limit, json })
+        const message = `The list is incomplete, because its priest no longer keeps that state or cannot be reached. This prints the other keys as they are now: ${rest}`
+        throw new ParliamentError('STATE_GONE', message, 'none', { cause })
       }
-      for await (const entry of citizen.list(what, { limit, signal }))
-        await printLines([json ? jsonLine(entry) : line(entry.key, entry.value)])
     })
     return EXIT.DONE
   },

@@ -284,7 +284,7 @@ export function parliamentBehind(me: Name, knownTo: number, seen: number): Parli
 export const stateGone = ({ by, decree }: EarlierState): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
-    `${by} does not keep the state as of decree ${decree} any more, or cannot be reached: begin with the first page again`,
+    `${by} does not keep the state as of decree ${decree} any more, or cannot be reached: begin with the first page again, or go on in the present state from after your last key`,
   )
 
 /** The citizen has seen a decree that was never passed here, as a majority has confirmed. */

@@ -1,0 +1,85 @@
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { blockOf, run } from '../../../../testing/citizen/manual.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { Citizen } from '../../src/index.js'
+
+/** A page has up to 1 MiB, so five of these keys. */
+const KEYS = Array.from({ length: 8 }, (_, i) => `users/${i}`)
+const USERS = { prefix: 'users/' }
+
+async function setUp() {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const soon = <T>(call: Promise<T>) => settled(island, call)
+  await soon(citizen.putAll(KEYS.map((key) => [key, JSON.stringify('x'.repeat(200_000))])))
+  async function pass(ms: number) {
+    for (let left = ms; left > 0; left -= 100) {
+      await island.pass(0)
+      island.clock.advance(100)
+    }
+  }
+  /** Takes all items, and waits so long after each of the first ones. */
+  async function take<T>(items: AsyncIterator<T>, ...pauses: number[]) {
+    const all: T[] = []
+    for (let item = await soon(items.next()); !item.done; item = await soon(items.next()))
+      await pass(pauses[all.push(item.value) - 1] ?? 0)
+    return all
+  }
+  const restart = () => {
+    island.host('alpha').kill()
+    void island.host('alpha').start()
+  }
+  return { island, citizen, soon, take, restart }
+}
+
+test.each(['plain', 'typed'])('a slow loop over a %s list ends, and sees one state', async (kind) => {
+  const { citizen, soon, take } = await setUp()
+  const entries = (kind === 'plain' ? citizen : citizen.json('')).list(USERS)
+  await soon(entries.next())
+  await soon(citizen.delete('users/7'))
+  expect((await take(entries, 55_000, 55_000)).map(({ key }) => key)).toEqual(KEYS.slice(1))
+})
+
+test('so does a slow loop over locks', async () => {
+  const { citizen, soon, take } = await setUp()
+  const options = { ttlMs: 3_600_000, value: 'v'.repeat(1_000) }
+  await soon(Promise.all(Array.from({ length: 600 }, (_, i) => citizen.acquire(`${i}`.padEnd(1_000), options))))
+  expect(await take(citizen.listLocks(), 40_000, 40_000)).toHaveLength(600)
+})
+
+test.each([
+  ['plain', 'users/4'],
+  ['typed', '4'],
+])('a %s list that nobody reads loses its view, and its error says where to go on', async (kind, last) => {
+  const { citizen, take } = await setUp()
+  await expect(
+    take(kind === 'plain' ? citizen.list(USERS) : citizen.json('users/').list(), 61_000),
+  ).rejects.toMatchObject({
+    code: 'STATE_GONE',
+    message: expect.stringContaining(`from: ${JSON.stringify(`${last}\0`)}`),
+  })
+})
+
+test('the list of the command keeps its view while it waits for its pipe, and leaves no timer', async () => {
+  const { island, citizen, soon, take } = await setUp()
+  expect(await take(Citizen.heldList(citizen, USERS, {}), 150_000)).toHaveLength(KEYS.length)
+  const [held, abandoned] = [Citizen.heldList(citizen, USERS, {}), citizen.list(USERS)]
+  await soon(Promise.all([held.next(), abandoned.next()]))
+  await held.return(undefined)
+  const after = jest.spyOn(island.clock, 'after')
+  citizen.close()
+  island.host('alpha').kill()
+  await island.pass(2_000)
+  after.mockClear()
+  island.clock.advance(120_000)
+  // Only god's heartbeat is left.
+  expect(after.mock.calls.filter(([ms]) => ms !== 100)).toEqual([])
+})
+
+test('the long job of the manual gets each key once through a restart', async () => {
+  const { citizen, soon, restart } = await setUp()
+  const done: string[] = []
+  const log = (key: string) => done.push(key) === 2 && restart()
+  await soon(run(blockOf('CLIENT', 'list', 1), { citizen, console: { log } }))
+  expect(done).toEqual(KEYS)
+})
