@@ -1,10 +1,10 @@
 import { Citizen } from 'paxon/client'
 
-/** Its writes pass together with the cursor, so each change is recorded once. */
+/** Its writes pass together with the cursor, so each change is recorded once. One value could not hold a long trail. */
 async function record(changes, tx) {
-  const { value: trail } = await tx.get('trail/text')
-  const steps = changes.map(({ value }) => value ?? 'deleted')
-  tx.put('trail/text', [trail ?? [], steps].flat().join(', '))
+  let length = Number((await tx.get('trail/length')).value)
+  for (const { value } of changes) tx.put(`trail/steps/${String(++length).padStart(12, '0')}`, value ?? 'deleted')
+  tx.put('trail/length', String(length))
 }
 
 /** Starts one instance of the service. @returns a function that stops it */
@@ -30,10 +30,11 @@ async function main(at) {
   await shop.delete('parcels/7')
   console.log('a parcel came and went while the service was off')
   const stops = await Promise.all([serve(at), serve(at)])
-  for await (const { entries, changes } of shop.watch({ key: 'trail/text' }))
-    if ((entries ?? changes)?.some(({ value }) => value.endsWith('deleted'))) break
+  for await (const { entries, changes } of shop.watch({ key: 'trail/length' }))
+    if ((entries ?? changes)?.some(({ value }) => value === '3')) break
   for (const stop of stops) await stop()
-  console.log(`two instances have recorded: ${(await shop.get('trail/text')).value}`)
+  const { entries } = await shop.page({ prefix: 'trail/steps/' })
+  console.log(`two instances have recorded: ${entries.map(({ value }) => value).join(', ')}`)
   shop.close()
 }
 

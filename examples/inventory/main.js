@@ -1,3 +1,4 @@
+import { randomUUID } from 'node:crypto'
 import { Citizen } from 'paxon/client'
 import { order } from './order.js'
 
@@ -5,8 +6,8 @@ async function main(at) {
   const shops = await Promise.all([Citizen.connect({ at }), Citizen.connect({ at })])
   await shops[0].put('stock/lamp', '15')
   // Two shops sell the same lamps at the same time, to ten buyers each.
-  const buyers = shops.flatMap((shop, number) =>
-    Array.from({ length: 10 }, (_, i) => order(shop, 'lamp', `${number}-${i}`)),
+  const buyers = shops.flatMap((shop) =>
+    Array.from({ length: 10 }, () => order(shop, 'lamp', randomUUID())),
   )
   const sold = (await Promise.all(buyers)).filter((isSold) => isSold).length
   const { value } = await shops[1].get('stock/lamp')

@@ -34,7 +34,8 @@ export interface ConsumeOptions extends LeadOptions {
   readonly maxBatch?: number | undefined
   /**
    * If `handle` throws at a single change, it gets that change again for so many ms before the call rejects, with
-   * pauses that grow to 3 s. The lock is kept, and `onError` hears of each try. `Infinity` is allowed. Default 0.
+   * pauses that grow to 3 s. The lock is kept, and `onError` hears of each try. `Infinity` is allowed, but later
+   * changes wait only in the history, and are lost if other writes push them out meanwhile. Default 0.
    */
   readonly retryMs?: number | undefined
 }
