@@ -4,7 +4,7 @@ import { citizenOf, settled } from './citizen.js'
 import { run } from './manual.js'
 
 const NAMES = ['alpha', 'beta', 'gamma']
-const SHORT_HISTORY = { snapshotIntervals: { decrees: 5 }, pageBytes: 65_536, history: 1 }
+const SHORT_HISTORY = { snapshotIntervals: { decrees: 100 }, pageBytes: 65_536, history: 1 }
 
 /** Three priests in virtual time, the programs of the manual, and what can happen to them. */
 export async function badDay(
@@ -14,7 +14,7 @@ export async function badDay(
   const island = await founding
   const connect = (options?: Partial<CitizenOptions>) => citizenOf(island, NAMES, { ...of, ...options })
   const shop = connect()
-  const soon = <T>(call: Promise<T>) => settled(island, call, 170_000)
+  const soon = <T>(call: Promise<T>) => settled(island, call, 120_000)
   const setTimeout = (call: () => void, ms: number) => ({ unref() {}, stop: island.clock.after(ms, call) })
 
   /** Long times pass in larger steps than those of the island. */
@@ -60,9 +60,9 @@ export async function badDay(
     async moveHistoryOn() {
       const { decree } = await soon(shop.put('reports', ''))
       for (let i = 0; NAMES.some((name) => (island.host(name).status.historyFrom ?? 0) <= decree); i++) {
-        if (i === 500) throw new Error('the history does not move on')
-        await soon(shop.put('reports', 'x'.repeat(20_000)))
-        await pass(60)
+        if (i === 50) throw new Error('the history does not move on')
+        await soon(Promise.all(Array.from({ length: 100 }, () => shop.put('reports', 'x'.repeat(500)))))
+        await pass(1_000)
       }
     },
   }

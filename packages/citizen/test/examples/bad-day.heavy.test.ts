@@ -1,6 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import type { AddressInfo, Server } from 'node:net'
+import type { Citizen, CitizenOptions, HeldLock } from '@paxon/citizen'
 import { transformSync } from '@swc/core'
 import { order } from '../../../../examples/inventory/order.js'
 import { FencedPurse } from '../../../../examples/lock/purse.js'
@@ -10,7 +11,6 @@ import { badDay } from '../../../../testing/citizen/bad-day.js'
 import { blockOf, run, textOf } from '../../../../testing/citizen/manual.js'
 import { aborted } from '../../../../testing/citizen/two-programs.js'
 import { eventually } from '../../../../testing/eventually.js'
-import type { Citizen, CitizenOptions, HeldLock } from '../../src/index.js'
 
 /** The recipes of TASKS and SERVICE and their examples keep what their pages promise, whatever fails. */
 

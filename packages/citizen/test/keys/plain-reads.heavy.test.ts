@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Citizen, Tx } from '@paxon/citizen'
 import { attachedPut } from '@paxon/law'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.js'
-import type { Citizen, Tx } from '../../src/index.js'
 import { PlainReads } from '../../src/keys/plain-reads.js'
 
 /** What becomes of a `citizen.get` within the function of `atomically`. */

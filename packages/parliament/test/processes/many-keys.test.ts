@@ -133,7 +133,7 @@ test('a list that has lost its view ends with the line that prints the other key
   // A view goes when over 32 MiB of the store were replaced since.
   for (let n = 0; n < 36; n++) await citizen.put('filler', `${n}`.padEnd(1_000_000))
   pipe?.resume()
-  const { code, stdout, stderr } = await listing.end()
+  const { code, stdout, stderr } = await soon('the end of the list', listing.ended)
   const words = /: parliament (list .*)/.exec(stderr)?.[1]?.match(/'.*?'|\S+/g) ?? []
   const rest = await terminal.run(words.map((word) => word.replaceAll("'", '')))
   expect([code, rest.code, (stdout + rest.stdout).match(/^[^\t\n]+/gm)]).toEqual([1, 0, keys.slice(0, 7)])
