@@ -79,6 +79,8 @@ export const MARGIN_MS = 100
 
 /** A watch asks for more changes as long as the program has fewer unread bytes of them. */
 export const WATCH_ROOM_BYTES = 512 * 1024
+/** That room doubles up to this while the program keeps up, since a few large values would use all of it. */
+export const WATCH_ROOM_BYTES_MAX = 2 * 1024 * 1024
 /** Older priests send without being asked, and so do all for mirrors. With more unread bytes they are told to stop. */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 

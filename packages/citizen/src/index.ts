@@ -64,4 +64,5 @@ export type { HistoryChange, HistoryOptions, HistoryReach, KeyHistory } from './
 export type { Mirror, MirrorChange, MirrorOptions } from './watches/mirror.js'
 export type { PastEntry, PastOptions } from './watches/past.js'
 export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
+export { RELAYED } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

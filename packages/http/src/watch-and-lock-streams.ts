@@ -1,4 +1,4 @@
-import type { Citizen, Page, WatchEvent, Watched, WatchOptions } from '@paxon/citizen'
+import { type Citizen, type Page, RELAYED, type WatchEvent, type Watched, type WatchOptions } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@paxon/wire'
@@ -42,8 +42,9 @@ export class Streams {
   }
 
   /** @throws ParliamentError why the stream has not begun, or has ended */
-  async serve(request: OpenRequest, citizen: Citizen, what: Watched, options: WatchOptions): Promise<void> {
+  async serve(request: OpenRequest, citizen: Citizen, what: Watched, given: WatchOptions): Promise<void> {
     const { signal } = request
+    const options = { ...given, [RELAYED]: true }
     const watch = (after: WatchOptions['after']) => citizen.watch(what, { ...options, after, signal })
     // This checks the arguments. Nothing is watched before the first event is asked for.
     let events = watch(options.after)

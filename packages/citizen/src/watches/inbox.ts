@@ -1,5 +1,5 @@
 import { EVENT_ROOM_BYTES } from '@paxon/wire'
-import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
+import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
  * What has arrived for a watch and waits for the program. The priest has credit for as many bytes as still fit, and
@@ -7,13 +7,16 @@ import { WATCH_ROOM_BYTES } from '../defaults-and-limits.js'
  */
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
+  readonly #mayGrow: boolean
+  #room = WATCH_ROOM_BYTES
   #slots: { readonly item: Item; readonly bytes: number }[] = []
   #bytes = 0
   /** How many more bytes the priest was allowed to send than have arrived. A large event can make it negative. */
   #credit = 0
 
   /** @param grant tells the priest of more credit; null for a watch that names none */
-  constructor(grant: ((bytes: number) => void) | null) {
+  constructor(grant: ((bytes: number) => void) | null, mayGrow = false) {
+    this.#mayGrow = mayGrow
     this.#grant = grant
   }
 
@@ -32,7 +35,7 @@ export class Inbox<Item> {
 
   /** A new request takes the place of the last one, whose credit is void. @returns the credit that it names */
   renewCredit(): number {
-    this.#credit = Math.max(0, WATCH_ROOM_BYTES - this.#bytes)
+    this.#credit = Math.max(0, this.#room - this.#bytes)
     return this.#credit
   }
 
@@ -60,8 +63,9 @@ export class Inbox<Item> {
     const slot = this.#slots.shift()
     if (slot === undefined) return undefined
     this.#bytes -= slot.bytes
-    const free = WATCH_ROOM_BYTES - this.#bytes - this.#credit
-    if (this.#grant !== null && free >= WATCH_ROOM_BYTES / 2) {
+    if (this.#grant !== null && this.#bytes + this.#credit <= this.#room / 2) {
+      if (this.#mayGrow && this.#bytes === 0) this.#room = Math.min(2 * this.#room, WATCH_ROOM_BYTES_MAX)
+      const free = this.#room - this.#bytes - this.#credit
       this.#credit += free
       this.#grant(free)
     }

@@ -112,7 +112,10 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     this.#options = options
     this.kind = options.kind
     this.#place = options.place
-    this.#inbox = new Inbox(this.kind.wantsEachChange ? (bytes) => options.feed.more(this, bytes) : null)
+    this.#inbox = new Inbox(
+      this.kind.wantsEachChange ? (bytes) => options.feed.more(this, bytes) : null,
+      this.kind.keepsPace,
+    )
   }
 
   // What the program calls.

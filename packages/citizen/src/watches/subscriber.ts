@@ -5,7 +5,9 @@ import type { Asked, News } from './news.js'
 /** The kinds of watches. A priest tells them apart by their requests, in `priest/src/store/watch-kinds.ts`. */
 export const KINDS = {
   /** `watch`, which `consume` reads too. */
-  changes: { wantsEachChange: true, confirms: 'first state' },
+  changes: { wantsEachChange: true, confirms: 'first state', keepsPace: true },
+  /** A watch of the door for HTTP, whose unread changes take the memory of a priest. */
+  relayed: { wantsEachChange: true, confirms: 'first state' },
   mirror: { wantsEachChange: false, confirms: 'regularly' },
   'local mirror': { wantsEachChange: false, confirms: 'both' },
   /** Who holds a lock, as for `leaders`. */
@@ -21,6 +23,8 @@ export interface Kind {
   readonly wantsEachChange: boolean
   /** What a majority has to confirm, since one priest may lag without knowing it. */
   readonly confirms: 'first state' | 'regularly' | 'both' | 'nothing'
+  /** It may spend more memory and checks to keep up with many changes. */
+  readonly keepsPace?: boolean
   /** What a priest has to be able to do, beyond serving watches. */
   readonly needs?: Ability
 }

@@ -33,6 +33,9 @@ import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
 
+/** Among the options of a watch, it marks one that a priest reads for a caller over HTTP. */
+export const RELAYED = Symbol('relayed')
+
 /** What `watch` follows: one key, or all keys that begin with a text. */
 export type Watched =
   | { readonly key: string; readonly prefix?: undefined }
@@ -90,7 +93,7 @@ export class OpenWatches {
   watch(what: Watched, options: WatchOptions = {}): AsyncIterableIterator<WatchEvent, undefined> {
     const topic = topicFrom(what)
     checkCall('watch', options, { after: true, ...OF_EVERY_CALL })
-    return this.#follow(KINDS.changes, topic, options, {
+    return this.#follow(RELAYED in options ? KINDS.relayed : KINDS.changes, topic, options, {
       ...this.#eventsOfKeys(topic),
       seen: (decree) => ({ kind: 'seen', decree, cursor: this.#cursor(decree) }),
     })

@@ -43,8 +43,6 @@ export const LATEST_BYTES_MAX = 8 * 1024 * 1024
 const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
-/** A larger decree is not kept for a watch that may never come. That watch waits for the ledger instead. */
-const LAST_DECREE_BYTES_MAX = 64 * 1024
 
 /** Notes the outcome of each decree, and reads what earlier decrees have changed from the ledger and these notes. */
 export class ChangeHistory {
@@ -62,6 +60,7 @@ export class ChangeHistory {
    * never get up to date from the ledger alone.
    */
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
+  /** The tail begins with it, since a watch falls behind at a decree that was just carried out. */
   private lastDecree: Decree | null = null
   private to = 0
   /** The highest decree at which a reading has found a page or a note unreadable. */
@@ -132,7 +131,7 @@ export class ChangeHistory {
     this.ledger.notes.add(law, noteOf(this.changes, this.operation), outcome.kind === 'save')
     this.last = this.changes
     this.changes = NO_CHANGES
-    this.lastDecree = decree.length <= LAST_DECREE_BYTES_MAX ? decree : null
+    this.lastDecree = decree
     this.to = law.number
     this.firstDate.offer(law.number, decree)
     const { tail } = this
