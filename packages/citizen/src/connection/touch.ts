@@ -33,6 +33,8 @@ export interface TouchOwner {
 export class Touch {
   /** How much longer than others a call may wait for its priest, if it has the time. */
   slackMs = 0
+  /** The priest serves so many watchers that it has asked for a pace. */
+  isInCrowd = false
   readonly #clock: Clock
   readonly #times: Times
   readonly #owner: TouchOwner
@@ -100,6 +102,7 @@ export class Touch {
   paced(tookMs: number, paceMs: number | null): void {
     const { inTouchMs, firstTimeoutMs } = this.#times
     const mostMs = 2 * firstTimeoutMs
+    this.isInCrowd = paceMs !== null
     this.slackMs = paceMs === null ? Math.min(tookMs, mostMs) : mostMs
     this.#everyMs = Math.min(inTouchMs - mostMs, Math.max(firstTimeoutMs, paceMs ?? inTouchMs / 2 - tookMs))
   }

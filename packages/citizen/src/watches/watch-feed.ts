@@ -16,6 +16,7 @@ import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
 import { closedError } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
+import { Flow } from './flow.js'
 import { newsIn, type Served } from './news.js'
 import { OtherPriests } from './other-priests.js'
 import { askedBy, confirms, type Subscriber } from './subscriber.js'
@@ -47,6 +48,7 @@ export class WatchFeed implements Watching {
   readonly #ids = new Map<Subscriber, number>()
   /** Asks again for the watches that the priest has refused, or ends a second link that is not needed any more. */
   readonly #alarm: SharedTimer
+  readonly #flow: Flow
   #connection: PriestConnection | null = null
   #window: Window | null = null
   #refusal: ParliamentError | null = null
@@ -55,6 +57,7 @@ export class WatchFeed implements Watching {
   constructor(options: SearchOptions, calls: PendingCalls, askMajority: () => Promise<unknown>) {
     this.#options = options
     this.#main = this.#calls = calls
+    this.#flow = new Flow(options.times)
     calls.watching = this
     this.#alarm = new SharedTimer(options.clock, () => {
       if (this.isWanted) this.#ask(this.#followed.values().filter(({ reached }) => reached === 'unasked'))
@@ -192,8 +195,17 @@ export class WatchFeed implements Watching {
       followed.checked = null
       this.#calls.link.touch.wake(0)
     }
+    if (news.is === 'change' && followed.subscriber.kind.keepsPace) this.#flowed(news.decree)
     followed.reached = news.decree
     followed.subscriber.receive(news)
+  }
+
+  #flowed(decree: number): void {
+    const { touch } = this.#calls.link
+    if (touch.isInCrowd) return
+    const now = this.#options.clock.now()
+    this.#flow.changed(decree, now)
+    if (Number.isFinite(this.#flow.dueAt)) touch.wake(this.#flow.dueAt - now)
   }
 
   /** A watch cannot say that it is out of touch, so it is checked sooner than a mirror. */
@@ -207,10 +219,11 @@ export class WatchFeed implements Watching {
       const everyOwnMs = confirms(subscriber.kind, 'regularly') ? everyMs : everyMs - this.#options.times.graceMs
       ms = Math.min(ms, followed.checked === null ? AT_ONCE : everyOwnMs - msBetween(followed.checked, moment))
     }
-    return moment.now + Math.floor(ms)
+    return Math.min(moment.now + Math.floor(ms), this.isWanted ? this.#flow.dueAt : Number.POSITIVE_INFINITY)
   }
 
   checked(connection: PriestConnection, check: Confirmation, isOwn: boolean): boolean {
+    this.#flow.checked(check.asOf.now)
     let isComplete = true
     for (const followed of connection === this.#current ? this.#followed.values() : []) {
       const { id, subscriber, reached } = followed

@@ -1,0 +1,82 @@
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
+import { Island } from '../../../../testing/priest/island.js'
+import { Touch } from '../../src/connection/touch.js'
+import { Inbox } from '../../src/watches/inbox.js'
+
+const KIB = 1024
+
+test.each([
+  ['keeps up', true, 0, 2_048],
+  ['lags', true, 1, 512],
+  ['keeps up, but may not have more room', false, 0, 512],
+])('the credit of a reader that %s', (_, mayGrow, unread, mostKiB) => {
+  let [credit, most] = [0, 0]
+  const inbox = new Inbox<null>((bytes) => {
+    credit += bytes
+    most = Math.max(most, credit + inbox.bytes)
+  }, mayGrow)
+  credit = inbox.renewCredit()
+  for (let i = 0; i < 100; i++) {
+    credit += inbox.bytes
+    inbox.add(null, new Uint8Array(100_000))
+    credit -= inbox.bytes
+    if (i >= unread) inbox.take()
+  }
+  expect(most).toBe(mostKiB * KIB)
+})
+
+/** A watch at a follower, which notes when each change arrives. */
+async function setUp() {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const { president, follower } = island
+  const [writer, reader] = [citizenOf(island, [president.name]), citizenOf(island, [follower.name, president.name])]
+  const events = reader.watch({ prefix: '' })
+  await settled(island, events.next())
+  const arrivals: number[] = []
+  void (async () => {
+    for await (const { kind } of events) if (kind === 'change') arrivals.push(island.clock.now())
+  })()
+  return { island, follower, writer, arrivals }
+}
+
+test('a watch of large values that runs out of credit needs no read of the ledger', async () => {
+  const { island, follower, writer, arrivals } = await setUp()
+  island.delayMs = (from, to) => (from === 'citizen' && to === follower.name ? 5 : 0)
+  await island.pass(500)
+  const reads = jest.spyOn(follower.disk, 'readLater')
+  await settled(island, Promise.all(Array.from({ length: 16 }, (_, i) => writer.put(`${i}`, 'x'.repeat(100_000)))))
+  await island.until(() => arrivals.length === 16)
+  expect(reads).not.toHaveBeenCalled()
+})
+
+test('a busy watch leaves a frozen priest within a second', async () => {
+  const { island, follower, writer, arrivals } = await setUp()
+  for (let i = 0; i < 150; i++) {
+    if (i === 10) follower.freeze()
+    await settled(island, writer.put('tick', ''))
+    await island.pass(20)
+  }
+  expect(arrivals).toHaveLength(150)
+  expect(Math.max(...arrivals.map((at, i) => at - (arrivals[i - 1] ?? at)))).toBeLessThan(1_000)
+})
+
+test.each([
+  ['at most double the checks of a watch', null, 10],
+  ['add no check in a crowd', 3_000, 4],
+])('bursts of changes %s', async (_, paceMs, most) => {
+  const { paced } = Touch.prototype
+  const checks = jest.spyOn(Touch.prototype, 'paced').mockImplementation(function (this: Touch, tookMs) {
+    paced.call(this, tookMs, paceMs)
+  })
+  const { island, writer } = await setUp()
+  await island.pass(2_500)
+  checks.mockClear()
+  for (let burst = 0; burst < 25; burst++) {
+    for (let i = 0; i < 5; i++) void writer.put('tick', '')
+    await island.pass(400)
+  }
+  const { length } = checks.mock.calls
+  checks.mockRestore()
+  expect(length).toBeGreaterThan(2)
+  expect(length).toBeLessThanOrEqual(most)
+})
