@@ -24,7 +24,7 @@ import {
   page,
 } from './keys/list.js'
 import { limitMemory, limitPrefix, type MemoryLimited, type PrefixLimited } from './keys/memory-limit.js'
-import { noteGet, noteWrite } from './keys/plain-reads.js'
+import { noteGet } from './keys/plain-reads.js'
 import {
   deletePrefix,
   type PrefixDeleted,
@@ -509,8 +509,7 @@ export class Citizen {
   /**
    * Goes through keys in the order of their bytes in UTF-8. All entries show the state as of one decree.
    * @throws ParliamentError `STATE_GONE` in the loop if the priest that keeps this state fails or has no room for it,
-   * or if the program takes no entry for about a minute. The error says how to go on after the last key. Others as
-   * {@link get}
+   * or if the program takes no entry for about a minute: the error says how to go on; others as {@link get}
    * @example for await (const { key, value } of citizen.list({ prefix: 'nodes/' })) console.log(key, value)
    */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
@@ -519,17 +518,10 @@ export class Citizen {
     return yieldingItems(this.#parts.clock, list(this.#calls, what, options))
   }
 
-  /** @internal A list that keeps its view until its loop ends, for a command that may wait long for its pipe. */
-  static heldList(citizen: Citizen, what: KeyRange, options: ListOptions): AsyncGenerator<Entry, undefined> {
-    const { clock, list: ask } = citizen.#calls
-    return yieldingItems(clock, list({ clock, list: ask, isHeld: true }, what, options))
-  }
-
   /**
    * Reads one page of {@link list}. It may have fewer entries than `limit`: only `next` says whether more follow.
    * @param options `after` is the `next` of the page before, also of another citizen. All pages show the same state.
-   * @throws ParliamentError `STATE_GONE` if that state is not kept any more: begin again, or go on in the present state
-   * with your last key and `'\0'` as `from`; others as {@link get}
+   * @throws ParliamentError `STATE_GONE` if that state is gone, as docs/programs/CLIENT.md says; others as {@link get}
    * @example const { entries, next } = await citizen.page({ prefix: 'nodes/' }, { limit: 100 })
    */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
@@ -646,8 +638,6 @@ export class Citizen {
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
    */
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
-    // These bytes may write any key.
-    noteWrite('', 'prefix')
     return this.#calls.propose(body, options)
   }
 

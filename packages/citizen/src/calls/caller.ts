@@ -6,6 +6,7 @@ import { isVital, spareMsOf, wholeMsOf } from '../deadline.js'
 import { BODY_BYTES_MAX, UNCHAINED_MS } from '../defaults-and-limits.js'
 import { refuseFence } from '../keys/fence.js'
 import type { ListInquiry } from '../keys/list.js'
+import { noteWrite } from '../keys/plain-reads.js'
 import type { Inquired, Proposed } from '../keys/results.js'
 import { type CallOptions, checkCall, deadlineFrom, type InquiryOptions, levelFrom, OF_INQUIRY } from '../options.js'
 import { type LawMode, setLawMode } from '../pause-law.js'
@@ -103,6 +104,8 @@ export class Caller implements LawCalls {
     const copy = () => {
       refuseFence('propose', options, 'put the condition "held" into the decree')
       checkCall('propose', options)
+      // These bytes may write any key.
+      noteWrite('', 'prefix')
       return copyOf(body)
     }
     return this.petition(copy, options, read)

@@ -3,6 +3,7 @@ import type { Clock } from '@paxon/messenger'
 import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
+import { HELD_VIEW } from '../internal-options.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { keepingView } from './kept-view.js'
 
@@ -138,8 +139,6 @@ export interface ListReader {
   readonly clock: Clock
   /** That of typed keys, which the program leaves out of its keys. */
   readonly prefix?: string
-  /** It keeps its view also while it takes no entry. */
-  readonly isHeld?: boolean
 }
 
 /** A refresh reads one key, so it can be frequent. That leaves the reader nearly a minute for each entry. */
@@ -147,7 +146,7 @@ const REFRESH_MS = 1_000
 
 /** All entries, page by page. Nothing is read ahead of the program. */
 async function* listEntries(
-  { list: ask, clock, prefix = '', isHeld }: ListReader,
+  { list: ask, clock, prefix = '' }: ListReader,
   what: KeyRange,
   options: ListOptions,
 ): AsyncGenerator<Entry, undefined> {
@@ -157,7 +156,7 @@ async function* listEntries(
     const { key, ...copy } = placeFrom(next)
     const askView: ListInquiry = (build, limits, _, read) => ask(build, limits, copy, read)
     const refresh = (limits: CallOptions) => readPage(askView, what, { ...limits, limit: 1, values: false })
-    yield* keepingView(entries, { clock, refresh, everyMs: REFRESH_MS, isHeld })
+    yield* keepingView(entries, { clock, refresh, everyMs: REFRESH_MS, isHeld: HELD_VIEW in options })
     if (limit !== undefined) limit -= entries.length
     try {
       ;({ entries, next } = await readPage(ask, what, { ...options, limit, after: next }))

@@ -12,6 +12,7 @@ import { badRequest, countedPlaceOf, cursorOf, nameValue, placeOf, type Topic, t
 import { checkKeys, decode, type LawCalls } from '../calls/law-calls.js'
 import type { LastSeen } from '../connection/last-seen.js'
 import { vital } from '../deadline.js'
+import { RELAYED } from '../internal-options.js'
 import { type Entry, type ListInquiry, type Page, pageOf, readPage } from '../keys/list.js'
 import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
@@ -32,9 +33,6 @@ import type { Piece } from './state-pages.js'
 import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
-
-/** Among the options of a watch, it marks one that a priest reads for a caller over HTTP. */
-export const RELAYED = Symbol('relayed')
 
 /** What `watch` follows: one key, or all keys that begin with a text. */
 export type Watched =

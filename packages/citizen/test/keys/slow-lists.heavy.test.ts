@@ -1,10 +1,11 @@
-import { Citizen } from '@paxon/citizen'
+import { HELD_VIEW } from '@paxon/citizen'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { blockOf, run } from '../../../../testing/citizen/manual.js'
 import { Island } from '../../../../testing/priest/island.js'
 
 /** A page has up to 1 MiB, so five of these keys. */
 const KEYS = Array.from({ length: 8 }, (_, i) => `users/${i}`)
+const HELD = { values: true, [HELD_VIEW]: true }
 const USERS = { prefix: 'users/' }
 
 async function setUp() {
@@ -62,10 +63,10 @@ test.each([
 
 test('the list of the command keeps its view while it waits for its pipe, and leaves no timer', async () => {
   const { island, citizen, soon, take } = await setUp()
-  expect(await take(Citizen.heldList(citizen, USERS, {}), 150_000)).toHaveLength(KEYS.length)
-  const [held, abandoned] = [Citizen.heldList(citizen, USERS, {}), citizen.list(USERS)]
+  expect(await take(citizen.list(USERS, HELD), 150_000)).toHaveLength(KEYS.length)
+  const [held, abandoned] = [citizen.list(USERS, HELD), citizen.list(USERS)]
   await soon(Promise.all([held.next(), abandoned.next()]))
-  await held.return(undefined)
+  await held.return?.(undefined)
   const after = jest.spyOn(island.clock, 'after')
   citizen.close()
   island.host('alpha').kill()

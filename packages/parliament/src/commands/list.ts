@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { HELD_VIEW } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
@@ -37,12 +37,9 @@ export const list = command({
     let { after, limit } = values
     await asCitizen(values, async (citizen, signal) => {
       const what = { prefix, from: after === null ? undefined : `${after}\0` }
+      const options = { values: !keys, limit: limit ?? undefined, signal, [HELD_VIEW]: true }
       try {
-        for await (const entry of Citizen.heldList(citizen, what, {
-          values: !keys,
-          limit: limit ?? undefined,
-          signal,
-        })) {
+        for await (const entry of citizen.list(what, options)) {
           await printLines([json ? jsonLine(entry) : keys ? line(entry.key) : line(entry.key, entry.value)])
           after = entry.key
           if (limit !== null) limit -= 1
