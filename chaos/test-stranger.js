@@ -77,7 +77,7 @@ async function followReadme() {
 
   const up = start('./scripts/start', ...(port === undefined ? [] : ['--port', port]))
   await up.line('Ctrl-C', STEP_MS)
-  console.log(up.stderr.trim())
+  console.log(up.stderr.replace(/^\{.*\n/gm, '').trim())
   await succeed('npx', 'parliament', 'put', 'colour', 'grün')
   const keys = async () => (await succeed('npx', 'parliament', 'list')).stdout
   const before = await keys()
