@@ -14,6 +14,15 @@ const CONDITIONS = ['If-Match', 'If-None-Match'].map((name) => ({
   schema: { type: 'string' },
 }))
 
+const CONVERSION: z.core.ToJSONSchemaParams = {
+  // A result may then have more fields than it names: later releases add some.
+  io: 'input',
+  // Generators take 32 bits otherwise, and after a restore versions and tokens have more than 50.
+  override: ({ jsonSchema }) => {
+    if (jsonSchema.type === 'integer') jsonSchema.format = 'int64'
+  },
+}
+
 let text: string | null = null
 
 /** The description of all routes in OpenAPI 3.1, made from the schemas that check their requests. */
@@ -23,6 +32,11 @@ export function openApiText(): string {
 }
 
 function description(): object {
+  for (const { id, takes, gives } of ROUTES.filter(({ method }) => method === 'POST')) {
+    const name = id.replace(/^./, (first) => first.toUpperCase())
+    s.NAMES.add(takes, { id: `${name}Request` }).add(gives, { id: `${name}Result` })
+  }
+  const { schemas } = z.toJSONSchema(s.NAMES, { ...CONVERSION, uri: referenceTo })
   const paths: Record<string, Record<string, object>> = {}
   for (const route of ROUTES) paths[route.path] = { ...paths[route.path], [route.method.toLowerCase()]: callOf(route) }
   const statuses = Object.entries(ERROR_STATUSES).map(([status, meaning]) => `- ${status}: ${meaning}`)
@@ -34,6 +48,7 @@ function description(): object {
     security: [{ token: [] }, {}],
     paths,
     components: {
+      schemas: Object.fromEntries(Object.entries(schemas).map(([name, json]) => [name, embedded(json)])),
       securitySchemes: { token: { type: 'http', scheme: 'bearer', description: 'What `parliament token` prints.' } },
       responses: { Failure: { description: statuses.join('\n'), content: contentOf(JSON_TYPE, s.failure) } },
     },
@@ -43,7 +58,12 @@ function description(): object {
 function callOf({ method, path, id, summary, takes, bodyType, gives, answerType }: Route): object {
   const key = { name: 'key', in: 'path', required: true, schema: jsonSchemaOf(s.key) }
   const fields: Record<string, z.ZodType> = method === 'POST' ? {} : takes.shape
-  const inQuery = Object.entries(fields).map(([name, field]) => ({ name, in: 'query', schema: jsonSchemaOf(field) }))
+  const inQuery = Object.entries(fields).map(([name, field]) => ({
+    name,
+    in: 'query',
+    required: !(field instanceof z.ZodOptional),
+    schema: jsonSchemaOf(field),
+  }))
   const body = bodyType && { required: true, content: contentOf(bodyType, bodyType === JSON_TYPE ? takes : s.value) }
   const done = { description: 'Done.', content: contentOf(answerType, gives) }
   const numbers = Object.values(GET_HEADERS).map((name) => [name, { schema: jsonSchemaOf(s.count) }])
@@ -64,14 +84,12 @@ function callOf({ method, path, id, summary, takes, bodyType, gives, answerType 
 
 const contentOf = (type: string, schema: z.ZodType) => ({ [type.replace(/;.*/, '')]: { schema: jsonSchemaOf(schema) } })
 
-/** As for input, so that a result may have more fields than it names: later releases add some. */
 function jsonSchemaOf(schema: z.ZodType): object {
-  const { $schema: _, ...json } = z.toJSONSchema(schema, {
-    io: 'input',
-    // Generators take 32 bits otherwise, and after a restore versions and tokens have more than 50.
-    override: ({ jsonSchema }) => {
-      if (jsonSchema.type === 'integer') jsonSchema.format = 'int64'
-    },
-  })
-  return json
+  const name = s.NAMES.get(schema)?.id
+  return name === undefined ? embedded(z.toJSONSchema(schema, CONVERSION)) : { $ref: referenceTo(name) }
 }
+
+const referenceTo = (name: string): string => `#/components/schemas/${name}`
+
+/** Leaves out what only a document of its own may have. */
+const embedded = ({ $schema: _, $id: __, ...json }: z.core.JSONSchema.BaseSchema): object => json

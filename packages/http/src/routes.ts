@@ -161,7 +161,7 @@ const OF_KEYS: readonly Route[] = [
         prefix: z.string().optional(),
         from: key.optional(),
         to: key.optional().describe('Only keys before this one.'),
-        after: z.string().optional().describe('The "next" of the page before.'),
+        after: z.string().nullish().describe('The "next" of the page before. Without one, the first page is read.'),
         limit: z.int().min(1).optional(),
         values: z.boolean().optional().describe('With false only keys and versions are read.'),
         ...ofRead,
@@ -169,12 +169,12 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({
         decree,
-        entries: s.listOf(z.object({ key, value: value.optional(), version })),
+        entries: s.listOf(s.listEntry),
         next: z.string().nullable(),
       }),
     },
-    (citizen, { prefix, from, to, ...options }, request) =>
-      citizen.page({ prefix, from, to }, whileOpen(request, options)),
+    (citizen, { prefix, from, to, after, ...options }, request) =>
+      citizen.page({ prefix, from, to }, whileOpen(request, { ...options, after: after ?? undefined })),
     'page',
   ),
   byUrl(
@@ -292,7 +292,7 @@ const OF_LOCKS: readonly Route[] = [
         token: token.optional().describe('The answer is 410 unless the lease holds a lock with this token.'),
         ...ofCall,
       }),
-      gives: z.object({ decree, locks: s.listOf(z.object({ name: s.lockName, token })) }),
+      gives: z.object({ decree, locks: s.listOf(s.heldLock) }),
     },
     (citizen, { lease, token, ...options }, { caller }) => {
       caller.record?.keeps(lease)

@@ -7,6 +7,9 @@ import * as z from 'zod'
  * combinations are checked by the library. Those of results only describe, and the compiler holds the routes to them.
  */
 
+/** The names of types in generated clients, which programs import, so none may change. */
+export const NAMES = z.registry<{ id: string }>()
+
 const whole = (least: number) => z.int().min(least)
 
 export const key = z.string().describe('1 to 1,024 bytes of UTF-8.')
@@ -49,103 +52,135 @@ export const stored = { value: value.nullable(), version: version.nullable(), tt
 export const incremented = { value: z.int(), version, ttlMs: leftMs }
 
 export const mode = z.enum(['exclusive', 'shared'])
-export const waiter = z.object({ lease, value: z.string(), mode })
-export const holder = z.object({ token, ...waiter.shape, heldMs: count })
+export const waiter = z.object({ lease, value: z.string(), mode }).register(NAMES, { id: 'Waiter' })
+export const holder = z.object({ token, ...waiter.shape, heldMs: count }).register(NAMES, { id: 'Holder' })
+export const heldLock = z.object({ name: lockName, token }).register(NAMES, { id: 'HeldLock' })
+export const listEntry = z.object({ key, value: value.optional(), version }).register(NAMES, { id: 'ListEntry' })
 
-export const condition = z.union([
-  z.strictObject({ key, is: value.nullable() }),
-  z.strictObject({ key, version: versionOrAbsent }),
-  z.strictObject({ held: lockName, token }),
-])
+export const condition = z
+  .union([
+    z.strictObject({ key, is: value.nullable() }).register(NAMES, { id: 'ValueCondition' }),
+    z.strictObject({ key, version: versionOrAbsent }).register(NAMES, { id: 'VersionCondition' }),
+    z.strictObject({ held: lockName, token }).register(NAMES, { id: 'HeldCondition' }),
+  ])
+  .register(NAMES, { id: 'Condition' })
 
 const anyStep = <Schemas extends Record<StepName, z.ZodType>>(schemas: Schemas) =>
   z.union(Object.values(schemas) as Schemas[StepName][])
 
 export const step = anyStep({
-  put: z.strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() }),
-  increment: z.strictObject({ increment: key, ...ofIncrement }),
-  delete: z.strictObject({ delete: key }),
-  deletePrefix: z.strictObject({ deletePrefix: key }),
-  get: z.strictObject({ get: key }),
-})
+  put: z
+    .strictObject({ put: key, value, ...ofWrite, keepTtl: z.boolean().optional() })
+    .register(NAMES, { id: 'PutStep' }),
+  increment: z.strictObject({ increment: key, ...ofIncrement }).register(NAMES, { id: 'IncrementStep' }),
+  delete: z.strictObject({ delete: key }).register(NAMES, { id: 'DeleteStep' }),
+  deletePrefix: z.strictObject({ deletePrefix: key }).register(NAMES, { id: 'DeletePrefixStep' }),
+  get: z.strictObject({ get: key }).register(NAMES, { id: 'GetStep' }),
+}).register(NAMES, { id: 'Step' })
 
 export const stepResult = anyStep({
-  increment: z.object(incremented),
-  get: z.object(stored),
-  put: z.object({ version }),
-  delete: z.object({ deleted: z.boolean() }),
-  deletePrefix: z.object({ deleted: count, more: z.boolean() }),
-})
+  increment: z.object(incremented).register(NAMES, { id: 'IncrementStepResult' }),
+  get: z.object(stored).register(NAMES, { id: 'GetStepResult' }),
+  put: z.object({ version }).register(NAMES, { id: 'PutStepResult' }),
+  delete: z.object({ deleted: z.boolean() }).register(NAMES, { id: 'DeleteStepResult' }),
+  deletePrefix: z.object({ deleted: count, more: z.boolean() }).register(NAMES, { id: 'DeletePrefixStepResult' }),
+}).register(NAMES, { id: 'StepResult' })
 
 /** A list in a result. */
 export const listOf = <Item extends z.ZodType>(item: Item) => z.array(item).readonly()
 
-export const failure = z.object({
-  error: z.object({
-    code: z.enum(Object.keys(ERROR_CODES)),
-    message: z.string(),
-    outcome: z.enum(['none', 'unknown']),
-    // No enum, since a generated client must bear the reasons of later releases.
-    reason: z.string().optional(),
-  }),
-})
+export const failure = z
+  .object({
+    error: z
+      .object({
+        code: z.enum(Object.keys(ERROR_CODES)),
+        message: z.string(),
+        outcome: z.enum(['none', 'unknown']),
+        // No enum, since a generated client must bear the reasons of later releases.
+        reason: z.string().optional(),
+      })
+      .register(NAMES, { id: 'ErrorDetails' }),
+  })
+  .register(NAMES, { id: 'ErrorAnswer' })
 
 /** The last line of a stream that could not go on. */
-const errorLine = z.object({ kind: z.literal('error'), ...failure.shape })
+const errorLine = z.object({ kind: z.literal('error'), ...failure.shape }).register(NAMES, { id: 'ErrorLine' })
 
-export const lockLine = z.union([
-  z.object({ name: lockName, holders: listOf(holder), waiting: listOf(waiter) }),
-  errorLine,
-])
+export const lockLine = z
+  .union([
+    z
+      .object({ name: lockName, holders: listOf(holder), waiting: listOf(waiter) })
+      .register(NAMES, { id: 'ListedLock' }),
+    errorLine,
+  ])
+  .register(NAMES, { id: 'LocksLine' })
 
 const cursor = z.string().describe('Give it as "after" to go on behind this line.')
-export const watchLine = z.union([
-  z.object({
-    kind: z.literal('state'),
-    decree,
-    cursor,
-    entries: listOf(z.object({ key, value, version })),
-    first: z.boolean().describe('A state begins: forget what you knew.'),
-    more: z.boolean().describe('More of this state follows.'),
-    unconfirmed: z.literal(true).optional().describe('The majority was lost while the stream began.'),
-  }),
-  z.object({
-    kind: z.literal('change'),
-    decree,
-    cursor,
-    changes: listOf(z.object({ key, value: value.nullable(), version })),
-  }),
-  z.object({ kind: z.literal('seen'), decree, cursor }),
-  errorLine,
-])
+export const watchLine = z
+  .union([
+    z
+      .object({
+        kind: z.literal('state'),
+        decree,
+        cursor,
+        entries: listOf(z.object({ key, value, version }).register(NAMES, { id: 'Entry' })),
+        first: z.boolean().describe('A state begins: forget what you knew.'),
+        more: z.boolean().describe('More of this state follows.'),
+        unconfirmed: z.literal(true).optional().describe('The majority was lost while the stream began.'),
+      })
+      .register(NAMES, { id: 'WatchState' }),
+    z
+      .object({
+        kind: z.literal('change'),
+        decree,
+        cursor,
+        changes: listOf(z.object({ key, value: value.nullable(), version }).register(NAMES, { id: 'Change' })),
+      })
+      .register(NAMES, { id: 'WatchChange' }),
+    z.object({ kind: z.literal('seen'), decree, cursor }).register(NAMES, { id: 'WatchSeen' }),
+    errorLine,
+  ])
+  .register(NAMES, { id: 'WatchLine' })
 
-export const pastLine = z.union([
-  z.object({
-    kind: z.literal('entry'),
-    key,
-    value,
-    version,
-    lifetime: z.enum(['permanent', 'lease', 'ttl', 'unknown']).describe('Whether the key was to end by itself.'),
-  }),
-  z.object({ kind: z.literal('end'), decree: decree.describe('The last decree that the state includes.') }),
-  errorLine,
-])
+export const pastLine = z
+  .union([
+    z
+      .object({
+        kind: z.literal('entry'),
+        key,
+        value,
+        version,
+        lifetime: z.enum(['permanent', 'lease', 'ttl', 'unknown']).describe('Whether the key was to end by itself.'),
+      })
+      .register(NAMES, { id: 'PastEntry' }),
+    z
+      .object({ kind: z.literal('end'), decree: decree.describe('The last decree that the state includes.') })
+      .register(NAMES, { id: 'PastEnd' }),
+    errorLine,
+  ])
+  .register(NAMES, { id: 'PastLine' })
 
-export const historyLine = z.union([
-  z.object({
-    kind: z.literal('change'),
-    decree,
-    time: z.string().nullable().describe('When it was proposed, in ISO 8601.'),
-    who: z.string().nullable().describe('The account or entry of the rights file that made it.'),
-    operation: z.string(),
-    key,
-    value: value.nullable(),
-  }),
-  z.object({
-    kind: z.literal('end'),
-    from: decree.describe('The oldest decree whose changes the priest knows.'),
-    to: decree,
-    since: z.string().nullable().describe('The date at which its history begins, in ISO 8601.'),
-  }),
-  errorLine,
-])
+export const historyLine = z
+  .union([
+    z
+      .object({
+        kind: z.literal('change'),
+        decree,
+        time: z.string().nullable().describe('When it was proposed, in ISO 8601.'),
+        who: z.string().nullable().describe('The account or entry of the rights file that made it.'),
+        operation: z.string(),
+        key,
+        value: value.nullable(),
+      })
+      .register(NAMES, { id: 'HistoryChange' }),
+    z
+      .object({
+        kind: z.literal('end'),
+        from: decree.describe('The oldest decree whose changes the priest knows.'),
+        to: decree,
+        since: z.string().nullable().describe('The date at which its history begins, in ISO 8601.'),
+      })
+      .register(NAMES, { id: 'HistoryEnd' }),
+    errorLine,
+  ])
+  .register(NAMES, { id: 'HistoryLine' })

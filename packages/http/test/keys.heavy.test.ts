@@ -94,6 +94,23 @@ test('each whole number in the OpenAPI description has 64 bits', async () => {
   expect([...formats]).toEqual(['int64'])
 })
 
+test('the OpenAPI description names each object, and marks the parameters that are required', async () => {
+  const { json, text } = await island.ask('/v1/openapi.json')
+  const { paths, components } = json
+  expect(JSON.stringify([paths, components.responses])).not.toContain('"properties"')
+  for (const [name, schema] of Object.entries<object>(components.schemas))
+    expect([name, JSON.stringify(Object.values(schema))]).toEqual([name, expect.not.stringContaining('"properties"')])
+  const used = [...text.matchAll(/"#\/components\/schemas\/(.*?)"/g)].map(([, name]) => name)
+  expect(new Set(used)).toEqual(new Set(Object.keys(components.schemas)))
+  const required = paths['/v1/past'].get.parameters.filter((each: { required?: true }) => each.required)
+  expect(required).toMatchObject([{ name: 'before' }])
+})
+
+test('a loop over pages may begin with after: null', async () => {
+  await island.call('put', { key: 'paged/a', value: '1' })
+  expect(await island.call('list', { prefix: 'paged/', after: null })).toMatchObject({ entries: [{ key: 'paged/a' }] })
+})
+
 test('calls have the arguments and results of the library', async () => {
   const { version } = await island.call('put', { key: 'a', value: 'one' })
   expect(await island.call('get', { key: 'a', atLeast: version })).toEqual(await island.citizen().get('a'))
