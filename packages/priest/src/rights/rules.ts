@@ -119,7 +119,9 @@ export function refusalOfChange(text: string | undefined, hasKeys: boolean): Par
   if (change === null) return badRequest('the change of the account is malformed')
   const { read = [], write = [] } = change.terms ?? {}
   if (hasKeys || [...read, ...write].every((prefix) => prefix === '')) return null
-  return badRequest(`only the built-in store has prefixes: with a law of your own give '*' (in the library "") or none`)
+  return badRequest(
+    `a law of your own has no prefixes, so an account can only read or write all of it: give the prefix '*', which is "" in the library`,
+  )
 }
 
 const onlyShared = (what: string): string => `may not ${what}: that needs the main secret`
