@@ -1,7 +1,7 @@
 import type { HttpConnection } from '@paxon/messenger'
 import type { Bearer, CallerRecord } from '@paxon/priest'
 import { DoorFull } from './error-statuses.js'
-import { type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
+import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
 /** A connection, as the door knows it. */
 export interface Caller {
@@ -29,8 +29,11 @@ export class Callers {
   private readonly unread = new Map<Caller, number>()
   private unreadBytes = 0
   private bodiesBytes = 0
+  private readonly limited: { readonly bytes: number }
 
-  constructor(limits: HttpLimits) {
+  /** @param limited the part of the bodies that waits for the limits of accounts */
+  constructor(limits: HttpLimits, limited: { readonly bytes: number }) {
+    this.limited = limited
     this.limits = limits
   }
 
@@ -75,7 +78,9 @@ export class Callers {
    * @returns false if there is no room for them
    */
   takeRoom(bytes: number, before = 0): boolean {
-    if (before + bytes > SHORT_BODY_BYTES && this.bodiesBytes + bytes > this.limits.bodiesBytesMax) return false
+    const { bodiesBytesMax } = this.limits
+    const room = Math.min(bodiesBytesMax + this.limited.bytes, ALL_BODIES * bodiesBytesMax)
+    if (before + bytes > SHORT_BODY_BYTES && this.bodiesBytes + bytes > room) return false
     this.bodiesBytes += bytes
     return true
   }

@@ -1,6 +1,6 @@
 import { Citizen } from '@paxon/citizen'
 import type { HttpExchange } from '@paxon/messenger'
-import type { Bearer, HttpCounts, HttpDoor, HttpHost } from '@paxon/priest'
+import { type Bearer, type HttpCounts, type HttpDoor, type HttpHost, LIMITED_PART } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
 import { countRequest, identify, WRITES } from './counting.js'
@@ -74,17 +74,20 @@ export class Door implements HttpDoor {
     // The headers may have taken as long as the body may.
     this.requestTimeoutMs = 3 * limits.bodyMs
     const answers = Object.fromEntries([200, 304, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
+    // Watches may have most connections, and what they leave is all that other requests can share.
+    this.limited = new LimitedWrites(host, () => ({
+      count: LIMITED_PART * (limits.connectionsMax - this.lasting.size),
+      bytes: limits.bodiesBytesMax,
+    }))
     this.context = {
       clock: host.clock,
-      callers: new Callers(limits),
+      callers: new Callers(limits, this.limited),
       shares: new Shares(host, limits),
       bodyMs: limits.bodyMs,
+      deadlineMs: limits.turnMs,
       answers,
     }
     this.streams = new Streams(host, limits)
-    // Watches may have most connections, and what they leave is all that other requests can share.
-    const whole = () => ({ count: limits.connectionsMax - this.lasting.size, bytes: limits.bodiesBytesMax })
-    this.limited = new LimitedWrites(host, whole)
   }
 
   get counts(): HttpCounts {
@@ -199,7 +202,8 @@ export class Door implements HttpDoor {
     return this.turn
   }
 
-  private clientOf({ entry, secret }: Bearer): Client {
+  private clientOf(bearer: Bearer): Client {
+    const { entry, secret } = bearer
     const key = secret?.version ?? entry
     const known = this.clients.get(key)
     if (known !== undefined) return known
@@ -210,7 +214,7 @@ export class Door implements HttpDoor {
     const isAccount = entry !== null && secret?.version !== undefined
     const client = {
       citizen,
-      writes: isAccount ? new AccountWrites(entry, Citizen.handed(citizen).limit, this.limited) : null,
+      writes: isAccount ? new AccountWrites(entry, bearer, Citizen.handed(citizen).limit, this.limited) : null,
     }
     this.clients.set(key, client)
     here.ended?.addEventListener('abort', () => {

@@ -52,13 +52,14 @@ export class DoorFull extends ParliamentError {
   }
 }
 
-/** The bucket of an account holds the writes of one second. */
-const RETRY_AFTER = ['retry-after', '1']
-
-/** Names and values in turn. */
-export function headersOf(error: ParliamentError): readonly string[] {
+/**
+ * Names and values in turn.
+ * @param aheadMs how long the limit of the account needs for the writes that wait
+ */
+export function headersOf(error: ParliamentError, aheadMs: () => number): readonly string[] {
   if (error instanceof HttpError) return error.headers
-  return error.reason === 'account-limit' && statusOf(error) === 503 ? RETRY_AFTER : []
+  if (error.reason !== 'account-limit' || statusOf(error) !== 503) return []
+  return ['retry-after', String(Math.max(1, Math.ceil(aheadMs() / 1_000)))]
 }
 
 /** The outcome comes before the code: proxies and clients repeat a request after a 503 without reading its body. */

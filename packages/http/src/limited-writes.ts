@@ -1,14 +1,30 @@
 import type { Citizen } from '@paxon/citizen'
-import { type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
+import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
+import { isTooLate, msOfOne, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
 
 type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
+const NO_LIMITS: WriteLimits = { rate: null, bandwidth: null }
+
+/** What a route tells of a call that counts towards the limit. */
+export interface WriteCall {
+  /**
+   * Only a `write` is refused for the line ahead of it. A `release` is sent also when its caller has left. A `read` at
+   * level `decree` is repeated by itself, and so is ahead of nothing.
+   */
+  readonly kind: 'write' | 'lock' | 'release' | 'read'
+  /** Has its keys and values. */
+  readonly texts?: object
+  readonly deadlineMs: number | undefined
+}
+
 /** What a request tells of one of its writes. */
 export interface Writer {
+  readonly call: WriteCall
+  /** Of its body. */
   readonly bytes: number
-  /** It is sent also when its caller has left. */
-  readonly isRelease: boolean
+  readonly deadlineAt: number
   readonly isGone: () => boolean
   /** Ends what else the request waits for. */
   readonly stop: (why: ParliamentError) => void
@@ -21,12 +37,25 @@ export class AccountWrite {
   private readonly limit: AccountLimit
   /** The refusal that has held it up, which may be that of a write ahead of it; null if none has. */
   heldBy: ParliamentError | null = null
+  /** The program in whose share it waits. Until it has left that, small writes and other programs overtake it. */
+  share: string | null = null
+  readonly deadlineAt: number
+  readonly isRelease: boolean
+  isWithdrawn = false
+  private textBytes: number | null = null
   private readonly withdrawal = new AbortController()
 
   constructor(writer: Writer, { name, limit }: AccountWrites) {
     this.account = name
     this.limit = limit
     this.writer = writer
+    this.deadlineAt = writer.deadlineAt
+    this.isRelease = writer.call.kind === 'release'
+  }
+
+  get chargedBytes(): number {
+    this.textBytes ??= textBytesIn(this.writer.call.texts)
+    return this.textBytes
   }
 
   /** For the calls of the citizen. A try that is under way when it aborts still gets its answer. */
@@ -35,14 +64,15 @@ export class AccountWrite {
   }
 
   withdraw(refusal: ParliamentError): void {
-    if (this.signal.aborted) return
+    if (this.isWithdrawn) return
+    this.isWithdrawn = true
     const why = this.limit.withdrawal(refusal, this.writer.isGone())
     this.withdrawal.abort(why)
-    if (!this.writer.isRelease) this.writer.stop(why)
+    if (!this.isRelease) this.writer.stop(why)
   }
 
   callerGone(): void {
-    if (this.heldBy !== null && !this.writer.isRelease) this.withdraw(this.heldBy)
+    if (this.heldBy !== null && !this.isRelease) this.withdraw(this.heldBy)
   }
 }
 
@@ -53,8 +83,14 @@ export class AccountWrites {
   private readonly limited: LimitedWrites
   /** Those that no refusal has held up yet. */
   private readonly unhindered = new Set<AccountWrite>()
+  /** Those that a refusal has held up, the oldest first. */
+  private readonly line = new Set<AccountWrite>()
+  /** When the bandwidth will have covered the writes that have passed through this door, ms of the clock. */
+  private paidAt = Number.NEGATIVE_INFINITY
+  private readonly bearer: Bearer
 
-  constructor(name: string, limit: AccountLimit, limited: LimitedWrites) {
+  constructor(name: string, bearer: Bearer, limit: AccountLimit, limited: LimitedWrites) {
+    this.bearer = bearer
     this.name = name
     this.limited = limited
     this.limit = limit
@@ -63,47 +99,87 @@ export class AccountWrites {
     }
   }
 
-  /** @throws ParliamentError OVERLOADED at once, if the limit holds writes up and there is no room for this one */
+  /** @throws ParliamentError OVERLOADED at once, if the limit holds writes up and there is no room or no time for this one */
   async run<T>(write: AccountWrite, work: () => Promise<T>): Promise<T> {
     const { refusal } = this.limit
     if (refusal === null) this.unhindered.add(write)
     else this.hold(write, refusal)
     try {
       // A release that frees something passes the limit, so it is tried once in any case.
-      if (!write.writer.isRelease) write.signal.throwIfAborted()
-      return await work()
+      if (!write.isRelease) write.signal.throwIfAborted()
+      const result = await work()
+      this.charge(write)
+      return result
     } finally {
       this.unhindered.delete(write)
+      this.line.delete(write)
       this.limited.leave(write)
     }
+  }
+
+  /**
+   * How long the limit needs for the writes that wait ahead of this one, if it came now. A debt can shorten that, since
+   * large writes may expire while it is paid. It never lengthens the estimate, because a new president forgets it.
+   */
+  aheadMs({ share }: AccountWrite): number {
+    const { limits, paidAt } = this
+    const now = this.limited.clock.now()
+    const ahead = [...this.line].filter((each) => !each.isWithdrawn && (each.share === null || each.share === share))
+    const turn = turnAt(ahead, limits, now)
+    return Math.round((paidAt > now ? Math.min(turn, turnAt(ahead, limits, now, paidAt)) : turn) - now)
+  }
+
+  private get limits(): WriteLimits {
+    return this.bearer.limits?.() ?? NO_LIMITS
+  }
+
+  /** The write has passed, so there was no debt before it. */
+  private charge(write: AccountWrite): void {
+    const { bandwidth } = this.limits
+    if (bandwidth === null || write.isRelease) return
+    this.paidAt = this.limited.clock.now() + msOfOne(bandwidth) * write.chargedBytes
   }
 
   private hold(write: AccountWrite, refusal: ParliamentError): void {
     this.unhindered.delete(write)
     write.heldBy = refusal
     if (write.writer.isGone()) write.callerGone()
-    if (!write.signal.aborted) this.limited.enter(write)
+    if (write.isWithdrawn) return
+    const { kind } = write.writer.call
+    if (kind === 'write' && isTooLate(this.limited.clock.now() + this.aheadMs(write), write))
+      return this.limited.refuse(write)
+    if (kind !== 'read') this.line.add(write)
+    this.limited.enter(write)
   }
 }
 
 /** The writes that wait at the door for the limits of their accounts, each with its body and its connection. */
 export class LimitedWrites {
+  readonly clock: HttpHost['clock']
   private readonly host: Pick<HttpHost, 'onRefused'>
   private readonly room: LimitedRoom<AccountWrite>
 
-  /** @param whole the connections and the bytes of bodies that all requests share */
-  constructor(host: Pick<HttpHost, 'onRefused'>, whole: () => RoomSize) {
+  /** @param size the connections and the bytes of bodies that they may hold together */
+  constructor(host: Pick<HttpHost, 'clock' | 'onRefused'>, size: () => RoomSize) {
+    this.clock = host.clock
     this.host = host
-    this.room = new LimitedRoom(whole)
+    this.room = new LimitedRoom(size)
+  }
+
+  /** Of their bodies. */
+  get bytes(): number {
+    return this.room.bytes
   }
 
   enter(write: AccountWrite): void {
-    for (const loser of this.room.enter(write.account, write, write.writer.bytes)) {
-      const { account, heldBy, writer } = loser
-      if (heldBy === null) continue
-      loser.withdraw(heldBy)
-      if (!writer.isRelease) this.host.onRefused?.(heldBy, account)
-    }
+    for (const loser of this.room.enter(write.account, write, write.writer.bytes)) this.refuse(loser)
+  }
+
+  refuse(write: AccountWrite): void {
+    const { account, heldBy } = write
+    if (heldBy === null) return
+    write.withdraw(heldBy)
+    if (!write.isRelease) this.host.onRefused?.(heldBy, account)
   }
 
   leave(write: AccountWrite): void {

@@ -7,11 +7,11 @@ export const HTTP_LIMITS = {
   connectionsMax: 8_192,
   /** The time for a body, from the end of its headers. */
   bodyMs: 10_000,
-  /** The bodies of all requests that have no answer yet. */
+  /** The bodies of all requests that have no answer yet. Those of limited writes count apart, and may take as much. */
   bodiesBytesMax: 32 * MIB,
   /** Answers that all callers together have not read. */
   unreadBytesMax: 64 * MIB,
-  /** The deadline of a large request that names none, while it waits for others of its program. */
+  /** The deadline of a request that names none, as in the library. */
   turnMs: 10_000,
   /** Readings of the history. Each keeps up to 2 MiB of changes for a slow reader. */
   historiesMax: 32,
@@ -38,6 +38,8 @@ export const LARGE_BYTES = 4 * 1024
 export const SHARE_BYTES = MIB
 /** What is expected of a page of a list, until its program has got one. */
 export const FIRST_PAGE_BYTES = MIB / 2
+/** Both kinds of bodies together may take so many times `bodiesBytesMax`, since their values are on the heap too. */
+export const ALL_BODIES = 3 / 2
 /** A body of up to this size, such as that of a renewal, has room also beyond `bodiesBytesMax`. */
 export const SHORT_BODY_BYTES = 1024
 /** The part by which the limits on readings are higher for a program that has none under way. */

@@ -3,7 +3,7 @@ import type { Clock, HttpExchange } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import type { Caller, Callers } from './callers.js'
 import { DoorFull, errorJson, HttpError, headersOf, statusOf } from './error-statuses.js'
-import { AccountWrite, type AccountWrites } from './limited-writes.js'
+import { AccountWrite, type AccountWrites, type WriteCall } from './limited-writes.js'
 import { LARGE_BYTES, LINGER_BYTES_MAX, LINGER_MS } from './limits.js'
 import type { Shares } from './shares.js'
 
@@ -28,6 +28,8 @@ export interface RequestContext {
   readonly callers: Callers
   readonly shares: Shares
   readonly bodyMs: number
+  /** Of a call that names none. */
+  readonly deadlineMs: number
   /** By their status. */
   readonly answers: Record<number, number>
 }
@@ -81,12 +83,14 @@ export class OpenRequest {
 
   /**
    * Makes a call that counts towards the limit of an account.
-   * @param work gets a signal that ends the call if the limit holds it up, and it has no room or its caller has left
+   * @param work gets a signal that ends the call if the limit holds it up, and it cannot wait or its caller has left
    */
-  asWrite<T>(work: (signal: AbortSignal | undefined) => Promise<T>, isRelease = false): Promise<T> {
+  asWrite<T>(call: WriteCall, work: (signal: AbortSignal | undefined) => Promise<T>): Promise<T> {
     if (this.writes === null) return work(undefined)
     const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
-    const write = new AccountWrite({ bytes: this.bodyBytes, isRelease, isGone, stop }, this.writes)
+    const deadlineAt = this.context.clock.now() + (call.deadlineMs ?? this.context.deadlineMs)
+    const write = new AccountWrite({ call, bytes: this.bodyBytes, deadlineAt, isGone, stop }, this.writes)
+    if (call.kind === 'write' && this.callBytes > LARGE_BYTES) write.share = this.program
     this.write = write
     return this.writes.run(write, () => work(write.signal))
   }
@@ -100,7 +104,7 @@ export class OpenRequest {
     options: Options,
     work: (options: Options) => Promise<T>,
   ): Promise<T> {
-    const bytes = kind === 'page' ? kind : this.bodyBytes + this.caller.answerBytes
+    const bytes = kind === 'page' ? kind : this.callBytes
     if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
     const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
     const { write } = this
@@ -109,7 +113,10 @@ export class OpenRequest {
     const step = { program, bytes, deadlineMs, atLeast, heldBy: () => write?.heldBy ?? null } as const
     return this.context.shares.run(
       { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
-      (leftMs) => work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs }),
+      (leftMs) => {
+        if (write !== null) write.share = null
+        return work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs })
+      },
     )
   }
 
@@ -193,7 +200,8 @@ export class OpenRequest {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
     if (!this.isGone) this.caller.record?.refused(error.code, causeOf(error).message)
     if (this.isStream) return this.endStream(lineOf({ kind: 'error', ...errorJson(error) }))
-    this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error))
+    const aheadMs = () => (this.write && this.writes?.aheadMs(this.write)) ?? 0
+    this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error, aheadMs))
   }
 
   /** @param headers names and values in turn */
@@ -281,6 +289,11 @@ export class OpenRequest {
       signal.addEventListener('abort', done)
       this.exchange.onceDrained(done)
     })
+  }
+
+  /** Of its body, and of the answer that is expected. */
+  private get callBytes(): number {
+    return this.bodyBytes + this.caller.answerBytes
   }
 
   private get announcedBytes(): number {

@@ -4,6 +4,7 @@ import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
 import { noteKey, WRITES } from './counting.js'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
+import type { WriteCall } from './limited-writes.js'
 import { JSON_BYTES_MAX } from './limits.js'
 import { JSON_TYPE, LINES_TYPE, type OpenRequest, TEXT_TYPE } from './open-request.js'
 import type { Precondition } from './preconditions.js'
@@ -62,7 +63,7 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
     noteKey(request.caller, given, body)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
     const call = (options: typeof given) => (kind === null ? answer(options) : request.inTurn(kind, options, answer))
-    await withinLimit(id, request, given, call)
+    await withinLimit(id, request, given, given, call)
   }
   const path = `/v1/${id}`
   return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
@@ -87,20 +88,25 @@ export function byUrl<Takes extends z.ZodObject>(
     noteKey(call.request.caller, route.path === KEY_PATH ? texts : (given ?? {}), call.body)
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
     const answer = (options: typeof given) => run(call, options, texts)
-    return withinLimit(route.id, call.request, given, (options) => call.request.inTurn('call', options, answer))
+    return withinLimit(route.id, call.request, texts, given, (options) => call.request.inTurn('call', options, answer))
   }
   return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
 }
+
+const KINDS: Readonly<Record<string, WriteCall['kind']>> = { lease: 'lock', unlock: 'lock', end: 'release' }
 
 /** Makes a call, and adds a signal to its options if it counts towards the limit of an account. */
 function withinLimit<Options extends Record<string, unknown> | undefined>(
   id: string,
   request: OpenRequest,
+  texts: object,
   options: Options,
   call: (options: Options) => Promise<void>,
 ): Promise<void> {
   // A lock tells its writes itself, since it also waits for other holders.
   const counts = (WRITES.has(id) && id !== 'lock') || options?.level === 'decree'
   if (!counts || request.writes === null) return call(options)
-  return request.asWrite((signal) => call({ ...options, signal }), id === 'end')
+  const kind = KINDS[id] ?? (WRITES.has(id) ? 'write' : 'read')
+  const { deadlineMs }: { deadlineMs?: number } = options ?? {}
+  return request.asWrite({ kind, texts, deadlineMs }, (signal) => call({ ...options, signal }))
 }

@@ -265,7 +265,9 @@ const OF_LOCKS: readonly Route[] = [
     },
     (citizen, { name, ...options }, request) => {
       const { signal, caller } = request
-      const handed = Citizen.handed(citizen, (write) => request.asWrite(write))
+      const handed = Citizen.handed(citizen, (write) =>
+        request.asWrite({ kind: 'lock', deadlineMs: options.deadlineMs }, write),
+      )
       return handed.lock(name, { ...options, signal }, (lease) => caller.record?.keeps(lease))
     },
     null,

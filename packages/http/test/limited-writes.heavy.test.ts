@@ -6,10 +6,13 @@ import { eventually, soon } from '../../../testing/eventually.js'
 import { type Answer, HttpIsland, head, refused, SECRET } from '../../../testing/http/http-island.js'
 import { memoryInUse } from '../../../testing/memory.js'
 import { Callers } from '../src/callers.js'
+import { LimitedWrites } from '../src/limited-writes.js'
 import type { HttpLimits } from '../src/limits.js'
 
 const MIB = 1024 * 1024
 const LIMITED = { status: 503, json: { error: { code: 'OVERLOADED', outcome: 'none', reason: 'account-limit' } } }
+/** With this deadline a write could pass behind megabytes, so only the room decides whether it may wait. */
+const PATIENT = { deadlineMs: 3_600_000 }
 
 let island: HttpIsland
 let admin: Citizen
@@ -74,18 +77,78 @@ async function allBut(count: number, requests: Promise<Answer>[]): Promise<Answe
   return [...answers]
 }
 
+/** Waits until the door holds these requests up, which were sent in this turn. */
+async function waiting(requests: Promise<Answer>[]): Promise<Promise<Answer>[]> {
+  const enter = jest.spyOn(LimitedWrites.prototype, 'enter').mockClear()
+  await eventually('writes that wait', () => enter.mock.calls.length >= requests.length, 3_000)
+  return requests
+}
+
+async function expectToPass(name: string, requests: Promise<Answer>[]): Promise<void> {
+  await lift(name)
+  expect((await Promise.all(requests)).flatMap(({ json }) => json.error ?? [])).toEqual([])
+}
+
+describe('a write that cannot get its turn before its deadline', () => {
+  test('is refused at once, unlike a patient one, a lock, a lease and a release', async () => {
+    await start()
+    const reports = await inDebt()
+    await admin.accounts.set('reports', { rate: 1 })
+    const ahead = await waiting(many(12, () => reports.put('1', PATIENT)))
+    const answer = await soon('the refusal', reports.post('increment', { key: 'reports/n' }), 3_000)
+    expect(answer).toMatchObject(LIMITED)
+    expect(answer.headers.get('retry-after')).toBe('12')
+    const spared = await waiting([
+      reports.put('1', { deadlineMs: 20_000 }),
+      reports.post('lock', { name: 'reports/lock' }),
+      reports.post('lease', {}),
+      reports.post('get', { key: 'reports/n', level: 'decree' }),
+      reports.post('end', { lease: reports.lease }),
+    ])
+    await expectToPass('reports', [...ahead, ...spared])
+    expect(await stored('reports/n')).toBeNull()
+  })
+
+  test('is not one behind escapes, which the limit does not count', async () => {
+    await start()
+    const reports = await inDebt()
+    const body = `{"key":"reports/a","value":"${'\\u00fc'.repeat(3_000)}"}`
+    const ahead = await waiting([reports.post('put', {}, { body })])
+    await expectToPass('reports', [...ahead, ...(await waiting([reports.put('1')]))])
+  })
+
+  test('is not a small one that overtakes uploads', async () => {
+    await start()
+    const reports = await inDebt()
+    const uploads = await waiting(many(4, () => reports.put('x'.repeat(600_000), PATIENT)))
+    // Two uploads fill the share of their program, and take 1,200 s.
+    const enough = { deadlineMs: 1_300_000 }
+    const small = await waiting([reports.put('1', enough)])
+    expect(await soon('the refusal', reports.put('x'.repeat(10_000), enough), 3_000)).toMatchObject(LIMITED)
+    await expectToPass('reports', [...uploads, ...small])
+  })
+
+  test('is not one behind an upload that will expire while the debt is paid', async () => {
+    await start()
+    const reports = await inDebt()
+    const upload = await waiting([reports.put('x'.repeat(500_000))])
+    await expectToPass('reports', [...upload, ...(await waiting([reports.put('1', { deadlineMs: 70_000 })]))])
+  })
+})
+
 describe('limited writes', () => {
-  test('leave half of the room for bodies, and those that fit pass later', async () => {
+  test('have their own room for bodies, and those that fit pass later', async () => {
     await start({ bodiesBytesMax: 2 * MIB })
     const [reports, shop] = [await inDebt(), await team('shop')]
     const writes: Promise<Answer>[] = []
     for (let i = 0; i < 30; i++) {
-      writes.push(reports.put('x'.repeat(100_000)))
+      writes.push(reports.put('x'.repeat(100_000), PATIENT))
       expect(await shop.put('x'.repeat(100_000))).toMatchObject({ status: 200 })
     }
-    for (const answer of await allBut(10, writes)) expect(answer).toMatchObject(LIMITED)
+    for (const answer of await allBut(20, writes)) expect(answer).toMatchObject(LIMITED)
+    expect(await shop.put('x'.repeat(MIB))).toMatchObject({ status: 200 })
     await lift('reports')
-    expect((await Promise.all(writes)).filter(({ status }) => status === 200)).toHaveLength(10)
+    expect((await Promise.all(writes)).filter(({ status }) => status === 200)).toHaveLength(20)
     expect(await island.metric('paxon_refused_total{code="OVERLOADED"}')).toBe(0)
   })
 
@@ -111,10 +174,12 @@ describe('limited writes', () => {
   test('of the account that holds most make room for those of another, and one of any size fits', async () => {
     await start({ bodiesBytesMax: MIB })
     const [most, less] = [await inDebt('most'), await inDebt('less')]
-    const mosts = many(6, () => most.put('x'.repeat(100_000)))
-    await allBut(5, mosts)
-    const lesses = many(2, () => less.put('x'.repeat(100_000)))
-    await allBut(3, mosts)
+    const mosts = many(10, () => most.put('x'.repeat(100_000), PATIENT))
+    await eventually('refusals', async () => (await limitedCount()) > 4)
+    mosts.push(most.put('x'.repeat(100_000), PATIENT))
+    await allBut(10, mosts)
+    const lesses = many(2, () => less.put('x'.repeat(100_000), PATIENT))
+    await allBut(8, mosts)
     await Promise.all([lift('most'), lift('less')])
     expect((await Promise.all(lesses)).map(({ status }) => status)).toEqual([200, 200])
     await Promise.all(mosts)
@@ -171,16 +236,17 @@ describe('limited writes', () => {
     expect(await stored('reports/left')).toBeNull()
   })
 
-  test('get 503 with Retry-After at their deadline, also behind large ones, and hold up no list', async () => {
+  test('get 503 with Retry-After, at their deadline or behind large ones, and hold up no list', async () => {
     await start()
     const reports = await inDebt()
-    const ahead = many(2, () => reports.put('x'.repeat(0.9 * MIB)))
-    await eventually('refusals', async () => (await limitedCount()) > 4)
+    const alone = await reports.put('1', { deadlineMs: 300 })
+    expect([alone.json.error.reason, alone.headers.get('retry-after')]).toEqual(['account-limit', '1'])
+    const ahead = await waiting(many(2, () => reports.put('x'.repeat(900_000), PATIENT)))
     for (const value of ['1', 'x'.repeat(10_000)]) {
       const answer = await reports.put(value, { deadlineMs: 300 })
       expect(answer).toMatchObject(LIMITED)
       expect(answer).toMatchObject(refused(503, 'OVERLOADED', /reports is limited to 1000 bytes/))
-      expect(answer.headers.get('retry-after')).toBe('1')
+      expect(answer.headers.get('retry-after')).toBe('1801')
     }
     expect(await reports.post('list', { prefix: 'reports/b', deadlineMs: 1_000 })).toMatchObject({ status: 200 })
     await lift('reports')
@@ -244,12 +310,12 @@ test.each([1, 2])('an account that floods by each way in harms nobody, with seed
 
   const large = 'x'.repeat(200_000)
   const ways: ((value: string) => Promise<unknown>)[] = [
-    (value) => flood.put(value),
+    (value) => flood.put(value, PATIENT),
     (value) => island.ask('/v1/keys/flood/a', { method: 'PUT', headers: flood.headers, body: value }),
     (value) =>
       island.ask('/v1/keys/flood/a', { method: 'PUT', headers: { ...flood.headers, 'if-match': '*' }, body: value }),
-    (to) => flood.post('cas', { key: 'flood/a', ifAbsent: true, to }),
-    (value) => flood.post('transact', { then: [{ put: 'flood/a', value }] }),
+    (to) => flood.post('cas', { key: 'flood/a', ifAbsent: true, to, ...PATIENT }),
+    (value) => flood.post('transact', { then: [{ put: 'flood/a', value }], ...PATIENT }),
     (value) => flood.post('put', { key: 'flood/a', value }, { signal: AbortSignal.timeout(200) }),
     () => flood.post('lease', {}),
     () => flood.post('lock', { name: 'flood/wanted', waitMs: 0 }),
@@ -285,8 +351,8 @@ test.each([1, 2])('an account that floods by each way in harms nobody, with seed
   await Promise.all(watches.map((watch) => watch.gets('still watched')))
   await eventually('the mirror', () => mirror.get('flood/mark') !== undefined)
   // BOUNDS gives 48 MiB of the heap to clients. Here three priests and all their callers have to share that.
-  expect(bodies.most).toBeLessThan(limits.bodiesBytesMax)
-  await eventually('room for others', () => bodies.now <= limits.bodiesBytesMax / 2, 2_000)
+  expect(bodies.most).toBeLessThan(1.5 * limits.bodiesBytesMax)
+  await eventually('room for others', () => bodies.now <= limits.bodiesBytesMax, 2_000)
   expect(memoryInUse().heapUsed - before.heapUsed).toBeLessThan(48 * MIB)
   mirror.close()
   library.close()

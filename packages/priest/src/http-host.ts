@@ -1,3 +1,4 @@
+import type { AccountRights } from '@paxon/law'
 import type { Clock, HttpService, Network, ProvedSecret } from '@paxon/messenger'
 import type { ParliamentError } from '@paxon/wire'
 import type { ClientRecord } from './requests/client-record.js'
@@ -68,6 +69,8 @@ export interface Bearer {
   /** The entry of the rights or the account; null for all rights. */
   readonly entry: string | null
   readonly secret?: ProvedSecret
+  /** Those of its account, as this priest's law has them at the time of the call. */
+  limits?(): Pick<AccountRights, 'rate' | 'bandwidth'> | null
   /**
    * A connection rests on this token from now on.
    * @param end called when the secret is no longer accepted, or the prefixes of its entry change

@@ -13,7 +13,7 @@ export { REQUEST_LIMITS, type RequestLimits } from './request-limits.js'
 export { decodeForwarded, FORWARDED_HEAD_BYTES } from './requests/forwarding.js'
 export type { Here } from './requests/in-process.js'
 export { digestOf as rightsDigestOf } from './rights/access.js'
-export { LimitedRoom, type RoomSize } from './rights/limited-room.js'
+export { LIMITED_PART, LimitedRoom, type RoomSize } from './rights/limited-room.js'
 export {
   ACCEPTED_SECRETS_MAX,
   checkSecrets,

@@ -1,5 +1,5 @@
 import type { CitizenReply } from '@paxon/wire'
-import { LimitedRoom } from '../rights/limited-room.js'
+import { LIMITED_PART, LimitedRoom } from '../rights/limited-room.js'
 import { mayBeRelease } from '../store/lease-rights.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import type { PendingRequest } from './request.js'
@@ -25,7 +25,7 @@ export class LimitedForwards {
     const { waitingMax: count, waitingBytesMax: bytes } = options.limits
     this.options = options
     this.open = open
-    this.room = new LimitedRoom(() => ({ count, bytes }))
+    this.room = new LimitedRoom(() => ({ count: LIMITED_PART * count, bytes: LIMITED_PART * bytes }))
     open.queue('writes').onLeft = (request) => this.room.leave(request)
   }
 

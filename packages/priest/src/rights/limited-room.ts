@@ -21,12 +21,13 @@ interface Holding<Write> {
 export class LimitedRoom<Write> {
   private readonly byAccount = new Map<string, Holding<Write>>()
   private readonly places = new Map<Write, { readonly holding: Holding<Write>; readonly bytes: number }>()
-  private bytes = 0
-  private readonly whole: () => RoomSize
+  /** Of all writes that have a place. */
+  bytes = 0
+  private readonly size: () => RoomSize
 
-  /** @param whole the size of the room that all share */
-  constructor(whole: () => RoomSize) {
-    this.whole = whole
+  /** @param size what they may hold together */
+  constructor(size: () => RoomSize) {
+    this.size = size
   }
 
   holds(account: string): boolean {
@@ -67,8 +68,8 @@ export class LimitedRoom<Write> {
 
   private lacking(): keyof RoomSize | null {
     if (this.places.size <= 1) return null
-    const { count, bytes } = this.whole()
-    if (this.bytes > LIMITED_PART * bytes) return 'bytes'
-    return this.places.size > LIMITED_PART * count ? 'count' : null
+    const { count, bytes } = this.size()
+    if (this.bytes > bytes) return 'bytes'
+    return this.places.size > count ? 'count' : null
   }
 }

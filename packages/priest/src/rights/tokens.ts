@@ -43,11 +43,15 @@ export class Tokens {
     this.ofOtherLineEnds.clear()
     // In Node the key is there within the call.
     for (const secret of this.access.secrets)
-      secret.proofs.keyOf(HTTP_DOOR, (key) =>
-        this.byHash.set(hashOf(hexOf(key)), { entry: secret.name, secret, hold: (end) => this.hold(secret, end) }),
-      )
+      secret.proofs.keyOf(HTTP_DOOR, (key) => this.byHash.set(hashOf(hexOf(key)), this.bearerFor(secret)))
     for (const proofs of this.access.secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
       proofs.keyOf(HTTP_DOOR, (key) => this.ofOtherLineEnds.add(hashOf(hexOf(key))))
+  }
+
+  private bearerFor(secret: AcceptedSecret): Bearer {
+    const { name, version } = secret
+    const limits = () => (name === null ? null : (this.access.rightsOf(name, version)?.account ?? null))
+    return { entry: name, secret, limits, hold: (end) => this.hold(secret, end) }
   }
 
   private hold(secret: AcceptedSecret, end: () => void): () => void {
