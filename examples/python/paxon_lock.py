@@ -3,10 +3,17 @@
 import contextlib
 import http.client
 import json
+import math
+import os
+import random
+import ssl
+import sys
 import threading
 import time
 import urllib.error
+import urllib.parse
 import urllib.request
+import uuid
 
 
 class Refused(Exception):
@@ -19,6 +26,10 @@ class Refused(Exception):
 
 class Unavailable(Exception):
     """No priest could answer. The message has the reason for each."""
+
+    def __init__(self, message, retry_after=0, is_untrusted=False):
+        super().__init__(message)
+        self.retry_after, self.is_untrusted = retry_after, is_untrusted
 
 
 class LockLost(Exception):
@@ -37,20 +48,28 @@ class Lock:
     probe_timeout = 3.0
     # For each write that a priest makes for us. Besides its wait, a request for the lock takes up to three.
     step_deadline = 4.0
+    # The longest pause before all priests are asked again, unless one has asked for more with Retry-After.
+    pause = 0.5
+    # For so long a release is repeated, since without it others would wait for the TTL.
+    release_timeout = 10.0
 
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None):
         self.urls, self.name, self.ttl, self.wait = list(urls), name, ttl, wait
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
+        self.headers["User-Agent"] = urllib.parse.quote(os.fsencode(os.path.basename(sys.argv[0]))) or "python"
 
     def __enter__(self):
-        sent_at, held = self._acquire()
-        self.token, self._lease = held["token"], held["lease"]
-        self._valid_until = sent_at + held["validMs"] / 1000
-        # After a long wait little of that time may be left.
-        if self._valid_until - time.monotonic() < self.ttl / 2:
-            self._renew()
+        end = time.monotonic() + self.wait
+        self._failed_mark = None
+        while True:
+            try:
+                self._until(end, lambda: self._at_any(lambda url: self._acquire(url, end)))
+                break
+            except Refused as refusal:
+                if refusal.code not in ("LOCKED", "LEASE_ENDED") or time.monotonic() >= end:
+                    raise
         self._done = threading.Event()
-        threading.Thread(target=self._keep, daemon=True).start()
+        threading.Thread(target=self._keep, args=[self._done], daemon=True).start()
         return self
 
     def __exit__(self, kind, error, trace):
@@ -59,68 +78,123 @@ class Lock:
                 self.check()
         finally:
             self._done.set()
-            try:
-                self._call("end", {"lease": self._lease}, timeout=self.ttl / 4)
-            except Unavailable:
-                pass  # The lease ends by itself.
+            end = time.monotonic() + min(self.ttl, self.release_timeout)
+            with contextlib.suppress(Unavailable):  # The lease ends by itself.
+                self._until(end, lambda: self._call("end", {"lease": self._lease}, self.ttl / 4))
 
     def check(self):
         if time.monotonic() >= self._valid_until:
             self._done.set()
             raise LockLost(self.name)
 
-    def _acquire(self):
-        end = time.monotonic() + self.wait
-        while True:
-            wait = max(0, min(end - time.monotonic(), self.wait_per_request))
-            wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": int(wait * 1000)}
-            try:
-                return self._call("lock", wish, timeout=wait + 15)
-            except Refused as refusal:
-                if refusal.code != "LOCKED" or wait < self.wait_per_request:
-                    raise
+    def _acquire(self, url, end):
+        self._probe(url)
+        if self._failed_mark:
+            self._end_marked(url, self._failed_mark)
+            # The failed request may still have been on its way into the queue.
+            threading.Thread(target=self._look_again, args=[self._failed_mark], daemon=True).start()
+        # The request counts as failed until we know better.
+        self._failed_mark = uuid.uuid4().hex
+        wait = max(0, min(end - time.monotonic(), self.wait_per_request))
+        wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": math.ceil(wait * 1000)}
+        try:
+            sent_at, held = self._post(url, "lock", {**wish, "value": self._failed_mark}, wait + 15)
+        except Refused:
+            self._failed_mark = None
+            raise
+        self.token, self._lease = held["token"], held["lease"]
+        self._valid_until = sent_at + held["validMs"] / 1000
+        # After a long wait little of that time may be left.
+        if self._valid_until - time.monotonic() < self.ttl / 2:
+            self._renew()
 
-    def _keep(self):
-        while not self._done.wait(self.ttl / 4):
+    def _end_marked(self, url, mark):
+        """Ends the lease of a failed request, which would otherwise keep its place or the lock for a TTL."""
+        query = urllib.parse.urlencode({"prefix": self.name, "deadlineMs": int(800 * self.step_deadline)})
+        for line in self._request(url, f"locks?{query}", self.step_deadline):
+            if "error" in line:
+                raise Unavailable(f"{url}: {line['error']['message']}")
+            for place in line["holders"] + line["waiting"]:
+                if place["value"] == mark:
+                    self._post(url, "end", {"lease": place["lease"]}, self.step_deadline)
+
+    def _look_again(self, mark):
+        time.sleep(1)
+        with contextlib.suppress(Unavailable, Refused):
+            self._until(time.monotonic() + self.ttl, lambda: self._at_any(lambda url: self._end_marked(url, mark)))
+
+    def _keep(self, done):
+        pause = self.ttl / 4
+        while not done.wait(pause):
             try:
                 self._renew()
+                pause = self.ttl / 4
             except Unavailable:
-                pass  # The next renewal may still come in time.
+                pause = min(self.pause, self.ttl / 4)  # The next renewal may still come in time.
             except Refused:
-                self._valid_until = float("-inf")
+                if not done.is_set():
+                    self._valid_until = float("-inf")
                 return
 
     def _renew(self):
-        sent_at, _ = self._call("renew", {"lease": self._lease, "token": self.token}, timeout=self.ttl / 4)
+        sent_at, _ = self._call("renew", {"lease": self._lease, "token": self.token}, self.ttl / 4)
         self._valid_until = sent_at + 0.8 * self.ttl
 
-    def _call(self, route, arguments, timeout):
-        """Asks one priest after another. Returns when the request was sent that got an answer, and that answer."""
-        urls, reasons = self.urls, []
-        # With a deadline below our timeout we get an answer that says why, such as the limit of the account.
-        arguments = {**arguments, "deadlineMs": int(min(0.8 * timeout, self.step_deadline) * 1000)}
-        for at, url in enumerate(urls):
-            request = urllib.request.Request(f"{url}/v1/{route}", json.dumps(arguments).encode(), self.headers)
+    def _until(self, end, attempt):
+        """Repeats an attempt while no priest answers. Waiting does not help against wrong certificates."""
+        while True:
             try:
-                if route == "lock":
-                    self._probe(url)
-                sent_at = time.monotonic()
-                with urllib.request.urlopen(request, timeout=timeout) as answer:
-                    self.urls = urls[at:] + urls[:at]
-                    return sent_at, json.load(answer)
-            except urllib.error.HTTPError as answer:
-                if answer.code < 500:
-                    raise Refused(json.load(answer)["error"]) from None
-                reasons.append(f"{url}: {answer}")
-                with contextlib.suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
-                    reasons[-1] += f" ({json.load(answer)['error']['message']})"
-            except (OSError, http.client.HTTPException) as error:
-                reasons.append(f"{url}: {error}")
-        raise Unavailable(f"No priest answered /v1/{route}. " + "; ".join(reasons))
+                return attempt()
+            except Unavailable as failure:
+                left = end - time.monotonic()
+                if left <= 0 or failure.is_untrusted:
+                    raise
+                time.sleep(min(left, failure.retry_after + random.uniform(self.pause / 2, self.pause)))
+
+    def _call(self, route, arguments, timeout):
+        return self._at_any(lambda url: self._post(url, route, arguments, timeout))
+
+    def _at_any(self, ask):
+        """Asks one priest after another. Later calls begin behind the last one that has failed."""
+        urls, failures = self.urls, []
+        for at, url in enumerate(urls, 1):
+            try:
+                return ask(url)
+            except Unavailable as failure:
+                failures.append(failure)
+                self.urls = urls[at:] + urls[:at]
+        raise Unavailable(
+            "No priest answered. " + "; ".join(map(str, failures)),
+            max((failure.retry_after for failure in failures), default=0),
+            all(failure.is_untrusted for failure in failures),
+        )
+
+    def _post(self, url, route, arguments, timeout):
+        """Returns when the request was sent, and its answer."""
+        # With a deadline below our timeout we get an answer that says why, such as the limit of the account.
+        body = json.dumps({**arguments, "deadlineMs": int(min(0.8 * timeout, self.step_deadline) * 1000)})
+        sent_at = time.monotonic()
+        return sent_at, self._request(url, route, timeout, "POST", body.encode())[0]
 
     def _probe(self, url):
-        request = urllib.request.Request(f"{url}/v1/openapi.json", method="HEAD")
+        self._request(url, "openapi.json", self.probe_timeout, "HEAD")
+
+    def _request(self, url, path, timeout, method="GET", body=None):
+        """Returns the lines of JSON in the answer."""
+        request = urllib.request.Request(f"{url}/v1/{path}", body, self.headers, method=method)
         try:
-            urllib.request.urlopen(request, timeout=self.probe_timeout).close()
-        except urllib.error.HTTPError:
-            pass  # Any answer will do.
+            with urllib.request.urlopen(request, timeout=timeout) as answer:
+                return [json.loads(line) for line in answer.read().splitlines()]
+        except urllib.error.HTTPError as answer:
+            if method == "HEAD":
+                return []  # Any answer will do for a probe.
+            error = {"code": None, "message": str(answer)}  # A proxy sends no JSON.
+            with contextlib.suppress(OSError, http.client.HTTPException, ValueError, LookupError, TypeError):
+                error = {**error, **json.load(answer)["error"]}
+            if answer.code < 500:
+                raise Refused(error) from None
+            seconds = answer.headers.get("Retry-After", "")
+            raise Unavailable(f"{url}: {error['message']}", int(seconds) if seconds.isdecimal() else 0) from None
+        except (OSError, http.client.HTTPException) as error:
+            is_untrusted = isinstance(getattr(error, "reason", None), ssl.SSLCertVerificationError)
+            raise Unavailable(f"{url}: {error}", is_untrusted=is_untrusted) from None

@@ -1,0 +1,101 @@
+import { execFile, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { createServer, type Server, type ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { promisify } from 'node:util'
+import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
+import { HttpIsland } from '../../../../testing/http/http-island.js'
+
+// The lock of examples/python with a single address, which is a proxy that fails as a test tells it to.
+
+const withPython = spawnSync('python3', ['--version']).status === 0 ? test : test.skip
+const JOB = `
+import sys
+from paxon_lock import Lock
+sys.argv[0] = "/jobs/nächtlich.py"
+Lock.pause = 0.02
+with Lock([sys.argv[1]], sys.argv[2], ttl=600, wait=float(sys.argv[3])): pass
+`
+
+type Fault = (response: ServerResponse, body: string) => unknown
+
+let island: HttpIsland
+let proxy: Server
+let name = 'a&b +ü'
+let asked: { route: string; agent: string | undefined; at: number }[]
+beforeAll(async () => {
+  island = await HttpIsland.start()
+})
+beforeEach(() => {
+  name += '!'
+  asked = []
+})
+afterEach(() => proxy.close().closeAllConnections())
+afterAll(() => island.stop())
+
+/** @param faults for the first requests of each route */
+async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15): Promise<void> {
+  proxy = createServer(async (request, response) => {
+    const { url = '', method = '', headers } = request
+    const [route, body] = [url.replace(/^\/v1\/|\?.*/g, ''), await text(request)]
+    asked.push({ route, agent: headers['user-agent'], at: performance.now() })
+    const fault = faults[route]?.shift()
+    if (fault) return void fault(response, body)
+    const answer = await island.open(url, { method, body: body || null }).catch(() => null)
+    response.writeHead(answer?.status ?? 502).end(await answer?.text())
+  }).listen(0, '127.0.0.1')
+  await once(proxy, 'listening')
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  const [cwd, env] = [join(__dirname, '../../../../examples/python'), { ...process.env, no_proxy: '*' }]
+  await promisify(execFile)('python3', ['-B', '-c', JOB, url, name, `${waitSeconds}`], {
+    cwd,
+    env,
+    timeout: DEADLINE_MS,
+  })
+}
+
+const breakOff: Fault = (response) => response.destroy()
+const loseGrant: Fault = (response, body) => island.call('lock', JSON.parse(body)).then(() => response.destroy())
+const status = () => island.call('lockStatus', { name })
+const requestsOf = (wanted: string) => asked.filter(({ route }) => route === wanted)
+
+withPython.each<[string, Record<string, Fault[]>]>([
+  ['its priest restarts', { lock: [breakOff], 'openapi.json': [breakOff, breakOff], locks: [breakOff] }],
+  ['its grant is lost', { lock: [loseGrant] }],
+  ['a lost grant shows only at the second look', { lock: [loseGrant], locks: [(response) => response.end()] }],
+  ['its release fails', { end: [breakOff, (response) => response.writeHead(502).end('<html>')] }],
+])('a job gets the lock and leaves it free, although %s', async (_, faults) => {
+  await runJob(faults)
+  expect(Object.values(faults).flat()).toEqual([])
+  expect(await status()).toMatchObject({ holders: [], waiting: [] })
+})
+
+withPython('a job ends the place of its dead request in the queue, and no other lease', async () => {
+  const { lease } = await island.call('lock', { name, ttlMs: 600_000 })
+  const dieWhileWaiting: Fault = async (response, body) => {
+    const door = island.citizen()
+    door.acquire(name, { ttlMs: 600_000, value: JSON.parse(body).value }).catch(() => {})
+    await eventually('the place', async () => (await status()).waiting.length === 1)
+    door.close()
+    response.destroy()
+  }
+  const release = async () => {
+    await eventually('the next request', () => requestsOf('lock').length === 2)
+    expect(await island.call('end', { lease })).toMatchObject({ ended: true })
+  }
+  await Promise.all([runJob({ lock: [dieWhileWaiting] }), release()])
+  expect(requestsOf('end')).toHaveLength(2)
+})
+
+withPython('a job names itself, and heeds Retry-After', async () => {
+  await runJob({ lock: [(response) => response.writeHead(503, { 'retry-after': '1' }).end()] })
+  const [first = 0, second = 0] = requestsOf('lock').map(({ at }) => at)
+  expect(second - first).toBeGreaterThan(1_000)
+  expect(new Set(asked.map(({ agent }) => agent))).toEqual(new Set(['n%C3%A4chtlich.py']))
+})
+
+withPython('a job gives up when its wait has ended', async () => {
+  await expect(runJob({ 'openapi.json': Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
+})
