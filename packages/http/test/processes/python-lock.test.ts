@@ -10,7 +10,6 @@ import { HttpIsland } from '../../../../testing/http/http-island.js'
 
 // The lock of examples/python with a single address, which is a proxy that fails as a test tells it to.
 
-const withPython = spawnSync('python3', ['--version']).status === 0 ? test : test.skip
 const JOB = `
 import sys
 from paxon_lock import Lock
@@ -22,7 +21,7 @@ with Lock([sys.argv[1]], sys.argv[2], ttl=600, wait=float(sys.argv[3])): pass
 type Fault = (response: ServerResponse, body: string) => unknown
 
 let island: HttpIsland
-let proxy: Server
+let proxy: Server | undefined
 let name = 'a&b +ü'
 let asked: { route: string; agent: string | undefined; at: number }[]
 beforeAll(async () => {
@@ -32,7 +31,7 @@ beforeEach(() => {
   name += '!'
   asked = []
 })
-afterEach(() => proxy.close().closeAllConnections())
+afterEach(() => proxy?.close().closeAllConnections())
 afterAll(() => island.stop())
 
 /** @param faults for the first requests of each route */
@@ -61,41 +60,55 @@ const loseGrant: Fault = (response, body) => island.call('lock', JSON.parse(body
 const status = () => island.call('lockStatus', { name })
 const requestsOf = (wanted: string) => asked.filter(({ route }) => route === wanted)
 
-withPython.each<[string, Record<string, Fault[]>]>([
-  ['its priest restarts', { lock: [breakOff], 'openapi.json': [breakOff, breakOff], locks: [breakOff] }],
-  ['its grant is lost', { lock: [loseGrant] }],
-  ['a lost grant shows only at the second look', { lock: [loseGrant], locks: [(response) => response.end()] }],
-  ['its release fails', { end: [breakOff, (response) => response.writeHead(502).end('<html>')] }],
-])('a job gets the lock and leaves it free, although %s', async (_, faults) => {
-  await runJob(faults)
-  expect(Object.values(faults).flat()).toEqual([])
-  expect(await status()).toMatchObject({ holders: [], waiting: [] })
+test('the value of a request leads to its lease, as rule 5 of the manual needs', async () => {
+  const { lease } = await island.call('lock', { name, value: 'mark' })
+  const { text: line } = await island.ask(`/v1/locks?prefix=${encodeURIComponent(name)}`)
+  expect(JSON.parse(line)).toMatchObject({ holders: [{ lease, value: 'mark' }] })
 })
 
-withPython('a job ends the place of its dead request in the queue, and no other lease', async () => {
-  const { lease } = await island.call('lock', { name, ttlMs: 600_000 })
-  const dieWhileWaiting: Fault = async (response, body) => {
-    const door = island.citizen()
-    door.acquire(name, { ttlMs: 600_000, value: JSON.parse(body).value }).catch(() => {})
-    await eventually('the place', async () => (await status()).waiting.length === 1)
-    door.close()
-    response.destroy()
-  }
-  const release = async () => {
-    await eventually('the next request', () => requestsOf('lock').length === 2)
-    expect(await island.call('end', { lease })).toMatchObject({ ended: true })
-  }
-  await Promise.all([runJob({ lock: [dieWhileWaiting] }), release()])
-  expect(requestsOf('end')).toHaveLength(2)
-})
+if (spawnSync('python3', ['--version']).status === 0) {
+  test.each<[string, Record<string, Fault[]>]>([
+    ['its priest restarts', { lock: [breakOff], 'openapi.json': [breakOff, breakOff], locks: [breakOff] }],
+    ['its grant is lost', { lock: [loseGrant] }],
+    ['a lost grant shows only at the second look', { lock: [loseGrant], locks: [(response) => response.end()] }],
+    ['its release fails', { end: [breakOff, (response) => response.writeHead(502).end('<html>')] }],
+  ])('a job gets the lock and leaves it free, although %s', async (_, faults) => {
+    await runJob(faults)
+    expect(Object.values(faults).flat()).toEqual([])
+    expect(await status()).toMatchObject({ holders: [], waiting: [] })
+  })
 
-withPython('a job names itself, and heeds Retry-After', async () => {
-  await runJob({ lock: [(response) => response.writeHead(503, { 'retry-after': '1' }).end()] })
-  const [first = 0, second = 0] = requestsOf('lock').map(({ at }) => at)
-  expect(second - first).toBeGreaterThan(1_000)
-  expect(new Set(asked.map(({ agent }) => agent))).toEqual(new Set(['n%C3%A4chtlich.py']))
-})
+  test('a job ends the place of its dead request in the queue, and no other lease', async () => {
+    const { lease } = await island.call('lock', { name, ttlMs: 600_000 })
+    const dieWhileWaiting: Fault = async (response, body) => {
+      const door = island.citizen()
+      door.acquire(name, { ttlMs: 600_000, value: JSON.parse(body).value }).catch(() => {})
+      await eventually('the place', async () => (await status()).waiting.length === 1)
+      door.close()
+      response.destroy()
+    }
+    const release = async () => {
+      await eventually('the next request', () => requestsOf('lock').length === 2)
+      expect(await island.call('end', { lease })).toMatchObject({ ended: true })
+    }
+    await Promise.all([runJob({ lock: [dieWhileWaiting] }), release()])
+    expect(requestsOf('end')).toHaveLength(2)
+  })
 
-withPython('a job gives up when its wait has ended', async () => {
-  await expect(runJob({ 'openapi.json': Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
-})
+  test('a job names itself, and heeds Retry-After', async () => {
+    await runJob({ lock: [(response) => response.writeHead(503, { 'retry-after': '1' }).end()] })
+    const [first = 0, second = 0] = requestsOf('lock').map(({ at }) => at)
+    expect(second - first).toBeGreaterThan(1_000)
+    expect(new Set(asked.map(({ agent }) => agent))).toEqual(new Set(['n%C3%A4chtlich.py']))
+  })
+
+  test('a job that does not wait asks once for a lock that is held', async () => {
+    await island.call('lock', { name, ttlMs: 600_000 })
+    await expect(runJob({}, 0)).rejects.toThrow('Refused')
+    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock'])
+  })
+
+  test('a job gives up when its wait has ended', async () => {
+    await expect(runJob({ 'openapi.json': Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
+  })
+} else console.warn('Left out for want of python3: the lock of examples/python')
