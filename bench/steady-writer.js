@@ -9,18 +9,18 @@ import { Citizen } from 'paxon/client'
 // A team whose writes follow the requests of its own users, and so do not slow down when they are refused.
 // As a program, `node steady-writer.js TEAM PER_SECOND SECONDS` writes for that time. TEAM is a `Writer` as JSON.
 
-/** @typedef {{ way: string, name: string, at: string, secret: string, ca: string }} Writer */
+/** @typedef {{ way: string, name: string, at: string, secret: string, ca: string, localAddress?: string }} Writer */
 
 const VALUE = 'x'.repeat(100)
 
 /** @param {Writer} writer `way` is `http` or `library` @returns {{ put: () => Promise<unknown>, close: () => void }} */
-export function writerOf({ way, name, at, secret, ca }) {
+export function writerOf({ way, name, at, secret, ca, localAddress }) {
   if (way === 'library') {
     const citizen = new Citizen({ at, secret, tls: { ca }, learn: false })
     return { put: () => citizen.put(`${name}/key`, VALUE), close: () => citizen.close() }
   }
   const agent = new Agent({ secureContext: createSecureContext({ ca }), keepAlive: true })
-  const options = { method: 'PUT', agent, headers: { authorization: `Bearer ${httpToken(secret)}` } }
+  const options = { method: 'PUT', agent, localAddress, headers: { authorization: `Bearer ${httpToken(secret)}` } }
   const put = () =>
     new Promise((done, fail) => {
       request(`${at.replace('wss:', 'https:')}/v1/keys/${name}/key`, options, (answer) =>

@@ -1,7 +1,7 @@
 // @ts-check
 import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { quantile } from '../../testing/figures.js'
 import { Cluster } from '../../testing/processes/cluster.js'
@@ -26,6 +26,8 @@ const FLOOD = { rate: 50, offered: 20, length: 4 }
 /** One of the accounts that the run adds. */
 const FLOODER = 'team-1'
 const NEIGHBOUR_PER_SECOND = 100
+/** The flood comes from 127.0.0.1. Only Linux has further addresses for loopback. */
+const NEIGHBOUR_ADDRESS = process.platform === 'linux' ? '127.0.0.2' : '127.0.0.1'
 const LIMITS = { rate: 200, bandwidth: 20 * 1024 }
 
 /** @type {Call} */
@@ -37,32 +39,34 @@ const get = (citizen, n) => citizen.get(keyOf(n))
 export const scenario = {
   about:
     'An account beside an entry of the rights file, and what limits do to a flood and its neighbour. The size counts accounts.',
-  sides: ['serve'],
+  sides: ['serve', 'against'],
   cases: ['put', 'get', 'connect', 'rate', 'bandwidth', 'http', 'library'],
   full: { rounds: 5, seconds: 3, size: 64 },
   tiny: { seconds: 0.2, size: 2 },
+  canRun: (side, name) => side === 'serve' || name === 'http' || name === 'library',
   async measure(run) {
     const { size, seconds } = run.plan
     const [entries, mixed] = [await start(run, 'entries', size), await start(run, 'accounts', 1)]
     const { accounts } = mixed.cluster.citizen()
     // The secret that a priest tries last.
     const name = 'team-z'
-    for (let n = 1; n < Math.max(2, size); n++) await accounts.add(`team-${n}`, { write: [''] })
-    const account = { ...mixed, secret: (await accounts.add(name, { write: [''] })).secret }
+    const account = await withAccounts(mixed, size, name)
+    const { against } = run.plan
+    const other = against ? await withAccounts(await start(run, 'against', 1, against), size, name) : account
 
-    /** @type {Record<string, () => Promise<Figures>>} */
+    /** @type {Record<string, (team: Team) => Promise<Figures>>} */
     const cases = {
       put: async () => ({ "an account's puts, against an entry's": [await ratio(account, mixed, put), 'ratio'] }),
       get: async () => ({ "an account's gets, against an entry's": [await ratio(account, mixed, get), 'ratio'] }),
       connect: () => connecting(account, entries),
       rate: () => keptLimit('rate', 1),
       bandwidth: () => keptLimit('bandwidth', JSON.stringify({ op: 'put', key: keyOf(100), value: VALUE }).length),
-      http: () => besideFlood('http'),
-      library: () => besideFlood('library'),
+      http: (team) => besideFlood('http', team),
+      library: (team) => besideFlood('library', team),
     }
     /** The order alternates from round to round. */
     const limitedWasFirst = new Set()
-    await run.inTurns(async (_, each) => (await cases[each]?.()) ?? {})
+    await run.inTurns(async (side, each) => (await cases[each]?.(side === 'against' ? other : account)) ?? {})
 
     /** @param {Team} one @param {Team} other @param {Call} call */
     async function ratio(one, other, call) {
@@ -79,19 +83,24 @@ export const scenario = {
       return first / second
     }
 
-    /** Both teams write in the same way, at the president. @param {string} way @returns {Promise<Figures>} */
-    async function besideFlood(way) {
-      const { cluster, president } = mixed
+    /**
+     * Both teams write in the same way, at the president.
+     * @param {string} way @param {Team} team the neighbour @returns {Promise<Figures>}
+     */
+    async function besideFlood(way, { cluster, secret }) {
+      const [president, { accounts }] = [await cluster.president(), cluster.citizen()]
       const [at, ca] = [cluster.urlOf(president), `${cluster.access.tls?.ca}`]
       const p99 = { limited: 0, free: 0 }
+      const failed = { limited: 0, free: 0 }
       /** @type {(keyof typeof p99)[]} */
       const kinds = ['limited', 'free']
-      if (!limitedWasFirst.delete(way)) limitedWasFirst.add(way)
-      for (const kind of limitedWasFirst.has(way) ? kinds : kinds.reverse()) {
+      const turn = `${way} ${cluster.dir}`
+      if (!limitedWasFirst.delete(turn)) limitedWasFirst.add(turn)
+      for (const kind of limitedWasFirst.has(turn) ? kinds : kinds.reverse()) {
         const rate = kind === 'limited' ? FLOOD.rate : null
         await accounts.set(FLOODER, { rate })
         // A neighbour that was kept would begin the second flood with all the connections of the first.
-        const neighbour = writerOf({ way, name, at, secret: account.secret, ca })
+        const neighbour = writerOf({ way, name, at, secret, ca, localAddress: NEIGHBOUR_ADDRESS })
         await Promise.all(times(8, neighbour.put))
         const writer = JSON.stringify({ way, name: FLOODER, at, secret: (await accounts.access(FLOODER)).secret, ca })
         const pace = [FLOOD.offered * FLOOD.rate, FLOOD.length * seconds + 1].map(String)
@@ -102,15 +111,19 @@ export const scenario = {
         await steadily(NEIGHBOUR_PER_SECOND, FLOOD.length * seconds, () => {
           puts.push(timed(neighbour.put).catch(() => Number.POSITIVE_INFINITY))
         })
-        p99[kind] = Number(quantile(await Promise.all(puts), 0.99))
+        const allMs = await Promise.all(puts)
+        p99[kind] = Number(quantile(allMs, 0.99))
+        failed[kind] = allMs.filter((ms) => !Number.isFinite(ms)).length
         await flooder.stop()
         neighbour.close()
       }
+      console.error(`${way} at ${basename(cluster.dir)}: ${JSON.stringify({ p99, failed })}`)
       const title = `a neighbour's 99th percentile beside a flood (${way})`
       return {
         [`${title}, without a limit`]: [p99.free, 'ms'],
         [`${title}, with one`]: [p99.limited, 'ms'],
         [`${title}, with a limit against without`]: [p99.limited / p99.free, 'ratio'],
+        [`its failed puts beside the limited flood (${way})`]: [failed.limited, 'count'],
       }
     }
 
@@ -137,10 +150,11 @@ export const scenario = {
 
 /**
  * Starts a parliament with so many entries in its rights file.
- * @param {import('../turns.js').Run} run @param {string} name @param {number} count @returns {Promise<Team>}
+ * @param {import('../turns.js').Run} run @param {string} name @param {number} count @param {string} [release]
+ * @returns {Promise<Team>}
  */
-async function start(run, name, count) {
-  const cluster = new Cluster({ dir: join(run.folder, name), spawn: { detached: true }, deadlineMs: 60_000 })
+async function start(run, name, count, release) {
+  const cluster = new Cluster({ dir: join(run.folder, name), release, spawn: { detached: true }, deadlineMs: 60_000 })
   await run.started({ stop: () => cluster.stop('SIGKILL') })
   await cluster.init()
   const secrets = times(count, () => randomBytes(32).toString('hex'))
@@ -149,6 +163,13 @@ async function start(run, name, count) {
   writeFileSync(join(cluster.charter, 'rights.json'), JSON.stringify(Object.fromEntries(rights)))
   await cluster.start()
   return { cluster, president: await cluster.president(), secret: `${secrets.at(-1)}` }
+}
+
+/** Adds so many accounts. @param {Team} team @param {number} count @param {string} last @returns the last one's way in */
+async function withAccounts(team, count, last) {
+  const { accounts } = team.cluster.citizen()
+  for (let n = 1; n < Math.max(2, count); n++) await accounts.add(`team-${n}`, { write: [''] })
+  return { ...team, secret: (await accounts.add(last, { write: [''] })).secret }
 }
 
 /** @param {Team} team */

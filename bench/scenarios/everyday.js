@@ -9,6 +9,8 @@ import { VALUE } from '../values.js'
 
 /** Puts a second. */
 const RATES = { idle: 0, 'puts-10': 10, 'puts-100': 100 }
+/** The first puts cost more, until V8 has compiled their path. A cluster in use is long past them. */
+const WARM_UP_PUTS = 2_000
 
 /** @type {import('../turns.js').Scenario} */
 export const scenario = {
@@ -25,7 +27,7 @@ export const scenario = {
     const sides = {}
     for (const [name, { pids, connect }] of Object.entries(await run.startAll())) {
       const client = await connect()
-      await inParallel(20, 1, (n) => client.put(keyOf(n), VALUE))
+      await inParallel(run.plan.isTiny ? 20 : WARM_UP_PUTS, 1, (n) => client.put(keyOf(n), VALUE))
       sides[name] = { pids, client }
     }
     await sleep(1_000 * run.plan['warm-up'])

@@ -1,0 +1,81 @@
+// @ts-check
+import { Agent, request } from 'node:https'
+import { text } from 'node:stream/consumers'
+import { createSecureContext } from 'node:tls'
+import { httpToken } from '@paxon/messenger'
+import { entryOf, inParallel, keyOf, timed, times } from '../measure.js'
+import { urlOf, urlsOf } from '../sides.js'
+import { VALUE } from '../values.js'
+
+const KEYS = 100
+
+/** @type {Record<string, { title: string, call: 'put' | 'get', callers: number }>} */
+const CASES = {
+  'put-1': { title: 'puts, one at a time', call: 'put', callers: 1 },
+  'put-64': { title: 'puts by 64 callers', call: 'put', callers: 64 },
+  'get-1': { title: 'linearizable reads, one at a time', call: 'get', callers: 1 },
+  'get-64': { title: 'linearizable reads by 64 callers', call: 'get', callers: 64 },
+}
+
+/** @type {import('../turns.js').Scenario} */
+export const scenario = {
+  about: "Puts and reads over HTTPS on kept connections to the leader, beside etcd's JSON gateway.",
+  sides: ['serve', 'against', 'etcd'],
+  cases: Object.keys(CASES),
+  full: { rounds: 5, seconds: 1, 'warm-up': 10 },
+  tiny: { seconds: 0.1 },
+  isBare: true,
+  async measure(run) {
+    /** @type {Record<string, Awaited<ReturnType<typeof clientOf>>>} */
+    const clients = {}
+    for (const [name, side] of Object.entries(await run.startAll())) {
+      const client = await run.started(clientOf(side))
+      await inParallel(KEYS, 64, client.put)
+      for (const { call, callers } of Object.values(CASES)) await rateOf(client[call], callers, run.plan['warm-up'] / 4)
+      clients[name] = client
+    }
+    await run.inTurns(async (side, name) => {
+      const { title, call, callers } = entryOf(CASES, name)
+      return { [title]: [await rateOf(entryOf(clients, side)[call], callers, run.plan.seconds), '/s'] }
+    })
+  },
+}
+
+/** @param {(n: number) => Promise<unknown>} call @param {number} callers @param {number} seconds */
+async function rateOf(call, callers, seconds) {
+  const end = performance.now() + 1_000 * seconds
+  let count = 0
+  const repeat = async () => {
+    while (performance.now() < end) await call(count++ % KEYS)
+  }
+  const ms = await timed(() => Promise.all(times(callers, repeat)))
+  return (1_000 * count) / ms
+}
+
+/** Both systems get JSON by POST through the same code. @param {import('../measure.js').Side} side */
+async function clientOf(side) {
+  const { cluster, secure } = side
+  const leader = await urlOf(side, 'president')
+  const url = secure?.at[urlsOf(side).indexOf(leader)] ?? leader.replace('wss:', 'https:')
+  const secureContext = createSecureContext({ ca: `${secure?.ca ?? cluster?.access.tls?.ca}` })
+  const agent = new Agent({ secureContext, servername: 'localhost', keepAlive: true })
+  const headers = cluster ? { authorization: `Bearer ${httpToken(`${cluster.access.secret}`)}` } : {}
+  const [put, get] = cluster ? ['v1/put', 'v1/get'] : ['v3/kv/put', 'v3/kv/range']
+  const encoded = (/** @type {string} */ plain) => (cluster ? plain : Buffer.from(plain).toString('base64'))
+
+  /** @param {string} path @param {object} body */
+  async function post(path, body) {
+    /** @type {import('node:http').IncomingMessage} */
+    const answer = await new Promise((done, fail) =>
+      request(`${url}/${path}`, { method: 'POST', agent, headers }, done).on('error', fail).end(JSON.stringify(body)),
+    )
+    const json = await text(answer)
+    if (answer.statusCode !== 200) throw new Error(`${path} has got ${answer.statusCode}: ${json}`)
+    return JSON.parse(json)
+  }
+  return {
+    put: (/** @type {number} */ n) => post(put, { key: encoded(keyOf(n)), value: encoded(VALUE) }),
+    get: (/** @type {number} */ n) => post(get, { key: encoded(keyOf(n)) }),
+    stop: () => agent.destroy(),
+  }
+}
