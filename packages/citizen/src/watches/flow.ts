@@ -1,7 +1,7 @@
 import type { Times } from '../scaled-timeouts.js'
 
 /** So many changes in quick succession make a flow. */
-const CHANGES_MIN = 4
+const CHANGES_MIN = 2
 
 /**
  * Notices that a steady flow of changes has stopped, as it does when the priest freezes. The regular check of the
@@ -28,7 +28,7 @@ export class Flow {
   /** A decree counts once, however many watches get it. */
   changed(decree: number, now: number): void {
     if (decree === this.#decree) return
-    this.#changes = now - this.#lastAt <= this.#times.probeMs / 2 ? this.#changes + 1 : 1
+    this.#changes = now - this.#lastAt < this.#times.probeMs ? this.#changes + 1 : 1
     this.#decree = decree
     this.#lastAt = now
   }

@@ -8,6 +8,8 @@ import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.j
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
   readonly #mayGrow: boolean
+  /** A reader keeps up if it has needed more credit, and has read everything since. */
+  #growsWhenEmpty = false
   #room = WATCH_ROOM_BYTES
   #slots: { readonly item: Item; readonly bytes: number }[] = []
   #bytes = 0
@@ -63,8 +65,12 @@ export class Inbox<Item> {
     const slot = this.#slots.shift()
     if (slot === undefined) return undefined
     this.#bytes -= slot.bytes
+    if (this.#growsWhenEmpty && this.#bytes === 0) {
+      this.#room = Math.min(2 * this.#room, WATCH_ROOM_BYTES_MAX)
+      this.#growsWhenEmpty = false
+    }
     if (this.#grant !== null && this.#bytes + this.#credit <= this.#room / 2) {
-      if (this.#mayGrow && this.#bytes === 0) this.#room = Math.min(2 * this.#room, WATCH_ROOM_BYTES_MAX)
+      this.#growsWhenEmpty = this.#mayGrow
       const free = this.#room - this.#bytes - this.#credit
       this.#credit += free
       this.#grant(free)
