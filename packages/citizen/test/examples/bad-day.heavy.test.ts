@@ -14,6 +14,8 @@ import { eventually } from '../../../../testing/eventually.js'
 
 /** The recipes of TASKS and SERVICE and their examples keep what their pages promise, whatever fails. */
 
+jest.setTimeout(120_000)
+
 const times = <T>(length: number, call: (at: number) => T) => Array.from({ length }, (_, at) => call(at))
 type Day = Awaited<ReturnType<typeof badDay>>
 

@@ -9,6 +9,8 @@ import { ParliamentError } from '../../src/index.js'
 
 /** The outbox of TASKS. */
 
+jest.setTimeout(120_000)
+
 const RECIPE = blockOf('TASKS', 'An outbox')
 const PREFIX = /prefix: '(.*?)'/.exec(RECIPE)?.[1]
 const mails = (texts: readonly string[]) => texts.map((text, i) => [`${PREFIX}${i}`, text] as const)

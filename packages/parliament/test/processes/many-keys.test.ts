@@ -127,11 +127,12 @@ test('watch --coalesce runs its command once for the changes that have waited', 
 test('a list that has lost its view ends with the line that prints the other keys', async () => {
   const keys = Array.from({ length: 8 }, (_, n) => `long list/${n}`)
   await citizen.putAll(keys.map((key) => [key, 'x'.repeat(200_000)]))
+  for (let n = 0; n < 36; n++) await citizen.put(`filler/${n}`, 'x'.repeat(1_000_000))
   const listing = terminal.start(['list', 'long list/', '--limit', '7'])
   const { stdout: pipe } = listing.child
   await soon('the first key', new Promise((done) => pipe?.once('data', () => done(pipe.pause()))))
   // A view goes when over 32 MiB of the store were replaced since.
-  for (let n = 0; n < 36; n++) await citizen.put('filler', `${n}`.padEnd(1_000_000))
+  await citizen.deletePrefix('filler/')
   pipe?.resume()
   const { code, stdout, stderr } = await soon('the end of the list', listing.ended)
   const words = /: parliament (list .*)/.exec(stderr)?.[1]?.match(/'.*?'|\S+/g) ?? []
