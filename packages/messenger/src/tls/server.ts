@@ -2,11 +2,13 @@ import type { IncomingMessage, Server } from 'node:http'
 import type { Socket } from 'node:net'
 import { createServer, type TLSSocket } from 'node:tls'
 import { pathOf } from '../websocket/http-exchange.js'
-import { HandshakeQueue } from './handshake-queue.js'
+import type { HandshakeQueue } from './handshake-queue.js'
 import type { ListenTls } from './option-types.js'
 
 /** The first byte of a handshake. That of an HTTP request is a letter. */
 const HANDSHAKE = 0x16
+/** What a client may send before its turn, since thousands may wait. A hello has about 2 KiB. */
+const HELLO_BYTES_MAX = 16 * 1024
 
 /** Probes and Prometheus ask for these, and are rarely given an authority. They show no key and no value. */
 const ALSO_PLAIN = /^\/(?:live|ready|metrics)(?:\?|$)/
@@ -30,13 +32,13 @@ export function acceptTls(
   tls: ListenTls,
   limitMs: number,
   onSecured: (socket: Socket, secured: TLSSocket) => void,
+  handshakes: HandshakeQueue,
 ): Acceptor {
   const httpListeners = server.listeners('connection')
   let identity = tls.identity()
   const tlsServer = createServer(identity)
   /** By both of their ends, since nothing else leads from a socket of TLS to the one below it. */
   const arrivals = new Map<string, Arrival>()
-  const handshakes = new HandshakeQueue()
 
   server.removeAllListeners('connection').on('connection', arrived)
   tlsServer.on('secureConnection', (secured) => {
@@ -94,7 +96,12 @@ export function acceptTls(
       socket.allowHalfOpen = false
       // The wait for its turn is not the client's fault.
       clearTimeout(late)
+      const limitHello = () => {
+        if (socket.readableLength > HELLO_BYTES_MAX) arrival.fail(`its hello has more than ${HELLO_BYTES_MAX} bytes`)
+      }
+      socket.on('readable', limitHello)
       leaveQueue = handshakes.add(socket.remoteAddress ?? '', () => {
+        socket.off('readable', limitHello)
         late = limit()
         beginHandshake(socket)
       })

@@ -16,11 +16,13 @@ import {
   NETWORK_CLOSE,
   POST_BYTES_MAX,
 } from '../network.js'
+import { HANDSHAKES_WAITING, HandshakeQueue } from '../tls/handshake-queue.js'
 import { acceptTls } from '../tls/server.js'
 import { ArrivingFrames } from './arriving-frames.js'
 import { WebSocketConnection } from './connection.js'
 import { hasRoomFor, pathOf, requestClassFor, serveHttp } from './http-exchange.js'
 import type { WebSocketSettings } from './options.js'
+import { SpareSockets } from './spare-sockets.js'
 
 /**
  * The headers of a request. Those of priests and citizens have about 300 bytes, but a browser adds the cookies of every
@@ -28,8 +30,8 @@ import type { WebSocketSettings } from './options.js'
  */
 const HEADER_BYTES_MAX = 64 * 1024
 /**
- * Sockets without a WebSocket: unfinished requests, GET requests, and rejected ones. With one more, the oldest is
- * closed.
+ * Sockets without a WebSocket: unfinished requests, GET requests, and rejected ones. With one more, the host that has
+ * most loses its oldest. Those that wait for their turn at a handshake count apart.
  */
 export const SPARE_SOCKETS = 1_024
 
@@ -51,12 +53,13 @@ export function listenForWebSockets(
   done: (listener: Listener | null, error: ListenError | null) => void,
 ): void {
   const doors = new Map<string, OpenDoor>()
-  const spareSockets = new Set<Duplex>()
+  const spareSockets = new SpareSockets<Duplex>()
   const { socketsMax = Number.POSITIVE_INFINITY } = options
   let sockets = 0
+  const handshakes = new HandshakeQueue({ freeSockets: () => socketsMax - sockets, onBegun: makeRoom })
   const arriving = new ArrivingFrames(settings.arrivingBytesMax)
   // Twice as many, because a socket that was closed may still count for a moment.
-  let maxConnections = 2 * SPARE_SOCKETS
+  let maxConnections = 2 * SPARE_SOCKETS + HANDSHAKES_WAITING
   for (const name of DOOR_NAMES) {
     const door = options.doors[name]
     if (door === undefined) continue
@@ -74,7 +77,7 @@ export function listenForWebSockets(
   server.maxConnections = maxConnections
   const { http } = options
   const serve = http && serveHttp(server, http, settings.allowOrigins, (socket) => spareSockets.delete(socket))
-  const tls = options.tls && acceptTls(server, options.tls, settings.requestTimeoutMs, onSecured)
+  const tls = options.tls && acceptTls(server, options.tls, settings.requestTimeoutMs, onSecured, handshakes)
   server.on('connection', onAccepted)
   server.on('request', onRequest)
   server.on('upgrade', onUpgrade)
@@ -116,6 +119,7 @@ export function listenForWebSockets(
   }
 
   function onAccepted(socket: Socket): void {
+    handshakes.accepted()
     sockets += 1
     socket.once('close', () => {
       sockets -= 1
@@ -125,12 +129,14 @@ export function listenForWebSockets(
 
   /** A client that connects and sends nothing has to make room when others come. */
   function onSocket(socket: Socket): void {
-    spareSockets.add(socket)
+    spareSockets.add(socket, socket.remoteAddress ?? '')
     socket.once('close', () => spareSockets.delete(socket))
-    if (spareSockets.size <= SPARE_SOCKETS && sockets <= socketsMax) return
-    const [oldest = socket] = spareSockets
-    spareSockets.delete(oldest)
-    oldest.destroy()
+    if (sockets > socketsMax) spareSockets.takeOne()?.destroy()
+    else makeRoom()
+  }
+
+  function makeRoom(): void {
+    if (spareSockets.size - handshakes.size > SPARE_SOCKETS) spareSockets.takeOne()?.destroy()
   }
 
   function onSecured(socket: Socket, secured: Socket): void {

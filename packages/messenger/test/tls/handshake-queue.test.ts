@@ -1,8 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { HandshakeQueue } from '../../src/tls/handshake-queue.js'
 
+const ROOMY = { freeSockets: () => 1_000, onBegun() {} }
+
 test('hosts take turns, and a handshake that was taken out uses none', async () => {
-  const queue = new HandshakeQueue()
+  const queue = new HandshakeQueue(ROOMY)
   const begun: string[] = []
   const add = (address: string, name: string) => queue.add(address, () => begun.push(name))
   const flood = [1, 2, 3, 4].map((n) => add('127.0.0.1', `flood ${n}`))
@@ -17,4 +19,19 @@ test('hosts take turns, and a handshake that was taken out uses none', async () 
   expect(begun.splice(0)).toEqual(['flood 3', 'quiet again'])
   await nextTurn()
   expect(begun).toEqual(['flood 4'])
+})
+
+test('while connections keep arriving, a crowd goes on, and hosts with one handshake each wait for nothing', async () => {
+  const queue = new HandshakeQueue(ROOMY)
+  const begun = { crowd: 0, others: 0 }
+  for (let turn = 1; turn <= 40; turn++) {
+    queue.accepted()
+    queue.add('127.0.0.1', () => begun.crowd++)
+    queue.add(`127.0.1.${turn}`, () => begun.others++)
+    await nextTurn()
+    expect(begun.others).toBeGreaterThanOrEqual(turn - 1)
+  }
+  expect(begun.crowd).toBeGreaterThanOrEqual(3)
+  while (queue.size > 0) await nextTurn()
+  expect(begun).toEqual({ crowd: 40, others: 40 })
 })

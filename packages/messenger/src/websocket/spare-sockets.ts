@@ -1,0 +1,48 @@
+import { hostOf } from '../connection-rate-limit.js'
+
+interface Host<Socket> {
+  readonly name: string
+  /** The oldest first. */
+  readonly sockets: Set<Socket>
+}
+
+/** The sockets that may be closed to make room for others. Each method takes constant time. */
+export class SpareSockets<Socket> {
+  private readonly bySocket = new Map<Socket, Host<Socket>>()
+  private readonly byName = new Map<string, Host<Socket>>()
+  /** At place n are the hosts that have more than n sockets. No set is empty, so the last has those with most. */
+  private readonly ranks: Set<Host<Socket>>[] = []
+
+  get size(): number {
+    return this.bySocket.size
+  }
+
+  add(socket: Socket, address: string): void {
+    const name = hostOf(address)
+    const host = this.byName.get(name) ?? { name, sockets: new Set() }
+    const { size } = host.sockets
+    this.ranks[size] = (this.ranks[size] ?? new Set()).add(host)
+    host.sockets.add(socket)
+    this.byName.set(name, host)
+    this.bySocket.set(socket, host)
+  }
+
+  /** Does nothing for a socket that is not among them. */
+  delete(socket: Socket): void {
+    const host = this.bySocket.get(socket)
+    if (host === undefined) return
+    this.bySocket.delete(socket)
+    host.sockets.delete(socket)
+    this.ranks[host.sockets.size]?.delete(host)
+    if (this.ranks.at(-1)?.size === 0) this.ranks.pop()
+    if (host.sockets.size === 0) this.byName.delete(host.name)
+  }
+
+  /** Takes out the oldest socket of the host that has most. */
+  takeOne(): Socket | undefined {
+    const [host] = this.ranks.at(-1) ?? []
+    const [oldest] = host?.sockets ?? []
+    if (oldest !== undefined) this.delete(oldest)
+    return oldest
+  }
+}

@@ -1,0 +1,24 @@
+import { chanceOf } from '../../../../testing/chance.js'
+import { SpareSockets } from '../../src/websocket/spare-sockets.js'
+
+test('the socket that is taken is always the oldest of a host that has most', () => {
+  const [chance, spare] = [chanceOf(1), new SpareSockets<number>()]
+  const hosts = new Map<number, string>()
+  const socketsOf = (host?: string) => [...hosts.keys()].filter((socket) => hosts.get(socket) === host)
+  for (let socket = 0; socket < 300; socket++) {
+    const host = `127.0.0.${Math.floor(4 * chance())}`
+    spare.add(socket, chance() < 0.5 ? host : `::ffff:${host}`)
+    hosts.set(socket, host)
+    const closed = socket - Math.floor(20 * chance())
+    spare.delete(closed)
+    hosts.delete(closed)
+    while (hosts.size > 0 && chance() < 0.3) {
+      const taken = Number(spare.takeOne())
+      const own = socketsOf(hosts.get(taken))
+      const most = Math.max(...[...hosts.values()].map((each) => socketsOf(each).length))
+      expect([own[0], own.length]).toEqual([taken, most])
+      hosts.delete(taken)
+    }
+    expect(spare.size).toBe(hosts.size)
+  }
+})
