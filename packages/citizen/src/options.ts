@@ -162,7 +162,7 @@ export function checkCitizenOptions(options: CitizenOptions): void {
   checkFailFast(options)
   if (typeof options.name !== 'string' && options.name)
     throw badRequest(
-      `name is ${nameValue(options.name)}: give a text, or false to tell priests nothing of this program.`,
+      `name is ${nameValue(options.name)}: give a string, or false to tell priests nothing of this program.`,
     )
   // The text "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'spread', 'followRestore'] as const) {
@@ -253,7 +253,7 @@ export function checkSignal(signal: AbortSignal | undefined): void {
 export function checkFunction(name: string, given: unknown): void {
   if (typeof given !== 'function') throw badRequest(`${name} is ${nameValue(given)}: it must be a function.`)
   if (/GeneratorFunction$/.test(Object(given)[Symbol.toStringTag]))
-    throw badRequest(`${name} is a generator, of which a call runs nothing: leave out the * after "function".`)
+    throw badRequest(`${name} is a generator, so calling it would not run its body: leave out the * after "function".`)
 }
 
 /** Checks a deadline. @throws ParliamentError BAD_REQUEST */

@@ -158,7 +158,10 @@ export class RollCall {
       onWait?.(status)
       roll = await this.#askAgain({ type: 'roll' }).catch((error) => {
         if (!(error instanceof Overdue)) throw error
-        throw new ParliamentError('NO_MAJORITY', `${error.message} The change before waits: ${status.waitsFor}.`)
+        throw new ParliamentError(
+          'NO_MAJORITY',
+          `${error.message} The previous change still waits: ${status.waitsFor}.`,
+        )
       })
     }
   }
@@ -190,7 +193,7 @@ class Overdue extends Error {}
 function staysWanted({ waitsFor }: RollStatus, error: unknown): unknown {
   if (!(error instanceof ParliamentError || error instanceof Overdue)) return error
   const code = error instanceof ParliamentError && ['ABORTED', 'CLOSED'].includes(error.code) ? error.code : null
-  const message = `${error.message} The change stays wanted until it is made or cancelled, and waits: ${waitsFor}.`
+  const message = `${error.message} The change stays pending until it is made or cancelled, and waits: ${waitsFor}.`
   return new ParliamentError(code ?? 'OUTCOME_UNKNOWN', message, 'unknown', { cause: error })
 }
 
@@ -212,7 +215,7 @@ function namesIn(wish: RollWish): { readonly add: Name[]; readonly remove: Name[
 function checkedName(name: unknown): Name {
   if (typeof name === 'string' && isName(name)) return name
   throw badRequest(
-    `${nameValue(name)} is no name of a priest: a small letter, then up to 30 of them, digits and dashes.`,
+    `${nameValue(name)} is not a valid priest name: write a lower-case letter, then up to 30 such letters, digits and dashes.`,
   )
 }
 

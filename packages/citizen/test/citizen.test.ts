@@ -358,7 +358,7 @@ test('connect to the port of god or a web server says that no priest has it', as
   const failed = citizen.get('a').catch((error: unknown) => error)
   expect(await world.until(failed)).toMatchObject({
     code: 'UNREACHABLE',
-    message: expect.stringMatching(/ws:\/\/god:4700.*404.*no priest/),
+    message: expect.stringMatching(/ws:\/\/god:4700.*404.*not to a priest/),
   })
 })
 

@@ -175,7 +175,8 @@ export async function setPresence(options: PresenceOptions): Promise<void> {
   const url = typeof god === 'string' ? cleanText(god) : ''
   if (!isAddress({ peer: url, citizens: url }))
     throw badRequest(`god is ${nameValue(god)}: give its address, such as ws://127.0.0.1:4700.`)
-  if (typeof name !== 'string' || !isName(name)) throw badRequest(`name is ${nameValue(name)}: give that of a priest.`)
+  if (typeof name !== 'string' || !isName(name))
+    throw badRequest(`name is ${nameValue(name)}: give the name of a priest.`)
   if (typeof present !== 'boolean') throw badRequest(`present is ${nameValue(present)}: give true or false.`)
   checkMs('deadlineMs', deadlineMs, DEADLINE_MS_MAX)
   if (known.reachMs !== undefined) checkMs('reachMs', known.reachMs, DEADLINE_MS_MAX)

@@ -13,7 +13,7 @@ export function unescaped(what: string, text: string): string {
   try {
     return decodeURIComponent(text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`))
   } catch {
-    throw badRequest(`${what} is no UTF-8 in the encoding of URLs: write a percent sign as %25.`)
+    throw badRequest(`${what} is not percent-encoded UTF-8: write a percent sign as %25.`)
   }
 }
 
@@ -39,7 +39,7 @@ const takesNumbers = (schema: unknown): boolean =>
 /** The text of a body, with every character that it has: also a byte order mark belongs to a value. */
 export function bodyText(body: Buffer): string {
   if (isUtf8(body)) return body.toString()
-  const cause = encodingOf(body) === 'utf-8' ? 'no UTF-8' : 'UTF-16'
+  const cause = encodingOf(body) === 'utf-8' ? 'not UTF-8' : 'UTF-16'
   throw badRequest(`The body is ${cause}: send text as UTF-8, and other bytes as base64.`)
 }
 
@@ -66,7 +66,7 @@ function parsed(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw badRequest(`The body is no JSON: ${showInvisible((error as Error).message)}.`)
+    throw badRequest(`The body is not JSON: ${showInvisible((error as Error).message)}.`)
   }
 }
 

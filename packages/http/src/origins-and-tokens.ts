@@ -51,7 +51,7 @@ export async function awaitBearer(token: string | undefined, host: HttpHost): Pr
     )
   const advice =
     token !== undefined && host.hasOtherLineEnds?.(token)
-      ? "of its secret's file and the priest's, one has CRLF as line ends and one has LF, so save both alike"
+      ? "its secret file and the priest's differ in their line ends (CRLF and LF), so save both alike"
       : 'send "Authorization: Bearer TOKEN" with what "parliament token" prints, given --charter or --secret-file'
   const why = host.hasSecret
     ? `${token === undefined ? 'The request has no token' : 'The token is not accepted'}: ${advice}.`

@@ -10,7 +10,8 @@ const TWO_TO_32 = 0x1_0000_0000
 
 /** @throws RangeError unless the value is an integer from 0 to 2^53 - 1 */
 export function writeInteger(bytes: Uint8Array, at: number, value: number): void {
-  if (!Number.isSafeInteger(value) || value < 0) throw new RangeError(`${value} is no whole number from 0 to 2^53 - 1`)
+  if (!Number.isSafeInteger(value) || value < 0)
+    throw new RangeError(`${value} is not a whole number from 0 to 2^53 - 1`)
   const high = Math.floor(value / TWO_TO_32)
   const low = value >>> 0
   bytes[at] = high >>> 16

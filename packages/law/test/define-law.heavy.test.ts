@@ -322,5 +322,5 @@ test('the state is that of a Map, and each snapshot shows it as of its call', ()
 })
 
 test.each(['', '[["ada",70]]', '["defineLaw 1",1048576,0,0]\n["ada",70]\n'])('%j is no snapshot', (text) => {
-  expect(() => Bank.makeLaw().restore(bytesOf(text))).toThrow(/no snapshot of the law bank/)
+  expect(() => Bank.makeLaw().restore(bytesOf(text))).toThrow(/not a snapshot of the law bank/)
 })

@@ -78,7 +78,7 @@ export class BackupCheck {
   finish(): BackupHead {
     const { head, length, start } = this
     if (start.length === 0) throw new RangeError('is empty: the backup was never written')
-    if (head === null) throw cutShort('it ends within its head')
+    if (head === null) throw cutShort('it ends within its header')
     if (length < head.bytes)
       throw cutShort(`${head.bytes - length} of its ${start.length + head.bytes} bytes are missing`)
     if (this.hash.copy().digest('hex').slice(0, DIGEST_DIGITS) !== head.digest)
@@ -112,7 +112,9 @@ function readStart(file: Buffer): { readonly head: BackupHead | null; readonly f
   const magic = file.subarray(0, MAGIC.length)
   if (!magic.equals(MAGIC.subarray(0, magic.length))) {
     const form = Object.entries(OTHER_FORMS).find(([first]) => magic.toString('hex').startsWith(first))
-    throw new RangeError(form?.[1] ?? 'is no backup of a parliament: name a file that "parliament backup" has written')
+    throw new RangeError(
+      form?.[1] ?? 'is not a backup of a parliament: name a file that "parliament backup" has written',
+    )
   }
   const at = MAGIC.length
   const end = at + (file.length < at + FRAME_HEAD_BYTES ? FRAME_HEAD_BYTES : frameBytes(file, at))
@@ -149,7 +151,7 @@ function readHead(text: string): BackupHead {
 function nameFrom(json: unknown): Name {
   const name = asString(json)
   if (isName(name)) return name
-  throw new MalformedError(`no name of a priest: ${name}`)
+  throw new MalformedError(`"${name}" is not a valid priest name`)
 }
 
 const cutShort = (why: string) => new RangeError(`is cut short: ${why}, so copy it again, or take another backup`)

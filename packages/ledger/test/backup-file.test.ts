@@ -48,7 +48,7 @@ test('one changed byte anywhere is found', () => {
   for (let at = 0; at < file.length; at++) {
     const changed = Buffer.from(file)
     changed[at] = (changed[at] ?? 0) ^ 1
-    expect(`${at} ${refusalOf(changed)}`).toMatch(at < 8 ? /is no backup/ : /is damaged|is cut short/)
+    expect(`${at} ${refusalOf(changed)}`).toMatch(at < 8 ? /is not a backup/ : /is damaged|is cut short/)
   }
 })
 
@@ -61,8 +61,8 @@ test('a backup of a higher feature level is checked like any other', () => {
   expect(refusalOf(Buffer.concat([later, snapshot]))).toBe('read')
 })
 
-test('another file is no backup', () => {
-  expect(refusalOf(bytesOf('{"parliament":null}'))).toMatch(/is no backup/)
+test('another file is not a backup', () => {
+  expect(refusalOf(bytesOf('{"parliament":null}'))).toMatch(/is not a backup/)
 })
 
 test.each([

@@ -18,5 +18,5 @@ export function checkAdapter(
   }
   const { prefix } = options
   if (prefix !== undefined && (typeof prefix !== 'string' || prefix === ''))
-    throw badRequest(`The prefix of ${what} is ${nameValue(prefix)}: it must be a text that is not empty.`)
+    throw badRequest(`The prefix of ${what} is ${nameValue(prefix)}: it must be a string that is not empty.`)
 }

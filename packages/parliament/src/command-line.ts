@@ -267,7 +267,7 @@ function refuseWrongCount(args: readonly string[], command: Command, path: strin
   if (args.length <= mostArguments(command)) return
   const advice =
     command.program !== undefined
-      ? ' (write the command that it runs behind --)'
+      ? ' (write the command that it runs after --)'
       : names.length > 0
         ? ' (put one with spaces in quotation marks)'
         : ''

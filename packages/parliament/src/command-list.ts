@@ -224,7 +224,7 @@ export const COMMANDS: readonly Row[] = [
   },
   {
     usage: 'chamber',
-    describe: 'like console, but print a link to the page of a god',
+    describe: 'like console, but print a link to the one that god serves',
     section: 'parts',
     load: async () => (await import('./commands/chamber.js')).chamber,
   },
@@ -251,7 +251,7 @@ export const COMMANDS: readonly Row[] = [
   },
   {
     usage: 'roll',
-    describe: 'show, add, remove or replace the voting priests',
+    describe: 'show, add, remove or replace the legislators',
     section: 'operating',
     byDefault: 'show',
     load: async () => (await import('./commands/roll.js')).rollCommands,

@@ -52,6 +52,6 @@ export function splitProgram(command: Command | null, argv: readonly string[]) {
   const end = command?.program === undefined ? -1 : argv.indexOf('--')
   if (end < 0) return { argv, program: [] }
   const program = argv.slice(end + 1)
-  if (!program[0]) throw new ParliamentError('USAGE', 'a command is missing behind --: see whether a variable is empty')
+  if (!program[0]) throw new ParliamentError('USAGE', 'a command is missing after --: see whether a variable is empty')
   return { argv: argv.slice(0, end), program }
 }

@@ -235,7 +235,7 @@ test('undo fails if a key that had a TTL keeps the value of the mistake, but not
 
 test.each(['star/*', 'star/*/', 'star/\r', '\uFEFFstar/'])('the prefix %j does not pass for star/', async (prefix) => {
   writeFileSync('names.json', '{"a":"1"}')
-  const stderr = expect.stringMatching(/no pattern|invisible/)
+  const stderr = expect.stringMatching(/not a pattern|invisible/)
   expect(await run(`decree limit 1MiB --prefix ${prefix}`)).toMatchObject({ code: 2, stderr })
   expect(await run(`delete ${prefix} --prefix`)).toMatchObject({ code: 0, stderr })
   expect(await run(`import names.json --prefix ${prefix}`)).toMatchObject({ code: 0, stderr })
@@ -243,7 +243,7 @@ test.each(['star/*', 'star/*/', 'star/\r', '\uFEFFstar/'])('the prefix %j does n
   for (const line of ['decree limit 1MiB --prefix', 'decree limit none --prefix', 'delete --prefix'])
     expect(await run(`${line} ${prefix}`)).toMatchObject({
       code: 0,
-      stderr: expect.not.stringMatching(/no pattern|invis/),
+      stderr: expect.not.stringMatching(/not a pattern|invis/),
     })
 })
 

@@ -75,7 +75,7 @@ describe('hosts', () => {
   test.each([
     ...['wss://a:4701', 'a b', 'a..b', '10.1', '10.0.0.256', '*.a', 'a:0', 'a:65536', 'a:', '[a]', 'a=', '=a', 'A=a'],
     ...['0.0.0.0', '[::]:4701', 'fe80::1%eth0', 'me@a', 'a'.repeat(64)],
-  ])('%s is refused', (host) => expect(() => foundersFrom([host])).toThrow(refusal('is no host')))
+  ])('%s is refused', (host) => expect(() => foundersFrom([host])).toThrow(refusal('is not a host')))
 
   test.each([
     [['a', 'A:4701'], 'a:4701 stands twice'],

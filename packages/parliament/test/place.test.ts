@@ -24,7 +24,7 @@ test('without a host, the name of the machine or one of its addresses tells', ()
 test.each([
   ['z.example.org', [], 'delta=z.example.org'],
   ['10.0.0.4', [], 'one of 10.0.0.4:4711, 10.0.0.4:4712 as'],
-  ['https://a.example.org', [], 'is no host'],
+  ['https://a.example.org', [], 'is not a host'],
   [undefined, [], 'this machine'],
   [undefined, ['10.0.0.4'], 'several'],
 ])('the host %s with the addresses %j is refused', (host, addresses, words) =>

@@ -98,7 +98,7 @@ test('in a config file a path is a text', () => {
   const paths = { dir: value('where', path, { default: '.' }) }
   const of = (dir: unknown) => resolveSettings(paths, { ...nothing, config: config({ dir }) }).values.dir
   expect([of('5'), of(['5']), of(null)]).toEqual(['5', '5', '.'])
-  for (const dir of [5, true, [5], { a: 1 }]) expect(() => of(dir)).toThrow(/^dir in c\.json is .* no path/)
+  for (const dir of [5, true, [5], { a: 1 }]) expect(() => of(dir)).toThrow(/^dir in c\.json is .* not a path/)
 })
 
 describe('a path', () => {

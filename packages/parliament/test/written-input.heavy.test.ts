@@ -137,7 +137,7 @@ describe('the chamber', () => {
     [`god --chamber-token ${TOKEN} --chamber-token ${TOKEN}`, {}, /--chamber-token .*once/],
     ['god', { config: `{"chamber-token":${TOKEN}}` }, /line 1, column 18/],
     ['god', { config: `{"chamber-token":["${TOKEN}","${TOKEN}"]}` }, /chamber-token in c\.json .*once/],
-    ['god', { config: '{"chamber-token":12345678901234567891}' }, /chamber-token in c\.json is no text/],
+    ['god', { config: '{"chamber-token":12345678901234567891}' }, /chamber-token in c\.json is not a string/],
   ])('has a token that no error shows: %s %j', async (line, given, why) => {
     const result = await parliament(line, given)
     expect(result).toEqual(refused(why))

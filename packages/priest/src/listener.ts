@@ -53,7 +53,7 @@ export class PriestListener {
       if (!isAddress({ peer: url, citizens: url }))
         throw new ParliamentError(
           'USAGE',
-          `"${hideCredentials(url)}" is no address to advertise: write it as ws://host:port`,
+          `"${hideCredentials(url)}" is not an address to advertise: write it as ws://host:port`,
         )
     const [withoutQuery] = /^[^?]+/.exec(address.citizens) ?? []
     if (withoutQuery !== address.citizens)

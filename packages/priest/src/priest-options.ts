@@ -191,7 +191,7 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
   if (typeof name !== 'string') throw badRequest(`name is ${nameValue(name)}: give this priest's name, such as alpha.`)
   if (typeof dir !== 'string') throw badRequest(`dir is ${nameValue(dir)}: give the path of a folder.`)
   if (listen !== undefined && !isPort(listen?.port))
-    throw badRequest('listen is no host with a port from 0 to 65535: write it as { host: "127.0.0.1", port: 4701 }.')
+    throw badRequest('listen is not a host with a port from 0 to 65535: write it as { host: "127.0.0.1", port: 4701 }.')
   if (typeof messagebook === 'string' && messagebook !== 'whole' && messagebook !== 'digest')
     throw badRequest(`messagebook is ${nameValue(messagebook)}: write "whole" or "digest", or leave it out.`)
   if (bookBytes !== undefined && !(Number.isSafeInteger(bookBytes) && bookBytes > 0))

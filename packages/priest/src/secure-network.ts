@@ -42,6 +42,6 @@ function refuseExposure({ listen, secret, insecure }: PriestOptions): void {
   throw new ParliamentError(
     'USAGE',
     `${listen.host ?? '0.0.0.0'}:${listen.port} can be reached from other machines and no secret is asked for: give one with ` +
-      'the option secret, listen on 127.0.0.1, or say insecure: true in a network where nobody else is',
+      'the option secret, listen on 127.0.0.1, or say insecure: true if nobody else is in the network',
   )
 }

@@ -213,7 +213,7 @@ test('an address that nobody could dial is USAGE; an IPv6 one that is listened o
   const entered = island.host('alpha').start({ advertise: 'alpha:4701' })
   await island.pass(20)
   expect(codeOf(island.host('alpha').end)).toBe('USAGE none')
-  await expect(entered).rejects.toThrow('"alpha:4701" is no address')
+  await expect(entered).rejects.toThrow('"alpha:4701" is not an address')
   const priest = new Priest({ name: 'alpha', dir: 'island', listen: { host: '::1', port: 0 } })
   expect(priest.address.peer).toBe('ws://[::1]:0')
 })

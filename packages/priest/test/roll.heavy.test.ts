@@ -127,7 +127,7 @@ test('the president hands over to the priest that is asked for, and not to one t
 })
 
 test.each([
-  [{ add: ['Delta'] }, /no name/],
+  [{ add: ['Delta'] }, /not a valid priest name/],
   [{ add: 'delta' }, /lists/],
   [{ ad: ['delta'] }, /"add"/],
   [{}, /needs a name/],

@@ -62,7 +62,7 @@ export function decodeRollAnswer(body: Uint8Array): RollAnswer {
   try {
     json = JSON.parse(textOf(body))
   } catch {
-    throw new BadFrame('the answer about the roll is no JSON')
+    throw new BadFrame('the answer about the roll is not JSON')
   }
   return parseHeadAs(rollAnswerSchema(), json, 'answer about the roll')
 }

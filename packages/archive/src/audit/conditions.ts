@@ -95,7 +95,7 @@ function checkQuorum({ ballot, quorum }: VotedBallot, { roll }: NumberOnRecord):
   if (quorum === null) return []
   const seats = roll.filter((seat) => isIn(quorum, seat))
   if (2 * seats.length > roll.length) return []
-  const text = `the quorum of ${ballotText(ballot)}, ${namesOf(quorum)}, is no majority of the ${roll.length} on the roll`
+  const text = `the quorum of ${ballotText(ballot)}, ${namesOf(quorum)}, is not a majority of the ${roll.length} on the roll`
   return [{ check: 'B2', text }]
 }
 
@@ -169,7 +169,7 @@ export function checkHolders(decree: string, held: readonly (HeldDecree | null)[
   const mayHold = new Set([...unknown, ...holders].map(({ name }) => name))
   if (2 * mayHold.size <= roll.length) {
     const names = holders.length === 0 ? 'no ledger' : `${holders.map(({ name }) => name).join(', ')} only`
-    const text = `held by ${names}, which is no majority of the ${roll.length} on the roll`
+    const text = `held by ${names}, which is not a majority of the ${roll.length} on the roll`
     problems.push({ check: 'held by a majority', text })
   }
   const isVotedFor = ballots.some((ballot) => {

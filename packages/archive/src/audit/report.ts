@@ -109,7 +109,7 @@ export function* auditProse(report: AuditReport): Generator<string> {
     } else if (!isRollKnown && NEED_ROLL.includes(check) && !broken.has(check))
       yield `  – ${check}: not checked, since the roll is not known`
     else if (check === 'held by a majority' && report.unknownHolders > 0 && !broken.has(check))
-      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${Math.max(checked.decrees, report.unknownHolders)} decrees, since ${lackOf(report)}, and those that hold them are no majority`
+      yield `  – held by a majority: unknown for ${report.unknownHolders} of ${Math.max(checked.decrees, report.unknownHolders)} decrees, since ${lackOf(report)}, and those that hold them are not a majority`
     else if (!broken.has(check)) yield `  ✓ ${check}: ${MEANINGS[check](rangeOf(report), report)}`
   }
   for (const violation of violations) yield* violationProse(violation)

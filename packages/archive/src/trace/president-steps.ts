@@ -121,7 +121,7 @@ export class PresidentSteps {
   private checkChoice(number: number, decree: number, quorum: readonly Legislator[]): string | null {
     const roll = this.rollOf(number)
     const names = new Set(quorum.map(({ name }) => name).filter((name) => roll.has(name)))
-    if (2 * names.size <= roll.size) return `B2: ${names.size} of ${roll.size} are no majority`
+    if (2 * names.size <= roll.size) return `B2: ${names.size} of ${roll.size} are not a majority`
     let latest: { readonly ballot: Ballot; readonly decree: number; readonly by: string } | null = null
     for (const one of quorum) {
       const covering = (this.pages.get(one.name) ?? []).filter((page) => covers(page, number))

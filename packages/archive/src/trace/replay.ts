@@ -105,7 +105,7 @@ export function replay(
       before.push(line)
       if (before.length > CONTEXT_LINES) before.shift()
       if (error === null) continue
-      const text = `line ${line.seq} of ${name} is no step that it was allowed: ${error}`
+      const text = `line ${line.seq} of ${name} is not an allowed step: ${error}`
       findings.add('trace', null, text, () => [book.path, ...before.map(lineProse)])
       isRight = false
     }

@@ -82,14 +82,14 @@ describe('a violation is found:', () => {
   test('B2: quorums without a priest in common', () => {
     const island = changed('beta', (of) => replace(of, begun(SECOND, 3, 'beta gamma'), begun(SECOND, 3, 'beta')))
     expect(found(island)).toEqual(
-      expect.arrayContaining([about('B2 3', '2:beta', 'no majority of the 3'), about('B2 3', '1:alpha', '2:beta')]),
+      expect.arrayContaining([about('B2 3', '2:beta', 'not a majority of the 3'), about('B2 3', '1:alpha', '2:beta')]),
     )
   })
 
   test('B2: a quorum that counts one priest twice', () => {
     const island = changed('beta', (of) => replace(of, begun(SECOND, 3, 'beta gamma'), begun(SECOND, 3, 'gamma gamma')))
     expect(found(island)).toEqual(
-      [3, 4, 5].map((n) => about(`B2 ${n}`, '2:beta', 'gamma, gamma', 'no majority of the 3')),
+      [3, 4, 5].map((n) => about(`B2 ${n}`, '2:beta', 'gamma, gamma', 'not a majority of the 3')),
     )
   })
 
@@ -202,7 +202,7 @@ describe('a violation is found:', () => {
     const alpha = island.alpha ?? []
     replace(alpha, learnt(4, new Uint8Array(0), put(3, 'c')), learnt(4, new Uint8Array(0)))
     expect(found(island)).toContain(
-      'held by a majority 5: held by beta only, which is no majority of the 3 on the roll',
+      'held by a majority 5: held by beta only, which is not a majority of the 3 on the roll',
     )
   })
 

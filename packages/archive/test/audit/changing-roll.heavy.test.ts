@@ -149,7 +149,7 @@ describe('after changes of the roll', () => {
     return audited(disk).violations.map(({ text }) => text)
   }
 
-  test('a quorum that is no majority of the roll of its decree is found out', () => {
+  test('a quorum that is not a majority of the roll of its decree is found out', () => {
     const larger = (book: string) => book.replace(/"since":\d+,"roll":\[/, '$&"a","b","c","d",')
     expect(foundWith(larger)).toContainEqual(expect.stringMatching(/of alpha .*B2: [23] of 7/))
   })

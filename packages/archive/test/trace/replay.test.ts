@@ -163,7 +163,7 @@ describe('a priest that was killed between the write of its ledger and that of i
 describe('a violation of the protocol is found:', () => {
   test('a ballot that belongs to another priest', () => {
     expect(replayedWith(isFrom('beta', 'NextBallot', B2), (line) => [{ ...line, ballot: [2, 'gamma'] }])[0]).toMatch(
-      /^line 2 of beta is no step that it was allowed: step 1: 2:gamma belongs to another priest$/,
+      /^line 2 of beta is not an allowed step: step 1: 2:gamma belongs to another priest$/,
     )
   })
 
@@ -225,12 +225,12 @@ describe('a violation of the protocol is found:', () => {
 
   test('a BeginBallot that rests on a minority', () => {
     const found = replayedWith(isFrom('beta', 'BeginBallot', B2), (line) => [{ ...line, quorum: ['beta'] }])
-    expect(found[0]).toMatch(/of beta .*B2: 1 of 3 are no majority$/)
+    expect(found[0]).toMatch(/of beta .*B2: 1 of 3 are not a majority$/)
   })
 
   test('a BeginBallot that rests on a priest without a seat', () => {
     const found = replayedWith(isFrom('beta', 'BeginBallot', B2), (line) => [{ ...line, quorum: ['beta', 'delta'] }])
-    expect(found[0]).toMatch(/of beta .*B2: 1 of 3 are no majority$/)
+    expect(found[0]).toMatch(/of beta .*B2: 1 of 3 are not a majority$/)
   })
 
   test('BeginBallots with different quorums for two priests', () => {

@@ -107,7 +107,9 @@ class AccountCall {
       if (table.named(name) !== undefined)
         throw badRequest(`There is an account ${name} already: "parliament account url ${name}" prints its URL again.`)
       if (table.all.length >= ACCOUNTS_MAX)
-        throw badRequest(`There may be ${ACCOUNTS_MAX} accounts: remove one, or let services share one.`)
+        throw badRequest(
+          `A parliament can have at most ${ACCOUNTS_MAX} accounts: remove one, or let services share one.`,
+        )
       return terms
     })
     return { ...(await this.#changed(decree, name, terms)), ...(await this.#access(name, terms)) }
@@ -262,7 +264,7 @@ class AccountCall {
 function checked(name: unknown): string {
   if (isOwner(name)) return name
   throw badRequest(
-    `${nameValue(name)} is no name of an account: begin with a letter or digit, and write up to 63 of these and . _ -`,
+    `${nameValue(name)} is not a valid account name: begin with a letter or digit, and write up to 63 of these and . _ -`,
   )
 }
 
@@ -344,7 +346,7 @@ function refuseUnlessUnused(name: string, asked: Survey, unusedForMs: number): v
   const reasons = doubtsAbout(name, asked).flatMap(({ ms, why }) => ((ms ?? 0) < unusedForMs ? why : []))
   if (reasons.length > 0)
     throw badRequest(
-      `The older secret of ${name} is not known to have been unused for so long: ${firstFew(reasons, '; ')}. Try again later, when each program has the new URL and every priest can tell.`,
+      `The older secret of ${name} may have been used within that time: ${firstFew(reasons, '; ')}. Try again later, when each program has the new URL and every priest can tell.`,
     )
 }
 

@@ -31,7 +31,7 @@ export interface Doubt {
 export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   const doubts: Doubt[] = usesOf(account, asked).map(({ label, agoMs }) => ({
     ms: agoMs,
-    why: `${label} has used it ${timeText(agoMs)} ago`,
+    why: `${label} last used it ${timeText(agoMs)} ago`,
   }))
   for (const priest of asked.unanswered) doubts.push({ ms: null, why: `${priest} did not answer` })
   const absent = new Map<string, number>()
@@ -40,13 +40,17 @@ export function doubtsAbout(account: string, asked: Survey): Doubt[] {
     const ms = told?.secrets.find((each) => each.account === account)?.watchedMs
     if (told === undefined) doubts.push({ ms: null, why: `${priest} is too old to remember uses` })
     else if (ms === undefined) doubts.push({ ms: null, why: `${priest} does not know this rotation` })
-    else doubts.push({ ms, why: `${priest} has watched it for only ${timeText(ms)}, since its start or the rotation` })
+    else
+      doubts.push({
+        ms,
+        why: `${priest} has tracked its use for only ${timeText(ms)}, since its start or the rotation`,
+      })
     for (const { name, agoMs } of told?.peers ?? [])
       if (!asked.answered.includes(name) && !asked.unanswered.includes(name))
         absent.set(name, Math.min(agoMs, absent.get(name) ?? agoMs))
   }
   for (const [priest, ms] of absent)
-    doubts.push({ ms, why: `${priest} cannot be asked, and has still run ${timeText(ms)} ago` })
+    doubts.push({ ms, why: `${priest} cannot be asked, but was still running ${timeText(ms)} ago` })
   if (asked.answered.length === 0) doubts.push({ ms: null, why: 'no priest has answered' })
   return doubts.sort((a, b) => (a.ms ?? -1) - (b.ms ?? -1))
 }

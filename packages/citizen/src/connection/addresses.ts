@@ -16,7 +16,9 @@ export function addressesFrom(list: string | readonly string[]): readonly string
     if (typeof text !== 'string')
       throw wrong(`An address is ${nameValue(text)} instead of a string: write it as ws://host:port.`)
     if (text.includes('paxon://'))
-      throw wrong('The URL of a parliament is no address: give it as --url, PARLIAMENT_URL or Citizen.connect(url).')
+      throw wrong(
+        'The URL of a parliament is not an address: give it as --url, PARLIAMENT_URL or Citizen.connect(url).',
+      )
     return listOf(text)
   })
   if (texts.length === 0) throw wrong('No address was given: name at least one priest, such as ws://127.0.0.1:4701.')
@@ -36,11 +38,13 @@ function addressFrom(text: string): string {
     throw wrong(`The address "${shown}" cannot be read: write it as ws://host:port, the port from 1 to 65535.`)
   }
   if (url.username !== '' || url.password !== '')
-    throw wrong(`The address of ${url.host} holds a name or password: hand the secret over as a setting of its own.`)
+    throw wrong(`The address of ${url.host} holds a name or password: give the secret as a separate setting.`)
   const path = url.pathname.replace(/(?<!\/)\/+$/, '')
   const own = path.includes('@') ? '' : path.replace(ENDPOINT, '')
   if (path !== own || url.search !== '' || url.hash !== '')
-    throw wrong(`The address "${shown}" goes on too far: write it as ${url.protocol}//${url.host}${own}.`)
+    throw wrong(
+      `The address "${shown}" has something after its host and port: write it as ${url.protocol}//${url.host}${own}.`,
+    )
   // `URL` drops the scheme's own port, which a proxy has. Without TLS or a path the port was rather forgotten.
   const isProxy = url.protocol === 'wss:' || path !== '' || /^\w+:\/\/[^/\\]*:\d/.test(text)
   const port = url.port === '' && isProxy ? SCHEME_PORTS[url.protocol] : url.port

@@ -355,7 +355,7 @@ export class PriestConnection implements Probed {
   }
 
   #readWelcome([welcome, ...rest]: readonly CitizenReply[]): void {
-    if (welcome?.type !== 'welcome') return this.#fail(CLOSE.BAD_FRAME, 'the first reply is no welcome')
+    if (welcome?.type !== 'welcome') return this.#fail(CLOSE.BAD_FRAME, 'the first reply is not a welcome')
     if (welcome.version < CITIZEN_VERSIONS[0] || welcome.version > CITIZEN_VERSIONS[1])
       return this.#fail(
         CLOSE.VERSION,
@@ -409,7 +409,7 @@ const withOption = (message: string): string =>
 /** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
 function textOf(failure: DialFailure | null): string | undefined {
   const isOther = failure?.status === 200 || failure?.status === 404
-  return isOther ? `${failure.message}: this is god's port or another server's, and no priest's` : failure?.message
+  return isOther ? `${failure.message}: this port belongs to god or another program, not to a priest` : failure?.message
 }
 
 function codeOf(failure: DialFailure | null): EndCode {

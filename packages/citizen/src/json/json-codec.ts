@@ -99,7 +99,7 @@ export class JsonCodec<Output> {
       value = JSON.parse(text)
     } catch {
       // The error of `JSON.parse` quotes the value, which may be a password.
-      throw invalid('is no JSON: write it again, or delete it.', [], new SyntaxError('The value is not valid JSON.'))
+      throw invalid('is not JSON: write it again, or delete it.', [], new SyntaxError('The value is not valid JSON.'))
     }
     try {
       verdict = this.#schema === undefined ? { value: value as Output } : validate(this.#schema, value)

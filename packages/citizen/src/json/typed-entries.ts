@@ -77,7 +77,7 @@ export class TypedReader<Value> {
       return await this.#codec.decode(key, text)
     } catch (error) {
       new Promise((resolve) => resolve(this.#onInvalid(error as InvalidValue))).catch((thrown) =>
-        this.#warn(`${(error as InvalidValue).message} The listener onInvalid has thrown at that: ${thrown}`),
+        this.#warn(`${(error as InvalidValue).message} The listener onInvalid then threw: ${thrown}`),
       )
       return null
     }

@@ -89,7 +89,7 @@ export class Attempt implements Tx {
       for (const key of this.#asked.keys())
         if (!this.reads.has(key))
           throw badRequest(
-            `The function of ${this.#call.name} has returned while it still read ${quoted(key)}: await each get.`,
+            `The function of ${this.#call.name} returned while it was still reading ${quoted(key)}: await each get.`,
           )
       for (const [step, check] of this.#checks) {
         const checked = await check
@@ -199,11 +199,11 @@ export class Attempt implements Tx {
   #usedLate(key: string): ParliamentError {
     const [cause, { name, work = '' }] = [this.#cutShortBy, this.#call]
     if (cause instanceof Error) {
-      const message = `${quoted(key)} comes too late, since its transaction has ended and writes nothing: ${cause.message}`
+      const message = `${quoted(key)} was used after its transaction had ended without writing anything: ${cause.message}`
       return new ParliamentError('BAD_REQUEST', message, 'none', { cause, reason: 'late-use' })
     }
     const error = badRequest(
-      `${quoted(key)} is used after the function of ${name} has ended${work}, so its transaction goes without it, and is not repeated for that. Either the function does not await all of its work, as with forEach(async …), or a timeout has left some of it running.`,
+      `${quoted(key)} is used after the function of ${name} has ended${work}, so this use is not part of the transaction, and does not cause a retry. Either the function does not await all of its work, as with forEach(async …), or a timeout has left some of it running.`,
       'late-use',
     )
     if (this.#reportsLateUse) this.#call.onLate(error)

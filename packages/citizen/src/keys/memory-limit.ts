@@ -77,7 +77,7 @@ export async function limitMemory(
     .sort((a, b) => a.heap - b.heap)
   if (smallest === undefined || limited.limit <= smallest.heap / 2) return limited
   const heapMiB = Math.floor(smallest.heap / 2 ** 20)
-  const warning = `The memory limit is more than half of the heap of ${smallest.name}, ${heapMiB} MiB, and a priest with a full heap ends. Set at most ${Math.floor(heapMiB / 2)} MiB, or start it with NODE_OPTIONS=--max-old-space-size=MIB.`
+  const warning = `The memory limit is more than half of the heap of ${smallest.name}, ${heapMiB} MiB, and a priest with a full heap crashes. Set at most ${Math.floor(heapMiB / 2)} MiB, or start it with NODE_OPTIONS=--max-old-space-size=MIB.`
   warn('PAXON_MEMORY_LIMIT', warning)
   return { ...limited, warning }
 }

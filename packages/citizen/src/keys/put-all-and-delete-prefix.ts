@@ -183,12 +183,7 @@ const isUnknown = (error: unknown): boolean => error instanceof ParliamentError 
 /** Gives the error the outcome `unknown`, since `none` would say that no key has changed. */
 const halfway = (error: unknown, done: string): unknown =>
   error instanceof ParliamentError
-    ? new ParliamentError(
-        error.code,
-        `${done}, and the rest can be done by doing it again. ${error.message}`,
-        'unknown',
-        {
-          cause: error,
-        },
-      )
+    ? new ParliamentError(error.code, `${done}, and repeating the call does the rest. ${error.message}`, 'unknown', {
+        cause: error,
+      })
     : error

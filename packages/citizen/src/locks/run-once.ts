@@ -56,7 +56,7 @@ const PREFIX = 'once/'
 const DONE = 'done:'
 /** The notes of work that is done and whose result could not be kept, with what later callers are told. */
 const WITHOUT_RESULT = {
-  'done, no JSON': ['BAD_REQUEST', 'it was no JSON'],
+  'done, no JSON': ['BAD_REQUEST', 'it was not JSON'],
   'done, too large': ['TOO_LARGE', 'it was too large'],
   'done, no room': ['REFUSED_BY_LAW', 'the store or its prefix was full'],
 } as const

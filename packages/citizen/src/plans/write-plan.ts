@@ -88,7 +88,7 @@ export async function writePlan(
       if (cause.outcome === 'unknown') own?.unknown.push(...part.changes.map(({ key }) => ({ key })))
       if (changes.length === 0) throw cause
       const isFinal = cause.code === 'REFUSED_BY_LAW' || cause.code === 'FORBIDDEN'
-      const rest = isFinal ? 'is refused: undo those, or remove the cause' : 'can be done by doing it again'
+      const rest = isFinal ? 'is refused: undo those, or remove the cause' : 'can be done by running it again'
       const done = `At least ${changes.length} of the changes have passed, and the rest ${rest}.`
       throw new ParliamentError(cause.code, `${done} ${cause.message}`, 'unknown', { cause })
     })

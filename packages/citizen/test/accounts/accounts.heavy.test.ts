@@ -183,7 +183,7 @@ describe('changes', () => {
     const { accounts } = admin
     const refusals: [Promise<unknown>, RegExp][] = [
       [accounts.add('billing', BILLING), /already/],
-      [accounts.add('no name', BILLING), /no name of an account/],
+      [accounts.add('no name', BILLING), /not a valid account name/],
       [accounts.add('shop', { writes: ['a'] } as AccountSettings), /"writes"/],
       [accounts.add('shop', { write: 'a/' } as never), /write must be a list/],
       [accounts.add('shop', { write: Array(20).fill('a'.repeat(1_000)) }), /16384 bytes/],

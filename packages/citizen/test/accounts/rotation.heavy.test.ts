@@ -74,7 +74,7 @@ describe('a use of the older secret that has ended', () => {
 describe('with unusedForMs, a rotation ends', () => {
   test('only so long after it has begun, and after the last use', async () => {
     await island.pass(9_000)
-    await expectRefusal(/watched/)
+    await expectRefusal(/tracked/)
     await runJob('cron')
     await island.pass(9_000)
     await expectRefusal(/cron .* 9 s ago/)
@@ -82,7 +82,7 @@ describe('with unusedForMs, a rotation ends', () => {
     await island.pass(1_100)
     expect((await finish()).account.isRotating).toBe(false)
     await done(admin.accounts.rotate('shop'))
-    await expectRefusal(/watched/)
+    await expectRefusal(/tracked/)
   })
 
   test('only so long after an idle client has left', async () => {
@@ -105,7 +105,7 @@ describe('with unusedForMs, a rotation ends', () => {
     expect((await listed())?.olderSecretUnusedMs).toBeNull()
     void follower.start({ secret: SECRET })
     await island.pass(3_000)
-    await expectRefusal(new RegExp(`${follower.name} has watched`))
+    await expectRefusal(new RegExp(`${follower.name} has tracked`))
     await island.pass(8_000)
     await finish()
   })

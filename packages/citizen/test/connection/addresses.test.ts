@@ -69,11 +69,17 @@ describe('addressesFrom', () => {
     ],
     ['ws://alpha', 'The address "ws://alpha" has no port: write it as ws://alpha:4701.'],
     ['ws://alpha:0', 'The address "ws://alpha:0" has no port: write it as ws://alpha:4701.'],
-    ['ws://alpha:4701/citizen', 'The address "ws://alpha:4701/citizen" goes on too far: write it as ws://alpha:4701.'],
-    ['ws://alpha:4701?a=b', 'The address "ws://alpha:4701?a=b" goes on too far: write it as ws://alpha:4701.'],
+    [
+      'ws://alpha:4701/citizen',
+      'The address "ws://alpha:4701/citizen" has something after its host and port: write it as ws://alpha:4701.',
+    ],
+    [
+      'ws://alpha:4701?a=b',
+      'The address "ws://alpha:4701?a=b" has something after its host and port: write it as ws://alpha:4701.',
+    ],
     [
       'ws://me:pw@alpha:4701',
-      'The address of alpha:4701 holds a name or password: hand the secret over as a setting of its own.',
+      'The address of alpha:4701 holds a name or password: give the secret as a separate setting.',
     ],
   ])('refuses %p, and says what to write instead', (address, message) => {
     expect(() => addressesFrom([address])).toThrow(expect.objectContaining({ code: 'USAGE', outcome: 'none', message }))

@@ -276,7 +276,7 @@ test('has room for 128 reads and writes, and a tx cannot be used afterwards', as
 
 test.each<[string, string, (tx: Tx) => unknown]>([
   ['BAD_REQUEST', '"k127"', (tx) => times(200, (at) => tx.delete(`k${at}`))],
-  ['BAD_REQUEST', 'still read "bob"', (tx) => void tx.get('bob')],
+  ['BAD_REQUEST', 'still reading "bob"', (tx) => void tx.get('bob')],
   ['BAD_REQUEST', '"bob" is 5', (tx) => tx.put('bob', 5 as never)],
   ['BAD_REQUEST', '"ifAbsent"', (tx) => tx.put('bob', '', { ifAbsent: true } as never)],
   ['TOO_LARGE', '"bob"', (tx) => tx.put('bob', 'x'.repeat(2 ** 20 + 1))],

@@ -80,7 +80,7 @@ function whatIsWrong(error: unknown): string {
 async function* piecesOf(file: BackupFile): AsyncGenerator<Uint8Array, undefined> {
   const given = typeof file === 'string' ? createReadStream(file, { highWaterMark: PIECE_BYTES }) : file
   for await (const bytes of given instanceof Uint8Array ? [given] : given) {
-    if (!ArrayBuffer.isView(bytes)) throw new TypeError('its pieces are no bytes, so read it without an encoding')
+    if (!ArrayBuffer.isView(bytes)) throw new TypeError('its pieces are not bytes, so read it without an encoding')
     // Copied, since the giver may use its buffer again for the next piece.
     for (let at = 0; at < bytes.byteLength; at += PIECE_BYTES)
       yield new Uint8Array(bytes.buffer, bytes.byteOffset + at, Math.min(PIECE_BYTES, bytes.byteLength - at)).slice()

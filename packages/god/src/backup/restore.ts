@@ -74,7 +74,7 @@ export function priestNames(given: readonly string[]): readonly Name[] {
     if (isName(text)) return text
     throw new ParliamentError(
       'USAGE',
-      `${nameValue(text)} is no name of a priest: write small letters, digits and dashes, such as alpha`,
+      `${nameValue(text)} is not a valid priest name: write lower-case letters, digits and dashes, such as alpha`,
     )
   })
   if (names.length < 1 || names.length > SEATS_MAX)

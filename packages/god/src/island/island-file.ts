@@ -64,7 +64,7 @@ export function readIsland(dir: string): IslandRecord | null {
     const why = (error as RangeError).message
     throw new ParliamentError(
       'USAGE',
-      `${path} is damaged, or is no file of an island (it ${why}): end its priests, move only this file away, and run "parliament up" with the same --priests and --port`,
+      `${path} is damaged, or is not the file of an island (it ${why}): end its priests, move only this file away, and run "parliament up" with the same --priests and --port`,
     )
   }
 }

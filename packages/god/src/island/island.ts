@@ -532,10 +532,7 @@ export class Island {
     const priest = this.priest(name)
     if (priest === undefined || this.ending !== null)
       throw new ParliamentError('BAD_REQUEST', `${name} cannot be changed: the parliament is ending`)
-    this.options.logger.info(
-      { event: 'command', command: change, priest: name },
-      `gets "${change}" from the chamber page`,
-    )
+    this.options.logger.info({ event: 'command', command: change, priest: name }, `gets "${change}" from the console`)
     if (change === 'absent') return this.god.setPresence(name, false)
     if (change === 'freeze') return priest.signal('SIGSTOP')
     if (change === 'kill') return priest.kill()

@@ -96,10 +96,10 @@ describe('is refused with one sentence, and changes nothing:', () => {
     expect(await refusalOf({ file: backupOf({ level: 99 }) })).toMatch(/newer release/)
     expect(await refusalOf({ file: at('nothing') })).toMatch(/cannot be read \(ENOENT\)/)
     expect(await refusalOf({ file: at('.') })).toMatch(/cannot be read \(EISDIR\)/)
-    expect(await refusalOf({ file: createReadStream(bad, 'utf8') })).toMatch(/no bytes/)
+    expect(await refusalOf({ file: createReadStream(bad, 'utf8') })).toMatch(/not bytes/)
     expect(await refusalOf({ file: gzipSync(good).subarray(0, -3) })).toMatch(/is cut short/)
     expect(await refusalOf({ file: gzipSync(good).fill(0, 20, 40) })).toMatch(/is damaged/)
-    expect(await refusalOf({ file: gzipSync('other text') })).toMatch(/is no backup/)
+    expect(await refusalOf({ file: gzipSync('other text') })).toMatch(/is not a backup/)
   })
 
   test('a backup in which one byte of the state has changed, whatever that byte means', async () => {
@@ -127,7 +127,7 @@ describe('is refused with one sentence, and changes nothing:', () => {
   })
 
   test('priests without names, or with the same one', async () => {
-    expect(await refusalOf({ priests: ['Alpha!'] })).toMatch(/"Alpha!" is no name/)
+    expect(await refusalOf({ priests: ['Alpha!'] })).toMatch(/"Alpha!" is not a valid priest name/)
     expect(await refusalOf({ priests: ['ada', 'ada'] })).toMatch(/named twice/)
     expect(await refusalOf({ priests: [] })).toMatch(/1 to 31/)
   })

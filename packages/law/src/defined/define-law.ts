@@ -135,7 +135,7 @@ function functionsIn(field: string, given: LawFunctions): Functions {
     throw new TypeError(`defineLaw needs ${field} as an object of functions`)
   return new Map(
     Object.entries(given).map(([name, work]) => {
-      if (typeof work !== 'function') throw new TypeError(`${field}.${name} of the law is no function`)
+      if (typeof work !== 'function') throw new TypeError(`${field}.${name} of the law is not a function`)
       if (RESERVED_NAMES.includes(name)) throw new TypeError(`${field}.${name} of the law needs another name`)
       return [name, work.bind(given)]
     }),
@@ -315,7 +315,7 @@ export class FunctionsLaw implements Law {
   }
 
   restore(snapshot: Uint8Array): void {
-    const wrong = () => new RangeError(`this is no snapshot of the law ${this.name} as defineLaw has made it`)
+    const wrong = () => new RangeError(`this is not a snapshot of the law ${this.name} as defineLaw has made it`)
     const lines = linesOf(snapshot, wrong)
     const [format, limit, decree, time] = lines.next().value ?? []
     if (format !== SNAPSHOT_FORMAT || !isWhole(limit) || !isWhole(decree) || !isWhole(time)) throw wrong()

@@ -401,7 +401,7 @@ function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
 /** @returns the offset after it */
 function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: BallotNumber): number {
   if (!NAME.test(name) || round < 1 || incarnation < 1)
-    throw new RangeError(`${round}:${name}.${incarnation} is no ballot`)
+    throw new RangeError(`${round}:${name}.${incarnation} is not a ballot`)
   writeInteger(bytes, at + ROUND_AT, round)
   writeInteger(bytes, at + INCARNATION_AT, incarnation)
   bytes[at + NAME_LENGTH_AT] = name.length

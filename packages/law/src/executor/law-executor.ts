@@ -402,7 +402,7 @@ export class LawExecutor {
     const reader = new ByteReader(snapshot)
     const head = this.readHead(reader)
     const restored: unknown = this.law.restore(this.copied(reader.bytes(reader.left)))
-    if (isPromise(restored)) throw this.breakAt(head.number, 'gave a promise to restore itself')
+    if (isPromise(restored)) throw this.breakAt(head.number, 'returned a promise from restore()')
     this.goOnFrom(head)
   }
 
@@ -441,7 +441,7 @@ export class LawExecutor {
   private readHead(reader: ByteReader): Head {
     const version = reader.byte()
     if (version !== SNAPSHOT_VERSION && version !== SNAPSHOT_VERSION_WITH_LEVEL)
-      throw new RangeError('this is no snapshot of a law')
+      throw new RangeError('this is not a snapshot of a law')
     const level = version === SNAPSHOT_VERSION ? FIRST_LEVEL : reader.integer()
     if (level > this.latestLevel) throw new NewerLevelError(level, this.latestLevel)
     const number = reader.integer()
@@ -486,7 +486,7 @@ export class LawExecutor {
     if (this.builtIn !== null) return this.builtIn.snapshotInPieces()
     const state: unknown = this.law.snapshot()
     if (isBytes(state)) return [this.copied(state)]
-    if (!isIterable(state)) throw this.breakAt(this.lastNumber, 'gave a snapshot that is no Uint8Array')
+    if (!isIterable(state)) throw this.breakAt(this.lastNumber, 'gave a snapshot that is not a Uint8Array')
     const pieces = this.checkedPieces(state, this.lastNumber)
     // A generator does nothing before its first piece is drawn, not even take a copy of the state.
     const first = pieces.next()
@@ -495,7 +495,7 @@ export class LawExecutor {
 
   private *checkedPieces(pieces: Iterable<unknown>, number: number): Generator<Uint8Array, undefined> {
     for (const piece of pieces) {
-      if (!isBytes(piece)) throw this.breakAt(number, 'gave a piece of a snapshot that is no Uint8Array')
+      if (!isBytes(piece)) throw this.breakAt(number, 'gave a piece of a snapshot that is not a Uint8Array')
       yield this.copied(piece)
     }
   }
@@ -683,7 +683,7 @@ export class LawExecutor {
     } catch (thrown) {
       throw this.breakAt(number, 'threw', thrown)
     }
-    if (!isBytes(answer)) throw this.breakAt(number, 'gave an answer that is no Uint8Array')
+    if (!isBytes(answer)) throw this.breakAt(number, 'gave an answer that is not a Uint8Array')
     return this.copied(answer)
   }
 
@@ -697,7 +697,7 @@ export class LawExecutor {
         this.builtIn?.query(question, this.lastTime, asker) ??
         this.defined?.query(question, time) ??
         this.law.query(this.copied(question))
-      if (!isBytes(answer)) throw new TypeError('what it gave is no Uint8Array')
+      if (!isBytes(answer)) throw new TypeError('the result of query() is not a Uint8Array')
       return { kind: 'answered', number, bytes: this.copied(answer) }
     } catch (thrown) {
       return { kind: 'unanswered', why: errorOf(thrown) }

@@ -37,7 +37,7 @@ let last: string | null = null
 
 /** Writes all but the version. @returns the offset of the envelope that follows @throws RangeError for a wrong name */
 export function writeOwner(bytes: Uint8Array, at: number, owner: string, stamp?: number): number {
-  if (owner !== last && !isOwner(owner)) throw new RangeError(`"${owner}" is no name of an owner`)
+  if (owner !== last && !isOwner(owner)) throw new RangeError(`"${owner}" is not a valid owner name`)
   last = owner
   bytes[at + 1] = stamp === undefined ? OWNED : STAMPED
   bytes[at + LENGTH_AT] = owner.length

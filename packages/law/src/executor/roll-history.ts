@@ -272,7 +272,7 @@ function parse(text: string | null): unknown {
   try {
     return JSON.parse(text ?? '')
   } catch {
-    throw new RangeError('the rolls in the snapshot are no JSON')
+    throw new RangeError('the rolls in the snapshot are not JSON')
   }
 }
 

@@ -163,14 +163,14 @@ export class Sessions {
       const first = from.integer()
       const owner = first === OWNER_FOLLOWS ? readOwner(from) : null
       const id = owner === null ? first : from.integer()
-      if (sessions.has(id)) throw new RangeError(`session ${id} stands twice`)
+      if (sessions.has(id)) throw new RangeError(`session ${id} occurs twice`)
       const session = sessions.open(id, owner)
       session.answers.acknowledge(from.integer())
       let last = session.answers.acked
       for (let answersLeft = from.integer(UNACKED_ANSWERS_MAX); answersLeft > 0; answersLeft--) {
         const seq = from.integer()
         if (seq <= last)
-          throw new RangeError(`seq ${seq} stands twice, acknowledged, or out of order, in session ${id}`)
+          throw new RangeError(`seq ${seq} occurs twice, acknowledged, or out of order, in session ${id}`)
         last = seq
         const answered = from.integer()
         const bytes = from.bytes(from.integer())
@@ -205,7 +205,7 @@ export class Sessions {
 
 function readOwner(from: ByteReader): string {
   const owner = decodeUtf8(from.bytes(from.integer()))
-  if (!isOwner(owner)) throw new RangeError('the owner of a session is no name')
+  if (!isOwner(owner)) throw new RangeError('the owner of a session is not a valid name')
   return owner
 }
 

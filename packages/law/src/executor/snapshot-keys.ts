@@ -81,7 +81,8 @@ export class SnapshotKeys {
     await headWithoutSessions(reader)
     const lines = await this.linesAt(reader.offset)
     const end = lines.indexOf(LINE_END) + 1
-    if (parseLine(decodeUtf8(lines.subarray(0, end)) ?? '')[0] !== KEY_VALUE) throw notASnapshot('its head is another')
+    if (parseLine(decodeUtf8(lines.subarray(0, end)) ?? '')[0] !== KEY_VALUE)
+      throw notASnapshot('its header names another law or version')
     return reader.offset + end
   }
 }
@@ -90,6 +91,6 @@ export class SnapshotKeys {
 function keyIn(line: Uint8Array): SavedKey | null {
   const [key, value, version, lease = 0, endsAt = 0] = parseLine(decodeUtf8(line) ?? '')
   if (key === null || typeof key === 'number') return null
-  if (!isKey(key) || !isValue(value) || !isVersion(version)) throw notASnapshot('an entry has another form')
+  if (!isKey(key) || !isValue(value) || !isVersion(version)) throw notASnapshot('an entry is malformed')
   return [key, value, version, lifeOf(lease !== 0, endsAt !== 0)]
 }

@@ -60,4 +60,4 @@ export function parseLine(line: string): readonly unknown[] {
   }
 }
 
-export const notASnapshot = (why: string) => new RangeError(`this is no snapshot of the ${KEY_VALUE} law: ${why}`)
+export const notASnapshot = (why: string) => new RangeError(`this is not a snapshot of the ${KEY_VALUE} law: ${why}`)

@@ -38,20 +38,20 @@ export class StoreReader {
   finish() {
     this.lines.finish()
     const { head, leases, units, bytes } = this
-    if (head === null) throw notASnapshot('its head is another')
+    if (head === null) throw notASnapshot('its header is missing')
     const entries = this.entries.finish()
-    if (entries === null) throw notASnapshot('a key stands twice')
+    if (entries === null) throw notASnapshot('a key occurs twice')
     return { ...head, entries, leases, units, bytes }
   }
 
   private addLine(line: Line, { level, prefixes }: Head): void {
     const [key, value, version, lease = 0, endsAt = 0] = line
     if (this.lastKey === '' && level >= LEASES_LEVEL && (key === null || typeof key === 'number')) {
-      if (!this.leases.read(line)) throw notASnapshot('a lease or a lock has another form')
+      if (!this.leases.read(line)) throw notASnapshot('a lease or a lock is malformed')
       return
     }
     if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))
-      throw notASnapshot('an entry has another form')
+      throw notASnapshot('an entry is malformed')
     // The first release wrote the keys in the order of code units.
     if (key <= this.lastKey && !isBefore(this.lastKey, key)) throw notASnapshot('its keys are not in order')
     const bytes = bytesOf(key, value, endsAt)
@@ -69,15 +69,15 @@ type Head = ReturnType<typeof headOf>
 
 function headOf(line: Line, law: Named) {
   const [name, version, level = FIRST_LEVEL, bytesMax = null, at = 0, sweptAt = 0, ...limits] = line
-  if (name !== law.name || version !== law.version) throw notASnapshot('its head is another')
+  if (name !== law.name || version !== law.version) throw notASnapshot('its header names another law or version')
   if (!isVersion(level) || (bytesMax !== null && !isVersion(bytesMax)) || !isWhole(at) || !isWhole(sweptAt))
-    throw notASnapshot('its head has another form')
+    throw notASnapshot('its header is malformed')
   return { level, bytesMax, clock: { at, sweptAt }, prefixes: new PrefixLimits(limits.map(prefixLimitOf)) }
 }
 
 /** Its keys are counted while they are read. */
 function prefixLimitOf(json: unknown): PrefixUse {
   const [prefix, limitBytes]: Line = Array.isArray(json) ? json : []
-  if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix has another form')
+  if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix is malformed')
   return { prefix, limitBytes, usedBytes: 0 }
 }

@@ -104,7 +104,7 @@ export const isRefusal = (answer: Answer): answer is Refusal => 'refused' in ans
 function readAnswer<T extends Answer>(answer: Uint8Array, isForm: (fields: Fields<T>) => boolean): T | Refusal {
   const fields = decodeFields<T | Refusal>(answer)
   if (fields !== null && (isForm(fields) || typeof fields.refused === 'string')) return fields as T | Refusal
-  throw new RangeError('this is no answer of the key-value law')
+  throw new RangeError('this is not an answer of the key-value law')
 }
 
 const isPutAnswer = (fields: Fields<PutAnswer>): boolean => isVersion(fields.version)

@@ -211,7 +211,7 @@ describe('a law that breaks its contract is named, and believed no more', () => 
     [
       'answers a promise',
       petition(1, 1, 'promise'),
-      'the law counting (version 1) gave an answer that is no Uint8Array at decree 2',
+      'the law counting (version 1) gave an answer that is not a Uint8Array at decree 2',
     ],
   ])('%s', (_, decree, message) => {
     const { executor, attempt, before } = broken(decree)
@@ -226,7 +226,7 @@ describe('a law that breaks its contract is named, and believed no more', () => 
 
   test.each([
     ['throws', 'throw', 'oh'],
-    ['gives a promise', 'promise', 'what it gave is no Uint8Array'],
+    ['gives a promise', 'promise', 'the result of query() is not a Uint8Array'],
     [
       'throws a value that cannot be turned into text',
       'groups',
@@ -242,12 +242,17 @@ describe('a law that breaks its contract is named, and believed no more', () => 
 
   const promise = () => Promise.reject(new Error('later')) as never
   test.each<[string, keyof Law, (executor: LawExecutor) => void, string]>([
-    ['a snapshot', 'snapshot', (executor) => executor.snapshot(), 'gave a snapshot that is no Uint8Array at decree 1'],
+    [
+      'a snapshot',
+      'snapshot',
+      (executor) => executor.snapshot(),
+      'gave a snapshot that is not a Uint8Array at decree 1',
+    ],
     [
       'to restore itself',
       'restore',
       (executor) => executor.restore(saved),
-      'gave a promise to restore itself at decree 1',
+      'returned a promise from restore() at decree 1',
     ],
   ])('promises %s', (_, method, use, message) => {
     const law = Object.assign(new CountingLaw(), { [method]: promise })

@@ -269,10 +269,10 @@ describe('a law of a user', () => {
   })
 
   test.each<[string, () => unknown, string]>([
-    ['a text', () => 'text', 'gave a snapshot that is no Uint8Array'],
-    ['numbers', () => [1, 2], 'gave a piece of a snapshot that is no Uint8Array'],
-    ['promises', () => [Promise.reject(new Error('later'))], 'gave a piece of a snapshot that is no Uint8Array'],
-    ['a number after bytes', () => [bytesOf('0'), 1], 'gave a piece of a snapshot that is no Uint8Array'],
+    ['a text', () => 'text', 'gave a snapshot that is not a Uint8Array'],
+    ['numbers', () => [1, 2], 'gave a piece of a snapshot that is not a Uint8Array'],
+    ['promises', () => [Promise.reject(new Error('later'))], 'gave a piece of a snapshot that is not a Uint8Array'],
+    ['a number after bytes', () => [bytesOf('0'), 1], 'gave a piece of a snapshot that is not a Uint8Array'],
   ])('is broken if it gives %s', (_, snapshot, message) => {
     const { executor } = new Parliament(Object.assign(new CountingLaw(), { snapshot }) as CountingLaw)
     executor.apply(1, OLIVE_DAY)

@@ -48,10 +48,10 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
       `${ofKey} does not fit the certificate in ${ofCert}: give the key for which that one was made`,
     )
   if (!own.checkPrivateKey(privateKey))
-    throw unusable(ofCert, 'has its chain in the wrong order: write its own certificate first, then who signed each')
+    throw unusable(ofCert, 'has its chain in the wrong order: write its own certificate first, then the issuer of each')
   const signers = signersOf(own, chain, trusted ?? [], now)
   if (trusted !== undefined && !signers.some((each) => isRootIn(trusted, each)))
-    throw unusable(ofCert, `is not signed by an authority in ${ofCa}: add its root there, and intermediates behind it`)
+    throw unusable(ofCert, `is not signed by an authority in ${ofCa}: add its root there, and intermediates after it`)
   // The authorities that Node knows may end the path early, before a cross-signed root that has expired.
   const path = signers.filter((each, at) => trusted !== undefined || at < 2 || whyNotValid(each, now) === null)
   for (const each of path) {

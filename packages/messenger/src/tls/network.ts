@@ -142,7 +142,7 @@ export class TlsNetwork implements Network {
     if (why !== null && credentials === this.#credentials)
       this.#owner.warn?.(
         { event: 'certificate refused', why },
-        `finds that whoever trusts the same authorities cannot connect to it, since ${why}`,
+        `finds that even clients that trust its authorities cannot connect to it, since ${why}`,
       )
   }
 

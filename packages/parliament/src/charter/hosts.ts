@@ -34,7 +34,7 @@ export function hostFrom(given: string): Host {
   const host = isIP(address) === 6 ? ipv6From(address) : (ipv6From(inBrackets) ?? nameOrIpv4From(plain))
   if (plain?.endsWith('.')) throw new RangeError('leave out the dot at its end, which a certificate cannot have')
   if (host === null) throw new RangeError('write a name or an IP address, such as a.example.org or delta=10.0.0.4:4711')
-  if (isWildcard(host)) throw new RangeError('write the address that others dial, and not that for all addresses')
+  if (isWildcard(host)) throw new RangeError('write the address that others dial, not a wildcard such as 0.0.0.0')
   if (port !== undefined && (Number(port) < 1 || Number(port) > 65_535))
     throw new RangeError('write a port from 1 to 65535')
   return { name: at < 0 ? null : nameFrom(text.slice(0, at)), host, port: port === undefined ? null : Number(port) }
@@ -80,9 +80,9 @@ export function foundersFrom(texts: readonly string[]): readonly Founder[] {
   for (const founder of founders) {
     const others = founders.filter((other) => other !== founder)
     if (others.some(({ name }) => name === founder.name))
-      throw usage(`the name ${founder.name} stands twice: give each priest its own`)
+      throw usage(`the name ${founder.name} occurs twice: give each priest its own`)
     if (others.some(({ url }) => url === founder.url))
-      throw usage(`${hostPortText(founder)} stands twice: give each priest a host or a port of its own`)
+      throw usage(`${hostPortText(founder)} occurs twice: give each priest a host or a port of its own`)
     if (isLoopback(founder.host) && others.some(({ host }) => !isLoopback(host)))
       throw usage(`other machines cannot dial ${founder.host}: write the name or address that they know this one by`)
   }
@@ -94,7 +94,9 @@ export function hostOrRefuse<T>(text: string, read: (text: string) => T): T {
   try {
     return read(text)
   } catch (error) {
-    throw error instanceof RangeError ? usage(`${quoted(hideCredentials(text))} is no host: ${error.message}`) : error
+    throw error instanceof RangeError
+      ? usage(`${quoted(hideCredentials(text))} is not a host: ${error.message}`)
+      : error
   }
 }
 

@@ -79,7 +79,7 @@ function authorityIn(ca: Uint8Array, caKey: Uint8Array, paths: ReturnType<typeof
   if (key.asymmetricKeyType !== 'ec')
     throw new ParliamentError(
       'USAGE',
-      `${paths.caKey} is no key of a charter: give certificates of another authority with --tls-cert and --tls-key`,
+      `${paths.caKey} is not the key of a charter: give certificates of another authority with --tls-cert and --tls-key`,
     )
   return { certificate, key }
 }

@@ -26,7 +26,7 @@ export async function writeCharter(options: WriteCharterOptions): Promise<readon
   checkOptionsOf('writeCharter', options, { charter: true, hosts: true, secret: true })
   const { charter: dir, hosts, secret = newSecret() } = options
   if (typeof dir !== 'string' || !Array.isArray(hosts) || typeof secret !== 'string')
-    throw usage('writeCharter needs "charter", the path of a folder, and "hosts", a list; "secret" is a text')
+    throw usage('writeCharter needs "charter", the path of a folder, and "hosts", a list; "secret" is a string')
   const founders = foundersFrom(hosts.map(String).flatMap(listOf))
   const weakness = secret === secret.trim() ? secretWeakness(secret) : 'has white space around it'
   if (weakness !== null) throw usage(`the secret ${weakness}: give another, or leave it out for a random one`)

@@ -21,7 +21,7 @@ import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
 
 const prefixes = (what: string): Setting<readonly string[] | null> => ({
   kind: 'list',
-  describe: `the prefixes that it may ${what}; repeatable. '*' is all keys, and none is none`,
+  describe: `the prefixes that it may ${what}; repeatable. '*' means all keys, and none means no keys`,
   default: null,
   isFlagOnly: true,
   read: (texts) => {
@@ -32,7 +32,7 @@ const prefixes = (what: string): Setting<readonly string[] | null> => ({
     })
     if (given.includes('')) throw new RangeError(`it is empty: see whether a variable is not set, or write '*' or none`)
     if (given.some((prefix) => prefix !== '*' && prefix.endsWith('*')))
-      throw new RangeError('a prefix is no pattern, so leave out the * at its end')
+      throw new RangeError('a prefix is not a pattern, so leave out the * at its end')
     return given.filter((prefix) => prefix !== 'none').map((prefix) => (prefix === '*' ? '' : prefix))
   },
 })
@@ -103,7 +103,7 @@ const rotate = command({
     finish: { ...flag('end the older secret, unless a client is connected with it'), isFlagOnly: true },
     force: { ...flag('with --finish: end it even then'), isFlagOnly: true },
     'unused-for': value<number | null>(
-      'with --finish: end it only if every priest has seen no use of it for so long, such as 1d',
+      'with --finish: end it only if every priest has seen no use of it for this long, such as 1d',
       daysOrLess,
       { default: null, isFlagOnly: true },
     ),

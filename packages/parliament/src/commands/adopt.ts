@@ -16,7 +16,7 @@ const { charter, host, dir, 'secret-file': secretFile, 'tls-ca': tlsCa } = ofSer
 export const adopt = command({
   usage: 'adopt <restored>',
   describe:
-    "put what restore or refound has written in the place of this machine's ledger, and use up the copy. Run it on each machine while all priests are stopped. It is no cure for a lost disk",
+    "put what restore or refound has written in the place of this machine's ledger, and use up the copy. Run it on each machine while all priests are stopped. Do not use it to replace a lost disk",
   settings: { charter, host, dir, 'secret-file': secretFile, 'tls-ca': tlsCa, deadline },
   args: { restored: "this machine's copy of the --dir of restore or refound" },
   examples: [['adopt restored --charter charter', 'with the same --host and --dir as serve, if it has any']],

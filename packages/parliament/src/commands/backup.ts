@@ -17,7 +17,7 @@ const settings = {
     default: null,
   }),
   keep: orNull(
-    'take --to as a folder, add a file to it, and then delete all but so many backups of this parliament',
+    'take --to as a folder, add a file to it, and then delete all but this many backups of this parliament',
     wholeNumber(1, 100_000),
     'one file',
   ),
@@ -56,7 +56,10 @@ export const backup = command({
       }
     }
     if (file === null && process.stdout.isTTY)
-      throw new ParliamentError('USAGE', 'a backup is no text for a terminal: write it to a file, --to island.backup')
+      throw new ParliamentError(
+        'USAGE',
+        'a backup cannot be printed on a terminal: write it to a file, as with --to island.backup',
+      )
     // If the reader stops before the end, the process ends with this code: what it has is no backup.
     process.exitCode = EXIT.NOT_DONE
     const { parliament, decree, bytes, digest, added } = await asCitizen(values, async (citizen, signal) => {

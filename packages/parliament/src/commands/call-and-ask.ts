@@ -8,7 +8,7 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { utf8Argument } from '../settings/value-parsers.js'
 import { readSettings, recencyOf } from './inquire.js'
 
-const ARGUMENTS = `each is JSON, or else a text: 30 is a number, and ada and '"30"' are texts`
+const ARGUMENTS = `each is JSON, or else a string: 30 is a number, and ada and '"30"' are strings`
 
 export const call = command({
   usage: 'call <command> [argument...]',
@@ -47,7 +47,7 @@ async function callByName(
 function argumentFrom(word: string, index: number): unknown {
   const what = `argument ${index + 1}`
   utf8Argument(what, word, 'write it as JSON, with \\u escapes')
-  const wrong = (why: string) => new ParliamentError('USAGE', `${what} ${why}; a text is written as '"…"'`)
+  const wrong = (why: string) => new ParliamentError('USAGE', `${what} ${why}; a string is written as '"…"'`)
   if (/^-?[1-9]\d*$/.test(word) && !Number.isSafeInteger(Number(word))) throw wrong('is too large for a number')
   try {
     return inputJson(utf8(word))

@@ -12,10 +12,10 @@ import { originFrom, secretFrom } from '../settings/shared-flags.js'
 export const chamber = command({
   usage: 'chamber',
   describe:
-    'print a link to the page that a god serves. The link has the secret in it, so give it to nobody. ' +
+    'print a link to the console that a god serves. The link has the secret in it, so give it to nobody. ' +
     'The usual form is "parliament console", for which the browser needs neither the secret nor your CA',
   settings: { ...godSettings, 'chamber-token': chamberToken },
-  examples: [['chamber', 'the page of the parliament in ./island']],
+  examples: [['chamber', 'the console of the parliament in ./island']],
   run: async ({ values, origins, json }) => {
     const { secret } = secretFrom(values['secret-file'], values.url)
     const { tls } = await tlsFilesFrom(values)
@@ -55,11 +55,14 @@ async function pageOf(god: string, { ca }: TlsOptions, ms: number): Promise<{ or
     })
   })
   const page = await factsIn(answer).catch(() => {
-    throw new ParliamentError('USAGE', `${god} serves no chamber page: name a god that was started with --chamber`)
+    throw new ParliamentError('USAGE', `${god} serves no console: name a god that was started with --chamber`)
   })
   // Without TLS anybody on the way could name a page of their own, which would get the secret.
   if (isSecure || isLoopback(new URL(page.origin).hostname.replace(/^\[|\]$/g, ''))) return page
-  throw new ParliamentError('USAGE', `${god} names the page ${page.origin} without TLS: give its address with wss://`)
+  throw new ParliamentError(
+    'USAGE',
+    `${god} names the console ${page.origin} without TLS: give its address with wss://`,
+  )
 }
 
 async function factsIn(answer: IncomingMessage): Promise<{ origin: string; hasSecret: boolean }> {

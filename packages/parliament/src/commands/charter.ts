@@ -25,7 +25,7 @@ export const charter = command({
     charter: charterPath,
     at: { ...at, defaultText: 'those of the charter' },
     deadline: value('how long each priest may take', duration, networkDefault(5_000, STATUS_ROUND_TRIPS)),
-    wait: value<number | null>('try again for so long, until it can exit with 0', duration, { default: null }),
+    wait: value<number | null>('try again for this long, until it can exit with 0', duration, { default: null }),
     'round-trip': roundTrip,
     compose,
   },

@@ -24,7 +24,7 @@ export const webConsole = command({
     'serve the web console on this machine until Ctrl-C, and print its link. Whoever has the link has the rights of your URL or charter',
   settings: {
     ...connecting,
-    listen: value('HOST:PORT to listen on; the host is one of loopback, or 0.0.0.0 in a container', hostPort, {
+    listen: value('HOST:PORT to listen on; the host is a loopback address, or 0.0.0.0 in a container', hostPort, {
       default: { host: '127.0.0.1', port: 0 },
       defaultText: 'a free port of 127.0.0.1',
     }),
@@ -36,7 +36,7 @@ export const webConsole = command({
   run: async ({ values, json }) => {
     const { listen } = values
     const site = chamberSite()
-    if (site === undefined) throw new ParliamentError('USAGE', 'the page is not built: run "npm run build"')
+    if (site === undefined) throw new ParliamentError('USAGE', 'the console is not built: run "npm run build"')
     if (isWildcard(listen.host))
       warn('the console has no TLS: listen on all addresses only in a container whose port is published on 127.0.0.1')
     else if (!isLoopback(listen.host))

@@ -36,7 +36,7 @@ const settings = {
     { env: 'PARLIAMENT_FOUND', default: null },
   ),
   chamber: orNull(
-    'serve the chamber page to browsers that open it at this address: https://HOST:PORT, or http:// for 127.0.0.1. Priests need it as --allow-origin',
+    'serve the console to browsers that open it at this address: https://HOST:PORT, or http:// for 127.0.0.1. Priests need it as --allow-origin',
     originFrom,
     'no page',
     'PARLIAMENT_CHAMBER',
@@ -66,7 +66,7 @@ function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boo
   const site = chamberSite()
   if (origin === null) return {}
   if (site === undefined)
-    throw new ParliamentError('USAGE', '--chamber: the page was not built: run "node scripts/build-chamber.js"')
+    throw new ParliamentError('USAGE', '--chamber: the console is not built: run "node scripts/build-chamber.js"')
   if (requiresTls(values) && !servesHttps(values))
     throw new ParliamentError('USAGE', `--chamber is ${origin}, and god requires TLS: write it with https://`)
   // A browser refuses ws:// from a page that came over https://, so the page gets the addresses with wss://.

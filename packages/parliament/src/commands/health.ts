@@ -37,7 +37,7 @@ const settings = {
     networkDefault(5_000, STATUS_ROUND_TRIPS / TURN_SHARE),
   ),
   wait: value<number | null>(
-    'try again for so long, and exit with 0 once only the size of the store or memory is a problem',
+    'try again for this long, and exit with 0 once only the size of the store or memory is a problem',
     duration,
     { default: null },
   ),

@@ -28,7 +28,7 @@ const settings = {
     oneOf(FORMATS),
     {
       default: null,
-      defaultText: 'told from the file',
+      defaultText: 'detected from the file',
       isFlagOnly: true,
     },
   ),

@@ -28,7 +28,7 @@ const settings = {
     default: null,
     defaultText: 'host and process id',
   }),
-  quiet: flag(`say nothing if others hold the lock, and end with ${EXIT.NO_ANSWER} if the parliament does not answer`),
+  quiet: flag(`say nothing if others hold the lock, and exit with ${EXIT.NO_ANSWER} if the parliament does not answer`),
   show: flag('print who holds the lock and who waits for it; the usual form is "parliament locks"'),
 } satisfies Settings
 
@@ -48,7 +48,7 @@ export const lock = command({
     const name = utf8Argument('the name of the lock', call.args.name ?? '', 'choose another one')
     if (call.values.show) return await (await import('./show-lock.js')).showLock(name, call)
     if (call.program.length === 0)
-      throw new ParliamentError('USAGE', 'a command is missing: write it behind --, as in lock NAME -- node job.js')
+      throw new ParliamentError('USAGE', 'a command is missing: write it after --, as in lock NAME -- node job.js')
     if (call.values.shared && call.values.permits !== 1)
       throw new ParliamentError('USAGE', '--shared and --permits exclude each other: give one')
     return await runLocked(name, call)

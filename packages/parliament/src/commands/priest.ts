@@ -148,7 +148,7 @@ function reportedLeftovers(log: Log): Leftovers {
     places.add(where)
     log.warn(
       { event: 'work left behind', call, where },
-      `finds that ${call} of the law leaves asynchronous work behind, which is no part of the call: ${where}`,
+      `finds that ${call} of the law leaves asynchronous work behind, which is not part of the call: ${where}`,
     )
   })
 }

@@ -28,7 +28,7 @@ const settings = {
   }),
   gone: {
     ...priestNames,
-    describe: 'old priests that you know not to run, although a proxy keeps their ports open',
+    describe: 'old priests that you know are stopped, although a proxy keeps their ports open',
     defaultText: 'none',
   },
   'rewrite-past': flag('go on although the law answers old decrees differently; confirmed calls may be undone'),

@@ -15,7 +15,7 @@ import { awaitVotes, unreadyOf } from './newcomer-votes.js'
 
 const changeSettings = {
   ...citizenSettings,
-  deadline: value('how long to wait; the change stays wanted after that', duration, {
+  deadline: value('how long to wait; the change stays pending after that', duration, {
     defaultText: '10m',
     default: 600_000,
   }),

@@ -38,7 +38,7 @@ export const settings = {
   listen: orNull(
     'HOST:PORT to listen on',
     hostPort,
-    'all addresses, unless --host is one of loopback',
+    'all addresses, unless --host is a loopback address',
     'PARLIAMENT_LISTEN',
   ),
   'secret-file': { ...rows['secret-file'], ...ofCharter },
@@ -56,7 +56,7 @@ export const settings = {
 export const serve = command({
   usage: 'serve',
   describe:
-    'run a priest of a charter, with TLS, HTTP and the chamber at one port. It logs on stdout, leaves at SIGTERM, and never founds a parliament',
+    'run a priest of a charter, with TLS, HTTP and the console at one port. It logs on stdout, leaves at SIGTERM, and never founds a parliament',
   settings,
   examples: [
     ['serve --charter charter --host a.example.org', 'a founder, with its ledger in ./data'],

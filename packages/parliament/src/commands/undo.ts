@@ -82,7 +82,7 @@ function decreesFrom({ decrees, 'decrees-file': file }: Values<typeof settings>,
     return spansFrom(fileText(fileBytes(file, DECREES_FILE_BYTES_MAX)))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    const why = error instanceof RangeError ? `is no list of decrees: ${message}` : `cannot be read (${code})`
+    const why = error instanceof RangeError ? `is not a list of decrees: ${message}` : `cannot be read (${code})`
     throw usage(`${file} ${why}; to find the decrees again: ${historyLine(topic)}`)
   }
 }
@@ -105,7 +105,7 @@ async function noteBurst(citizen: Citizen, topic: Watched, { ends, hasGap, chang
   const { from, to } = await burstBeside(citizen, topic, ends, { signal })
   if (hasGap || from < ends[0].decree || to > ends[1].decree)
     printNote(
-      `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. Unless this line is from a command that knew all its writes, see whether the others belong to it: ${historyLine(topic, from - 1)}`,
+      `decrees ${from} to ${to} came in quick succession, and may be one import or deletion, of which this undoes only a part. Unless a command printed this undo line and knew the outcome of all its writes, check whether the other decrees belong to it: ${historyLine(topic, from - 1)}`,
     )
 }
 

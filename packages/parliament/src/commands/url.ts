@@ -42,7 +42,7 @@ export const url = command({
       describe: `${secretSettings.for.describe}; for an account, the usual form is "parliament account url"`,
     },
     'published-at': list<readonly string[] | null>(
-      'the addresses to print, if programs reach the priests at others than this command, as from outside a container',
+      'the addresses to print, if programs reach the priests at other addresses than this command does, as from outside a container',
       urlsFrom,
       { env: 'PARLIAMENT_PUBLISHED_AT', default: null },
     ),

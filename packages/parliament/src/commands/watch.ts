@@ -20,7 +20,7 @@ const settings = {
     decreeOrCursor(placeOf),
     {
       default: null,
-      defaultText: 'begin with what there is',
+      defaultText: 'begin with the current state',
     },
   ),
   'cursor-file': value<string | null>('keep the place in this file, and go on from there at the next start', path, {
@@ -33,11 +33,11 @@ const settings = {
 export const watch = command({
   usage: 'watch <key>',
   program: '[-- <command>]',
-  describe: 'print what a key is, and then each change, until it is interrupted; or run a command each time',
+  describe: 'print the value of a key, and then each change, until it is interrupted; or run a command each time',
   settings,
   args: { key: 'the key, UTF-8' },
   examples: [
-    ['watch colour', 'a line for what it is, and one for each change'],
+    ['watch colour', 'a line for its value, and one for each change'],
     ['watch cfg/ --prefix -- ./reload.sh', 'run a command at the start and for each change, one after the other'],
     ['watch cfg/ --prefix --coalesce -- ./reload.sh', 'the same, but once for all that changed while it ran'],
     ['watch colour --after 17 --json', 'only changes after decree 17, each as JSON'],
@@ -46,7 +46,7 @@ export const watch = command({
     const key = keyArgument(args.key ?? '')
     for (const name of ['coalesce', 'if-changed'] as const)
       if (values[name] && origins[name] === `--${name}` && program.length === 0)
-        throw new ParliamentError('USAGE', `--${name} is for a command: write one behind --, or leave the flag out`)
+        throw new ParliamentError('USAGE', `--${name} is for a command: write one after --, or leave the flag out`)
     const what = values.prefix ? { prefix: key } : { key }
     const file = values['cursor-file'] === null ? null : new CursorFile(values['cursor-file'])
     const after = file?.cursor ?? values.after ?? undefined

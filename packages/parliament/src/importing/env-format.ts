@@ -44,7 +44,7 @@ function readEntry(entries: ImportEntries, at: number): number {
   const closing = closingAfter(text, opening, mark)
   const lastEnd = after(REST_OF_LINE, text, Math.min(closing + 1, text.length))
   if (closing >= text.length || !/^\s*(?:#|$)/.test(text.slice(closing + 1, lastEnd))) {
-    const advice = 'close the quotation mark, and write nothing but a comment behind it'
+    const advice = 'close the quotation mark, and write nothing but a comment after it'
     throw entries.fault(opening, `has a value for ${quoted(name)} that does not end with ${mark}`, advice)
   }
   const inner = text.slice(opening + 1, closing)

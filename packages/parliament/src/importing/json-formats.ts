@@ -93,7 +93,7 @@ const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>
 function textIn(entries: ImportEntries, { value, from }: Field, key: string): string {
   if (typeof value === 'string') return value
   const what = value === null ? 'null' : `a ${typeof value}`
-  throw entries.fault(from, `has ${what} for ${quoted(key)}`, 'values are texts, so write one in quotation marks')
+  throw entries.fault(from, `has ${what} for ${quoted(key)}`, 'values are strings, so write one in quotation marks')
 }
 
 function base64In(entries: ImportEntries, field: Field, key: string): string {
@@ -108,6 +108,6 @@ function base64In(entries: ImportEntries, field: Field, key: string): string {
       'give --format list if keys and values are plain texts',
     )
   if (isUtf8(bytes)) return bytes.toString()
-  const advice = 'keys and values are texts, so remove it, or give --format list to keep all base64 as it is'
+  const advice = 'keys and values are strings, so remove it, or give --format list to keep all base64 as it is'
   throw entries.fault(field.from, `has bytes that are not UTF-8 for ${quoted(key)}`, advice)
 }

@@ -65,7 +65,11 @@ export class JsonObjects extends JsonReader {
       if (name === 'kvs' && this.takes('[')) yield* this.list('in a dump')
       else if (name === 'header') this.object()
       else if (name !== 'count' && name !== 'more')
-        throw this.entries.fault(at, `has ${quoted(name)}, unlike a dump of etcd,`, 'give --separator if it is none')
+        throw this.entries.fault(
+          at,
+          `has ${quoted(name)}, unlike a dump of etcd,`,
+          'give --separator if it is not such a dump',
+        )
       else if (this.field(name, at).value === true)
         throw this.entries.fault(at, 'has only a part of the keys of etcd, as "more" says', 'dump them without --limit')
     } while (this.goesOn('}'))

@@ -80,7 +80,7 @@ export function readProperties(entries: ImportEntries, { documents: chosen = nul
 }
 
 const miscounted = (text: string, at: number): string =>
-  `has a divider in ${placeIn(text, at)} that Spring does not count, since a comment or an empty document is next to it. So --document means other settings for Spring: remove that divider or that comment, and count again`
+  `has a divider in ${placeIn(text, at)} that Spring does not count, since a comment or an empty document is next to it. So Spring numbers the documents differently than --document: remove that divider or that comment, and count again`
 
 function mixed(documents: readonly Document[]): string | null {
   const ofProfiles = documents.filter(({ hasProfile }) => hasProfile)

@@ -218,7 +218,7 @@ class YamlTree {
     const members: Members = new Map()
     for (const each of isSeq(source) ? source.items : [source]) {
       const map = this.resolved(each)
-      if (!isMap(map)) throw this.entries.fault(at, 'merges something that is no mapping', 'write <<: *NAME')
+      if (!isMap(map)) throw this.entries.fault(at, 'merges something that is not a mapping', 'write <<: *NAME')
       fillIn(members, this.membersOf(map, depth + 1))
     }
     return members

@@ -47,7 +47,7 @@ async function openBeside(file: string) {
     if (before?.isFile() === false || /[/\\]$/.test(file))
       throw new ParliamentError(
         'USAGE',
-        `${file} is no plain file: give --to the name of one, add --keep for a folder, or write to stdout`,
+        `${file} is not a regular file: give --to the name of one, add --keep for a folder, or write to stdout`,
       )
     const path = await behindLinks(file)
     // Two commands at once must not write into the same file.

@@ -19,7 +19,7 @@ export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites, isJson 
   const list = spans.map(spanText).join(',')
   const file = list.length > DECREES_CHARS_MAX ? savedInFile(list) : null
   if (file !== null)
-    printNote(`the line to undo needs the file ${file}: in a CI job or a container, copy it to a place that lasts`)
+    printNote(`the undo command needs the file ${file}: in a CI job or a container, copy it to a place that lasts`)
   const decrees = file === null ? { decrees: list } : { 'decrees-file': file }
   const quote = isJson ? posixWord : shellWord
   if (prefix === '') return advice('undo', [], { all: true, ...decrees }, quote)
@@ -49,7 +49,7 @@ export function noteUnknown(topic: Watched, { unknown }: OwnWrites): void {
     `${key === undefined ? 'more keys under ' : ''}${withoutControls(jsonLine(key ?? prefix))}`
   const history = advice('history', [topic.key ?? topic.prefix], { prefix: topic.key === undefined })
   printNote(`the outcome is unknown for ${unknown.map(name).join(', ')}`)
-  printNote(`no line to undo has those writes; to see whether they have passed: ${history}`)
+  printNote(`no undo command covers those writes; to see whether they have passed: ${history}`)
 }
 
 /** The decrees of writes that are under way at Ctrl-C belong into the line, so their answers get this time, ms. */

@@ -95,7 +95,7 @@ async function folderAt(files: Files, folder: string, prefix: string, before: Se
   const names = all.filter((name) => name.startsWith(prefix))
   if (names.length > ACCEPTED_SECRETS_MAX)
     throw usage(
-      `the folder of accepted secrets ${folder} has ${names.length} files, and may have ${ACCEPTED_SECRETS_MAX}: remove old ones`,
+      `the folder of accepted secrets ${folder} has ${names.length} files, and the limit is ${ACCEPTED_SECRETS_MAX}: remove old ones`,
     )
   const texts: Record<string, string> = {}
   for (const file of names.map((name) => resolve(folder, name))) {

@@ -41,7 +41,7 @@ export class CannotRun extends ParliamentError {
   constructor(file: string, code = 'unknown') {
     super(
       'USAGE',
-      `${file} cannot be run (${code}): ${ADVICE[code] ?? 'see the limits of this machine, and the command'}`,
+      `${file} cannot be run (${code}): ${ADVICE[code] ?? 'check the command and the limits of this machine'}`,
     )
     this.exit = code === 'ENOENT' || code === 'ENOTDIR' ? 127 : 126
   }
@@ -49,7 +49,8 @@ export class CannotRun extends ParliamentError {
 
 const ADVICE: Readonly<Record<string, string>> = {
   EACCES: 'if it is a script, allow it with chmod +x',
-  ENOENT: 'see whether it is there; a script also needs the program of its first line, and no line ends of Windows',
+  ENOENT:
+    'see whether it is there; a script also needs the interpreter that its first line names, and must not have CRLF line ends',
   ENOTDIR: 'see whether it is there',
 }
 

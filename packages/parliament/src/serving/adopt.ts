@@ -34,7 +34,7 @@ const disk = new NodeDisk()
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 const AGAIN = 'stop all priests, restore again into an empty folder, and copy that to every machine before "adopt"'
 const LOST_DISK =
-  'A restored folder is no cure for a lost disk: while the others have a majority, start this priest with an empty folder, and it learns from them'
+  'A restored folder cannot replace a lost disk: while the others have a majority, start this priest with an empty folder, and it learns from them'
 
 /**
  * A priest without a seat in the restored parliament gets an empty folder. A call that was killed can be repeated.

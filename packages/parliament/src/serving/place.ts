@@ -51,6 +51,6 @@ function hostOrRefuse(text: string): Host {
     return hostFrom(text)
   } catch (error) {
     if (!(error instanceof RangeError)) throw error
-    throw new ParliamentError('USAGE', `${quoted(hideCredentials(text))} is no host: ${error.message}`)
+    throw new ParliamentError('USAGE', `${quoted(hideCredentials(text))} is not a host: ${error.message}`)
   }
 }

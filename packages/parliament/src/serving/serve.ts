@@ -122,7 +122,7 @@ export interface Serving {
 }
 
 /**
- * Runs a priest of a charter inside a program, as `parliament serve` does: with TLS, HTTP and the chamber at one port.
+ * Runs a priest of a charter inside a program, as `parliament serve` does: with TLS, HTTP and the console at one port.
  * Resolves when it listens. It never founds a parliament: `found` does that, once.
  * @throws ParliamentError `USAGE`: the charter, the host or the folder is wrong, or another process has the address
  * @throws ParliamentError as {@link Priest.enter}
@@ -151,7 +151,7 @@ export async function prepareServing(options: ServeOptions) {
   const { charter: folder, host, dir = DATA, allowOrigins = [], files = {}, log = silentLog, roundTripMs } = options
   checkOptionsOf('`files` of serve', files, FILES, { what: 'the files of serve' })
   for (const [name, text] of Object.entries({ charter: folder, host: host ?? '', dir }))
-    if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a text.`)
+    if (typeof text !== 'string') throw badRequest(`${name} is ${nameValue(text)}: give a string.`)
   const { takeOverMs = cluster.isWorker ? TAKE_OVER_MS : 0 } = options
   if (takeOverMs !== 0) checkMs('takeOverMs', takeOverMs, 2 ** 31 - 1)
   const allowPlain = options.allowPlain === true

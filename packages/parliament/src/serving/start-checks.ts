@@ -89,7 +89,7 @@ export function charterError(url: string, { secretError, tlsCause }: PriestAnswe
     )
   if (secretError === null && tlsCause !== 'unknown authority') return null
   return usage(
-    `the priest at ${url} has another ${secretError === null ? 'authority' : 'secret'}, so this is not the charter of its parliament: use a copy of the same charter everywhere`,
+    `the priest at ${url} has another ${secretError === null ? 'authority' : 'secret'} than this charter: use a copy of the same charter everywhere`,
   )
 }
 

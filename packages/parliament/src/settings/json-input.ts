@@ -137,7 +137,7 @@ export function refuseWindowsPath(text: string, from: number, to: number): void 
 const MISTAKES = {
   ValueExpected: ['a value is missing', 'write one'],
   CommaExpected: ['a comma or a closing bracket is missing', 'write it'],
-  ColonExpected: ['a colon is missing', 'write one behind the key'],
+  ColonExpected: ['a colon is missing', 'write one after the key'],
   EndOfFileExpected: ['it goes on after its end', 'write one object only'],
   InvalidEscapeCharacter: ['it has a single backslash in the text', BACKSLASHES],
   UnexpectedEndOfString: ['a closing quotation mark is missing for the text', 'add it, and write a line end as \\n'],

@@ -157,9 +157,9 @@ function find(name: string, setting: Setting<unknown>, { flags, env, config }: S
   const configured = setting.isFlagOnly ? null : textsOf(config?.json[name])
   const origin = `${name} in ${config?.path}`
   const isNoText = configured?.length === 1 && typeof [config?.json[name]].flat()[0] !== 'string'
-  if (isNoText && setting.isSecret) throw usage(`${origin} is no text: write it in quotation marks`)
+  if (isNoText && setting.isSecret) throw usage(`${origin} is not a string: write it in quotation marks`)
   if (isNoText && setting.isPath)
-    throw usage(`${origin} is ${configured[0]}, which is no path: write it in quotation marks`)
+    throw usage(`${origin} is ${configured[0]}, which is not a path: write it in quotation marks`)
   if (configured !== null) return { origin, texts: configured }
   return { origin: 'default', texts: null }
 }

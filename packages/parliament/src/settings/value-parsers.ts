@@ -125,7 +125,7 @@ export function url(text: string): string {
 
 export function name(given: string): Name {
   const text = cleanText(given)
-  if (!isName(text)) throw new RangeError('write a name of small letters, digits and dashes, such as alpha')
+  if (!isName(text)) throw new RangeError('write a name of lower-case letters, digits and dashes, such as alpha')
   return nameOf(text)
 }
 
@@ -161,7 +161,7 @@ export const path: Reader<string> = Object.assign(
     const [upToIt, sign] = FOR_SHELLS.exec(text) ?? []
     // A folder may have such a name, also one that the path goes through.
     if (upToIt === undefined || sign === undefined || existsSync(upToIt)) return text
-    throw new RangeError(`${sign} means something to a shell only: write the whole path, or make such a folder first`)
+    throw new RangeError(`${sign} is expanded only by a shell: write the whole path, or make such a folder first`)
   },
   { isPath: true },
 )
@@ -207,7 +207,7 @@ const REPLACED = '\u{FFFD}'
  */
 export function utf8Argument(what: string, text: string, instead: string): string {
   if (!text.includes(REPLACED)) return text
-  throw new ParliamentError('USAGE', `${what} is not UTF-8, or contains U+FFFD, which stands for that: ${instead}`)
+  throw new ParliamentError('USAGE', `${what} is not UTF-8, or contains U+FFFD, which marks invalid bytes: ${instead}`)
 }
 
 /** @throws ParliamentError USAGE, as for {@link utf8Argument} */
@@ -215,7 +215,7 @@ export const keyArgument = (key: string): string => utf8Argument('the key', key,
 
 /** The prefix and why it is probably not what was meant, although keys may begin with it; null if nothing says so. */
 export function slipIn(prefix: string): string | null {
-  if (/\*\/?$/.test(prefix)) return `${quoted(prefix)}: a prefix is no pattern, so leave out the * at its end`
+  if (/\*\/?$/.test(prefix)) return `${quoted(prefix)}: a prefix is not a pattern, so leave out the * at its end`
   if (prefix === prefix.trim()) return null
   return `${quoted(prefix)}: remove the space or invisible character around it, which may come from a file`
 }
@@ -250,7 +250,7 @@ async function stdinBytes(what: string): Promise<Buffer> {
   const parts: Buffer[] = []
   let bytes = 0
   // Node reads a folder as an empty stream.
-  if (statOf(0).isDirectory()) throw new ParliamentError('USAGE', 'stdin is a folder: name a file in it behind <')
+  if (statOf(0).isDirectory()) throw new ParliamentError('USAGE', 'stdin is a folder: name a file in it after <')
   for await (const part of process.stdin) {
     parts.push(part as Buffer)
     bytes += (part as Buffer).length

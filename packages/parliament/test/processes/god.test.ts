@@ -66,7 +66,7 @@ describe('god and two priests that were started one by one', () => {
     expect(unknown).toMatchObject({ code: 1, stderr: expect.stringMatching(/^parliament: [^\n]*gamma[^\n]*\n$/) })
   })
 
-  test('are made absent from the chamber page, by whoever has the token', async () => {
+  test('are made absent from the console, by whoever has the token', async () => {
     const url = god.url.replace('ws:', 'http:')
     const facts = { hasSecret: false, changes: ['absent', 'back'], origin: ORIGIN }
     expect(await (await fetch(`${url}/parliament.json`)).json()).toEqual({

@@ -189,7 +189,7 @@ async function expectOldCharterRefused(all: readonly string[]): Promise<void> {
   await cluster.addHosts({ name: 'eta', charter: file('old') })
   const serve = cluster.startPriest('eta', { flags: [...at(all), '--round-trip', '2s'] })
   expect(await serve.end(TEST_MS)).toBe(2)
-  expect(JSON.stringify([serve.said, serve.logged])).toMatch(/not the charter of its parliament/)
+  expect(JSON.stringify([serve.said, serve.logged])).toMatch(/has another (authority|secret) than this charter/)
 }
 
 async function restoreOntoNewMachines(old: readonly string[]): Promise<void> {

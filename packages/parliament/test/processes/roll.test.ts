@@ -69,7 +69,7 @@ describe('an island of one priest', () => {
     const late = await text('roll', 'add', 'alpha', '--deadline', '1500ms')
     expect(late).toMatchObject({
       code: 3,
-      stderr: expect.stringMatching(/waits: alpha .*\n.*stays wanted.*roll cancel/),
+      stderr: expect.stringMatching(/waits: alpha .*\n.*stays pending.*roll cancel/),
     })
     expect((await text('roll')).stdout).toMatch(/^alpha +to be added; /m)
     await island.start()

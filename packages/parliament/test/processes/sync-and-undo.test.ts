@@ -330,7 +330,7 @@ test('an undo that can do nothing is no success', async () => {
     [2, /--all/, '--prefix', '--decrees', `${decree}`],
     [2, /--all/, 'once', '--all', '--decrees', `${decree}`],
     [2, /ENOENT/, 'once', '--decrees-file', 'lost.txt'],
-    [2, /no list/, 'once', '--decrees-file', 'island/island.json'],
+    [2, /not a list/, 'once', '--decrees-file', 'island/island.json'],
     [2, /empty/, '', '--prefix', '--decrees', `${decree}`],
   ] as const)
     expect(await terminal.run(['undo', ...words])).toMatchObject({ code, stderr: expect.stringMatching(message) })

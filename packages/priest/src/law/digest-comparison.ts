@@ -161,7 +161,7 @@ export function encodeDigests(digests: readonly Digest[]): Uint8Array {
 export function decodeDigests(bytes: Uint8Array): Digest[] {
   const count = (bytes.length - 1) / DIGEST_BYTES
   if (bytes[0] !== DIGESTS || !Number.isInteger(count) || count > DIGESTS_MAX)
-    throw new BadFrame('a carried part is no list of digests')
+    throw new BadFrame('a carried part is not a list of digests')
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
   const text = (at: number) => digestText(view.getBigUint64(at).toString(16).padStart(16, '0'))
   return Array.from({ length: count }, (_, i) => {

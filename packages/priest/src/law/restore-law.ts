@@ -73,7 +73,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
 const cannotRestore = (number: number, cause: Error): ParliamentError =>
   new ParliamentError(
     'INVARIANT_BROKEN',
-    `the law cannot restore its own snapshot as of decree ${number} (${cause.message}): what snapshot() gives, restore() must take`,
+    `the law cannot restore its own snapshot as of decree ${number} (${cause.message}): restore() must accept what snapshot() returns`,
     undefined,
     { cause },
   )

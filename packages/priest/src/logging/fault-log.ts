@@ -86,7 +86,7 @@ export class FaultLog {
   /** A decree or a snapshot cannot be read. Each is logged once. */
   unreadable({ message }: Error): void {
     if (this.decrees.take(this.clock.now(), message) === 0) return
-    const text = `cannot read a part of its ledger, so other priests have to give it: ${message}`
+    const text = `cannot read a part of its ledger, so other priests have to supply it: ${message}`
     this.log.error({ event: 'unreadable', why: message }, text)
   }
 

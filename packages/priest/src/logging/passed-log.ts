@@ -30,7 +30,8 @@ const QUIET_MS = 1_000
 const LATE_VOTES_MS = 250
 
 /** Without this, a reader wonders why the numbers of decrees jump by thousands. */
-const OLIVE_DAYS = 'these empty decrees fill a gap in the numbers, as when a new roll counts only thousands later'
+const OLIVE_DAYS =
+  'these empty decrees fill a gap in the numbers, as when a new roll takes effect thousands of decrees later'
 
 /** What becomes one line: a decree, olive-days that follow one another, or a summary. */
 interface Line {

@@ -69,7 +69,7 @@ function ofParliament({ status, health, counts, member, certificateEndsAt: end }
       'Whether its name is on the roll in force.',
     ),
     gauge('paxon_learners', member?.attendance.learnerCount, 'Other priests that are connected and have no seat.'),
-    gauge('paxon_roll_change_waits', roll && isChangeWaiting(roll), 'Whether other names are wanted than have seats.'),
+    gauge('paxon_roll_change_waits', roll && isChangeWaiting(roll), 'Whether a change of the roll is pending.'),
     gauge('paxon_roll_unsettled', roll && !roll.isSettled, 'Whether the last change of the roll is not settled.'),
     gauge('paxon_ready', health.notReady === null, 'Whether GET /ready answers 200.'),
     gauge('paxon_applied_decree', status.applied, 'The number of the last decree that its law has carried out.'),

@@ -21,7 +21,7 @@ export function processMetrics(residentBytes: number): Metric[] {
     gauge('process_resident_memory_bytes', residentBytes, 'Memory that the process holds.'),
     gauge('nodejs_heap_size_used_bytes', heap.used_heap_size, 'Heap in use.'),
     gauge('nodejs_heap_size_total_bytes', heap.total_heap_size, 'Heap that V8 has taken from the system.'),
-    gauge('nodejs_heap_size_limit_bytes', heap.heap_size_limit, 'The heap at which the process ends.'),
+    gauge('nodejs_heap_size_limit_bytes', heap.heap_size_limit, 'The heap size at which the process crashes.'),
     gauge('nodejs_external_memory_bytes', heap.external_memory, 'Buffers and other memory outside of the heap.'),
     gauge('nodejs_eventloop_lag_seconds', loopLagMs / 1_000, 'How long a callback waited after the last scrape.'),
     counter(

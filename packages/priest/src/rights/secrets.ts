@@ -78,17 +78,17 @@ type Fields = Readonly<Record<string, unknown>>
  */
 export function entriesIn(rights: unknown, secretsField: string): [name: string, entry: Fields][] {
   const example = `{ "${secretsField}": […], "read": ["cfg/"], "write": ["billing/"] }`
-  if (!isObject(rights)) throw usage(`the rights are no object: write them as { "billing": ${example} }`)
+  if (!isObject(rights)) throw usage(`the rights are not an object: write them as { "billing": ${example} }`)
   const entries = Object.entries(rights)
   if (entries.length > RIGHTS_ENTRIES_MAX)
-    throw usage(`there are ${entries.length} entries, and may be ${RIGHTS_ENTRIES_MAX}: let services share one`)
+    throw usage(`there are ${entries.length} entries, and the limit is ${RIGHTS_ENTRIES_MAX}: let services share one`)
   const fields = [secretsField, 'read', 'write']
   return entries.map(([name, entry], at) => {
     if (!isOwner(name))
       throw usage(
         `entry ${at + 1} has no valid name: begin with a letter or digit, and write up to 63 of these and . _ -`,
       )
-    if (!isObject(entry)) throw usage(`the entry ${name} is no object: write it as ${example}`)
+    if (!isObject(entry)) throw usage(`the entry ${name} is not an object: write it as ${example}`)
     const unknown = Object.keys(entry).find((field) => !fields.includes(field))
     if (unknown === undefined) return [name, entry]
     const meant = nearestName(unknown, fields) ?? fields.find((field) => field.toLowerCase() === unknown.toLowerCase())
@@ -112,7 +112,7 @@ function prefixesIn(name: string, field: 'read' | 'write', entry: Fields, isBuil
   const what = `"${field}" of the entry ${name}`
   if (!Array.isArray(given) || given.length > PREFIXES_MAX || !given.every(isRightsPrefix))
     throw usage(
-      `${what} must be a list of up to ${PREFIXES_MAX} texts of up to ${KEY_BYTES_MAX} bytes, such as ["cfg/"]`,
+      `${what} must be a list of up to ${PREFIXES_MAX} strings of up to ${KEY_BYTES_MAX} bytes, such as ["cfg/"]`,
     )
   if (isBuiltIn || given.every((prefix) => prefix === '')) return given
   throw usage(`${what} has a prefix, but only the key-value law has keys: with a law of your own write [""] or []`)

@@ -105,7 +105,7 @@ export function decodeSnapshotPart(part: Uint8Array): SnapshotPart {
   if (kind !== SNAPSHOTS || !isComplete) throw new BadFrame('a carried part about snapshots is too short')
   if (isList) {
     const count = (bytes.length - first) / each
-    if (!Number.isInteger(count) || count > HELD_MAX) throw new BadFrame('a carried part is no list of snapshots')
+    if (!Number.isInteger(count) || count > HELD_MAX) throw new BadFrame('a carried part is not a list of snapshots')
     const snapshots = Array.from({ length: count }, (_, i): ListedSnapshot => {
       const at = first + i * each
       const { id, value } = readRecord(bytes, at)

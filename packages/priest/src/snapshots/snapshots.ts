@@ -264,7 +264,7 @@ export class Snapshots {
     if ((last?.number ?? 0) >= number || this.agreement.isGivenByOthers(number)) return null
     const why = failure.error instanceof Error ? failure.error.message : String(failure.error)
     // The law is deterministic, so it has thrown at all other priests too.
-    if (failure.isOfLaw) return new ParliamentError('REFUSED_BY_LAW', `the law could not give its state: ${why}`)
+    if (failure.isOfLaw) return new ParliamentError('REFUSED_BY_LAW', `the law could not produce a snapshot: ${why}`)
     const othersSaveMs = OTHERS_SAVE_MS + (last?.bytes ?? 0) / SLOW_BYTES_PER_MS
     const othersMayHaveRoom = (member()?.core.roll.length ?? 1) > 1 && clock.now() - failure.at < othersSaveMs
     if (othersMayHaveRoom || !isDiskFullError(failure.error)) return null

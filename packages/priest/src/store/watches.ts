@@ -165,7 +165,9 @@ export class Watches {
     const { id, seen, unconfirmed } = request
     const watch = watchFor(request, watcher, unconfirmed ? Math.max(seen, this.options.core.passedTo) : seen)
     if (watch === null)
-      return watcher.push(errorReply(id, badRequest('a reading of the history is about keys, and names its room')))
+      return watcher.push(
+        errorReply(id, badRequest('a request for the history must be about keys, and must state its "room"')),
+      )
     const refusal = this.refusalToServe(request) ?? this.refusalForLimits(watch)
     if (refusal !== null) return watcher.push(errorReply(id, refusal))
     if (this.beginsFarBehind(watch)) this.far.add(watcher)
@@ -194,7 +196,10 @@ export class Watches {
     }
     const refusal = this.refusalForState() ?? this.refusalForLevel(question)
     if (refusal !== null || !unconfirmed || core.state === 'legislator') return refusal
-    return new ParliamentError('BEHIND', `no majority answers, and ${me} has no vote, so it may lack any key`)
+    return new ParliamentError(
+      'BEHIND',
+      `no majority answers, and ${me} cannot answer alone: it has no vote, so its copy of the store may be incomplete`,
+    )
   }
 
   private refusalForLimits(watch: Watch): ParliamentError | null {

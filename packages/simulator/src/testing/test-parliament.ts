@@ -182,7 +182,7 @@ export class TestParliament {
     const priest = this.priests.get(String(name))
     if (priest !== undefined) return priest
     const known = `there are ${this.names.join(', ')}`
-    throw badRequest(name === null ? `nobody presides; ${known}.` : `${nameValue(name)} is no priest: ${known}.`)
+    throw badRequest(name === null ? `nobody presides; ${known}.` : `${nameValue(name)} is not a priest: ${known}.`)
   }
 }
 

@@ -246,7 +246,7 @@ export const breachesOfI6 = ({ ballots, isMajority }: SynodOnRecord): BrokenInva
   ...breaches(ballots).flatMap(({ condition, text }) => broken('I6', `${condition}: ${text}`)),
   ...ballots
     .filter((b) => b.quorum !== null && !isMajority(b.quorum))
-    .flatMap((b) => broken('I6', `the quorum of ${ballotText(b.ballot)} is no majority`)),
+    .flatMap((b) => broken('I6', `the quorum of ${ballotText(b.ballot)} is not a majority`)),
 ]
 
 /**
