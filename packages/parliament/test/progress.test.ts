@@ -8,6 +8,7 @@ const onTerminal = (is: boolean, width = 80) => Object.assign(process.stderr, { 
 beforeEach(() => {
   jest.useFakeTimers()
   written = []
+  jest.replaceProperty(process, 'env', { ...process.env, TERM: 'xterm' })
   jest.spyOn(process.stderr, 'write').mockImplementation((text) => written.push(`${text}`) > 0)
 })
 afterEach(() => {
@@ -16,8 +17,12 @@ afterEach(() => {
   Object.assign(process.stderr, { isTTY, columns })
 })
 
-test('without a terminal it prints a line every 10 s, also while nothing happens', () => {
-  onTerminal(false)
+test.each([
+  ['without a terminal', false, 'xterm'],
+  ['on a dumb terminal', true, 'dumb'],
+])('%s it prints a line every 10 s, also while nothing happens', (_, is, term) => {
+  onTerminal(is)
+  process.env.TERM = term
   const progress = new Progress(false)
   progress.show('waiting')
   jest.advanceTimersByTime(9_900)

@@ -163,8 +163,11 @@ export function printAnswer(json: boolean, result: object, answer: Uint8Array): 
  * @returns replaces the text of that line; the empty text removes it
  */
 export function progressLine(json: boolean): (text: string) => void {
-  return json || !process.stderr.isTTY ? () => {} : replaceProgress
+  return json || !canRedraw() ? () => {} : replaceProgress
 }
+
+/** Whether stderr is a terminal that understands the escape code with which a line is replaced. */
+export const canRedraw = (): boolean => process.stderr.isTTY === true && process.env.TERM !== 'dumb'
 
 let shownProgress = ''
 

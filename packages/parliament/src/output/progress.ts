@@ -1,4 +1,4 @@
-import { printNote, progressLine } from './print-and-exit-codes.js'
+import { canRedraw, printNote, progressLine } from './print-and-exit-codes.js'
 
 /** Without a terminal, a line is printed so often, ms. */
 const LINE_EVERY_MS = 10_000
@@ -41,15 +41,16 @@ export class Progress {
   }
 
   private print(isNews: boolean): void {
-    const { isTTY, columns } = process.stderr
+    const { columns } = process.stderr
+    const redraws = canRedraw()
     const sinceMs = performance.now() - this.shownAt
-    if (this.step === null || !(isTTY ? isNews || sinceMs >= REDRAW_MS : sinceMs >= LINE_EVERY_MS)) return
+    if (this.step === null || !(redraws ? isNews || sinceMs >= REDRAW_MS : sinceMs >= LINE_EVERY_MS)) return
     this.shownAt += sinceMs
     const { what, done, of } = this.step
     const share = done === null || of === null ? null : of > 0 ? Math.min(1, done / of) : 1
     const amount = share === null ? done : `${Math.floor(100 * share)} %`
     const text = amount === null ? what : `${what}: ${amount}`
-    if (!isTTY) return printNote(text)
+    if (!redraws) return printNote(text)
     const bar = share === null ? '' : `[${'#'.repeat(Math.floor(BAR_CHARS * share)).padEnd(BAR_CHARS, '.')}] `
     // A line that wraps could not be replaced.
     this.redraw(`${bar}${text}`.slice(0, columns > 1 ? columns - 1 : undefined))
