@@ -74,7 +74,7 @@ function classBlocks(name, { module, node, doc }) {
 
 function interfaceBlocks(name, { module, node, doc }) {
   const members = membersOf(module, node.body.body, node.body.span.start)
-  const bases = node.extends.map((base) => tidy(module.text(base.span.start, base.span.end)))
+  const bases = node.extends.map((base) => codeOf(module, base))
   const bare = members.find((member) => member.doc === '')
   if (bare !== undefined && name.endsWith('Options')) throw new Error(`${name}.${bare.name} needs a docstring.`)
   const item = ({ code, doc }) => {
@@ -91,8 +91,18 @@ function interfaceBlocks(name, { module, node, doc }) {
 
 /** A function or a type alias is shown as it is declared, with the docstrings of its fields. */
 function otherBlocks(name, { module, node, doc }) {
-  const code = tidy(module.text(node.span.start, node.span.end))
+  const code = codeOf(module, node)
   return [fenced(code), ...docBlocks(doc), typesLine(module, code.replace(/\/\*.*?\*\//gs, ''), name)]
+}
+
+/** The code of a node. `(typeof LIST)[number]` becomes a union, since programs cannot import such a list. */
+function codeOf(module, { span }) {
+  return tidy(module.text(span.start, span.end)).replace(/\(typeof (\w+)\)\[number\]/g, (_, name) => {
+    const list = find(module, name)
+    return codeOf(list.module, list.node)
+      .match(/'[^']*'/g)
+      .join(' | ')
+  })
 }
 
 /** The public members of a class or interface. Overloads count as one, which has the docstring of the first. */

@@ -75,7 +75,6 @@ export const ERROR_CODES = {
 
 export type ErrorCode = keyof typeof ERROR_CODES
 
-/** What tells apart the causes that one code covers. docs/reference/ERRORS.md explains each, and more may come. */
 export const ERROR_REASONS = [
   'store-full',
   'prefix-full',
@@ -91,6 +90,7 @@ export const ERROR_REASONS = [
   'secret-unknown',
 ] as const
 
+/** What tells apart the causes that one code covers. docs/reference/ERRORS.md explains each, and more may come. */
 export type ErrorReason = (typeof ERROR_REASONS)[number]
 
 /** What the calls of the library reject with. Its `message` is for people; `cause` is the last attempt's error. */
