@@ -16,7 +16,6 @@ export {
   type Problem,
   progressOf,
   runbookAt,
-  sizeText,
 } from './health/problems.js'
 export * from './health/roll-standing.js'
 export { majorityIn, type Sighting, type Told } from './health/sightings.js'
@@ -34,6 +33,7 @@ export * from './round-trip.js'
 export * from './samples.js'
 export * from './schemas.js'
 export * from './shell/shell-lines.js'
+export * from './size-text.js'
 export * from './user-input/options.js'
 export * from './user-input/spelling.js'
 export * from './user-input/user-text.js'

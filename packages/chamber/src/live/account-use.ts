@@ -10,10 +10,11 @@ import {
   NO_COUNTS,
   programOf,
   STORE_WARN_PERCENT,
+  sizeText,
   sumOfCounts,
   writeLoadOf,
 } from '@paxon/wire'
-import { bytesText, countOf } from './value-texts.js'
+import { countOf } from './value-texts.js'
 
 // What clients and accounts do, whether a limit would help against a client, and which one to propose.
 
@@ -23,7 +24,7 @@ export const hasLimit = ({ rate, bandwidth }: Limits): boolean => rate !== null 
 
 /** @param lead stands before the limits, if there are any */
 export function limitsText({ rate, bandwidth }: Limits, lead = ''): string {
-  const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
+  const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
   return limits.length === 0 ? 'no rate limit' : `${lead}${limits.join(' and ')} a second`
 }
 
@@ -76,7 +77,7 @@ export function flooderOf(clients: readonly RatedClient[]): { client: RatedClien
   // The tables show only the bytes that have passed, but refused ones are load too.
   const { refusals, writtenBytes, passedBytes = writtenBytes } = client.rates
   const isInVain = refusals > 0 && writtenBytes > 2 * passedBytes
-  const refused = isInVain ? `, with ${bytesText(writtenBytes - passedBytes)} of refused writes a second` : ''
+  const refused = isInVain ? `, with ${sizeText(writtenBytes - passedBytes)} of refused writes a second` : ''
   return percent > 50 ? { client, text: `${percent}% of the load shown${refused}` } : null
 }
 

@@ -1,8 +1,8 @@
 import type { Account, PriestStatus } from '@paxon/citizen'
-import type { RollState } from '@paxon/wire'
+import { type RollState, sizeText } from '@paxon/wire'
 import { asSentence } from '../scene/explain.js'
 import { limitsText } from './account-use.js'
-import { bytesText, oneLine } from './value-texts.js'
+import { oneLine } from './value-texts.js'
 
 // Puts changes of the roll, of limits and of accounts into words.
 
@@ -35,7 +35,7 @@ export function changesBetween(before: Settings, now: Settings): string[] {
       const bytes = quota?.limitBytes ?? null
       return [
         bytes !== (old?.limitBytes ?? null) &&
-          `${name} ${bytes === null ? 'has no quota any more' : `may now take ${bytesText(bytes)}`}.`,
+          `${name} ${bytes === null ? 'has no quota any more' : `may now take ${sizeText(bytes)}`}.`,
       ]
     }),
     ...compared(before.accounts, now.accounts, (name, old, account) => {

@@ -14,15 +14,6 @@ export const countText = (count: number): string =>
 export const countOf = (count: number, one: string, many = `${one}s`): string =>
   `${countText(count)} ${count === 1 ? one : many}`
 
-export function bytesText(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB']
-  const power = Math.max(
-    0,
-    units.findLastIndex((_, place) => bytes >= 1_024 ** place),
-  )
-  return `${countText(bytes / 1_024 ** power)} ${units[power]}`
-}
-
 export function timeText(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1_000))
   if (seconds < 120) return `${seconds} s`

@@ -8,7 +8,7 @@ import type {
   ListedAccount,
 } from '@paxon/citizen'
 import { withoutControls } from '@paxon/law'
-import { cleanText, ParliamentError, quoted, timeText } from '@paxon/wire'
+import { cleanText, ParliamentError, quoted, sizeText, timeText } from '@paxon/wire'
 import { type Command, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { counted, EXIT, print, printLines, printNote } from '../output/print-and-exit-codes.js'
@@ -246,16 +246,9 @@ function prefixesText({ read, write }: Pick<Account, 'read' | 'write'>): string 
 }
 
 function rightsText({ read, write, rate, bandwidth }: Account): string {
-  const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && bytesText(bandwidth)].filter(Boolean)
+  const limits = [rate !== null && counted(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
   return `may ${prefixesText({ read, write }) || 'do nothing'}, ${limits.length === 0 ? 'without a limit' : `with at most ${limits.join(' and ')} a second`}`
 }
-
-const bytesText = (bytes: number): string =>
-  bytes % UNITS.mib === 0
-    ? `${bytes / UNITS.mib} MiB`
-    : bytes % UNITS.kib === 0
-      ? `${bytes / UNITS.kib} KiB`
-      : counted(bytes, 'byte')
 
 const CLIENTS_SHOWN_MAX = 10
 const USES_SHOWN_MAX = 16

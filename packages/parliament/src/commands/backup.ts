@@ -1,12 +1,12 @@
 import type { CallOptions, Citizen } from '@paxon/citizen'
 import { jsonLine } from '@paxon/law'
 import { BackupCheck, NewerBackupError } from '@paxon/ledger'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, sizeText } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { addBackup, makeBackupFolder } from '../output/backup-folder.js'
 import { writeBackupFile } from '../output/backup-target.js'
 import { EXIT, printNote, printPieces } from '../output/print-and-exit-codes.js'
-import { mibText, Progress } from '../output/progress.js'
+import { Progress } from '../output/progress.js'
 import { asCitizen, savingDeadlineOf, savingSettings } from '../settings/priests.js'
 import { orNull, type Settings, value } from '../settings/settings.js'
 import { keyTtl, path, wholeNumber } from '../settings/value-parsers.js'
@@ -103,7 +103,7 @@ async function* checkedPieces(
     progress.show('asking the priests to save the state')
     for await (const piece of citizen.backup(options)) {
       check.add(piece)
-      if (check.head !== null) progress.show(`backing up ${mibText(check.head.bytes)}`, check.length, check.head.bytes)
+      if (check.head !== null) progress.show(`backing up ${sizeText(check.head.bytes)}`, check.length, check.head.bytes)
       yield piece
     }
     check.finish()

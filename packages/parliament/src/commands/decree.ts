@@ -1,6 +1,6 @@
 import type { Citizen, Put, TransactRequest, TransactStep } from '@paxon/citizen'
 import { MEMORY_MAX_LEAST } from '@paxon/law'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, sizeText } from '@paxon/wire'
 import { type Call, type Command, command } from '../define-command.js'
 import { EXIT, print, printAnswer, printNote, shown } from '../output/print-and-exit-codes.js'
 import { withUndoLine } from '../output/undo-line.js'
@@ -256,7 +256,7 @@ const limit = command({
     process.removeAllListeners('warning')
     const { decree, ...result } = await asCitizen(values, (citizen, signal) => citizen.limitMemory(bytes, { signal }))
     if (result.warning !== undefined) process.stderr.write(`parliament: ${result.warning}\n`)
-    const line = `decree ${decree}: keys and values may take ${inMiB(result.limit)}, and take ${inMiB(result.used)}`
+    const line = `decree ${decree}: keys and values may take ${sizeText(result.limit)}, and take ${sizeText(result.used)}`
     print(json, { decree, result }, line)
     return EXIT.DONE
   },
@@ -273,16 +273,14 @@ async function limitPrefix(values: Values<typeof citizenSettings>, word: string,
     return await citizen.limitPrefix(prefix, bytes, { signal })
   })
   const removed = result.previous === null ? 'had no limit' : 'have no limit any more'
-  const what = bytes === null ? removed : `may take ${inMiB(bytes)}`
+  const what = bytes === null ? removed : `may take ${sizeText(bytes)}`
   print(
     json,
     { decree, result },
-    `decree ${decree}: keys that begin with ${shown(prefix)} ${what}, and take ${inMiB(result.used)}`,
+    `decree ${decree}: keys that begin with ${shown(prefix)} ${what}, and take ${sizeText(result.used)}`,
   )
   return EXIT.DONE
 }
-
-const inMiB = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 const transact = command({
   usage: 'transact',

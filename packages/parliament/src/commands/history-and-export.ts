@@ -4,11 +4,11 @@ import type { Citizen } from '@paxon/citizen'
 import { BackupSource } from '@paxon/god'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { archivesIn, NodeDisk } from '@paxon/ledger'
-import { countedPlaceOf, ParliamentError, quoted } from '@paxon/wire'
+import { countedPlaceOf, ParliamentError, quoted, sizeText } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { advice } from '../output/advice.js'
 import { counted, EXIT, printLines, printNote } from '../output/print-and-exit-codes.js'
-import { mibText, Progress, withProgress } from '../output/progress.js'
+import { Progress, withProgress } from '../output/progress.js'
 import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { decreeOrCursor, keyArgument, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
@@ -343,7 +343,8 @@ function isFile(path: string): boolean {
 }
 
 function openFolder(folder: string, progress: Progress, isArchive = false): PastStore {
-  const onLoaded = (bytes: number, of: number) => progress.show(`loading the oldest state of ${mibText(of)}`, bytes, of)
+  const onLoaded = (bytes: number, of: number) =>
+    progress.show(`loading the oldest state of ${sizeText(of)}`, bytes, of)
   progress.show('checking the ledger')
   try {
     return PastStore.ofFolder(new NodeDisk(), folder, isArchive, onLoaded)
@@ -356,7 +357,7 @@ async function openBackup(file: string, name: string, progress: Progress): Promi
   if (file === '-' && process.stdin.isTTY)
     throw new ParliamentError('USAGE', 'stdin is a terminal: name the file of the backup, or pipe it into the command')
   const backup = new BackupSource(file === '-' ? process.stdin : file)
-  const onRead = (bytes: number, of: number) => progress.show(`reading the backup of ${mibText(of)}`, bytes, of)
+  const onRead = (bytes: number, of: number) => progress.show(`reading the backup of ${sizeText(of)}`, bytes, of)
   try {
     return await PastStore.ofBackup(name, await backup.head(), backup.snapshot(onRead))
   } finally {

@@ -1,5 +1,5 @@
 import { restore as restoreIsland } from '@paxon/god'
-import { ParliamentError } from '@paxon/wire'
+import { ParliamentError, sizeText } from '@paxon/wire'
 import { restoredFor } from '../charter/charter.js'
 import { command } from '../define-command.js'
 import { readBackupName } from '../output/backup-folder.js'
@@ -8,7 +8,7 @@ import { howToStart, warnOfOtherRoll } from '../output/how-to-start.js'
 import { oldAccountsText } from '../output/old-accounts.js'
 import { oldLeasesText } from '../output/old-leases.js'
 import { counted, EXIT, print } from '../output/print-and-exit-codes.js'
-import { mibText, withProgress } from '../output/progress.js'
+import { withProgress } from '../output/progress.js'
 import { compose, restoredCharter } from '../settings/charter.js'
 import { endLeases, islandDir, priestNames } from '../settings/priests.js'
 import type { Settings } from '../settings/settings.js'
@@ -53,7 +53,9 @@ export const restore = command({
         endLeases,
         priests,
         onRead: (bytes, of) =>
-          bytes < of ? progress.show(`restoring ${mibText(of)}`, bytes, of) : progress.show('checking the new folders'),
+          bytes < of
+            ? progress.show(`restoring ${sizeText(of)}`, bytes, of)
+            : progress.show('checking the new folders'),
       }),
     )
     const { parliament, decree, from, leases, keys, revision, accounts } = restored

@@ -1,4 +1,4 @@
-import { STORE_WARN_PERCENT, showInvisible } from '@paxon/wire'
+import { STORE_WARN_PERCENT, showInvisible, sizeText } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { advice } from './advice.js'
 
@@ -30,7 +30,7 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   }
   if (memory !== undefined) {
     const { usedBytes, limitBytes, usedPercent } = memory
-    texts.push(`The state of the law takes ${megabytes(usedBytes)} of ${megabytes(limitBytes)} (${usedPercent}%).`)
+    texts.push(`The state of the law takes ${sizeText(usedBytes)} of ${sizeText(limitBytes)} (${usedPercent}%).`)
     if (usedPercent >= STORE_WARN_PERCENT)
       texts.push(
         `At 100% commands that add to it are refused: raise the limit with "${advice('decree limit', ['SIZE'])}".`,
@@ -38,5 +38,3 @@ export function lawTexts(lines: readonly StatusLine[]): string[] {
   }
   return texts.map((text) => showInvisible(text))
 }
-
-const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`

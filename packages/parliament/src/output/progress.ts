@@ -66,6 +66,3 @@ export async function withProgress<T>(json: boolean, work: (progress: Progress) 
     progress.clear()
   }
 }
-
-/** Such as `36 MiB`. */
-export const mibText = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`

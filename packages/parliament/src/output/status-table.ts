@@ -9,6 +9,7 @@ import {
   problemsWithoutVerdict,
   rollOf,
   showInvisible,
+  sizeText,
   standingOf,
 } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
@@ -210,8 +211,6 @@ type Quota = ReturnType<typeof fullestPrefixes>[number]
 export const quotaText = ({ prefix, usedBytes, limitBytes, usedPercent }: Quota): string =>
   `"${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)})`
 
-const sizeText = (bytes: number): string => (bytes < 2 ** 20 ? `${(bytes / 2 ** 10).toFixed(1)} KiB` : megabytes(bytes))
-
 /** The verdict, with a line for each problem. There is none if all is well. */
 export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {
   if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size !== 1)
@@ -256,6 +255,7 @@ function cellsOf(line: StatusLine, role: string): string[] {
   ]
 }
 
+/** A column keeps one unit, so that its rows can be compared. */
 const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 type Style = (text: string) => string

@@ -169,7 +169,7 @@ describe('the commands in force', () => {
     await bound()
     expect(await balance()).toBe(100)
     const lines = NAMES.map((name) => ({ ...island.host(name).status, absent: false, parliament: null }))
-    expect(lawTexts(lines).join(' ')).toMatch(/in force: deposit, transfer\..*gamma lacks gift\..*128\.0 MiB/)
+    expect(lawTexts(lines).join(' ')).toMatch(/in force: deposit, transfer\..*gamma lacks gift\..*128 MiB/)
     expect(await island.president.priest.metrics()).toContain('\npaxon_memory_used_bytes 206\n')
   })
 

@@ -64,7 +64,7 @@ test('after the last upgrade it counts the keys from before, and no call has fai
   const counted = (await Promise.all(citizens.map((each) => each.stop()))).reduce((sum, each) => sum + each)
   expect((await run('inquire', 'counter', '--dir', island.dir)).said[0]?.value).toBe(`${counted}`)
   const { stdout } = await runShort({ args: ['status', '--dir', island.dir], cwd: process.cwd() })
-  expect(stdout).toMatch(/"logins\/" is 95% full .*1\.0 MiB/)
+  expect(stdout).toMatch(/"logins\/" is 95% full .*1 MiB/)
 })
 
 test('citizens of all releases get a code that they know from a full prefix, and can read the status', async () => {

@@ -2,6 +2,7 @@ import { ENTRY_BYTES } from '@paxon/law'
 import { LAW_IS_BEHIND, NAME_HAS_NO_SEAT } from '@paxon/synod'
 import { type PriestStatus, STORE_WARN_PERCENT } from '../citizen-messages.js'
 import { showInvisible } from '../error-codes.js'
+import { sizeText } from '../size-text.js'
 import { rollOf, standingOf } from './roll-standing.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 
@@ -194,10 +195,4 @@ export function prefixNotes(store: PriestStatus['store']): string[] {
     .slice(0, PREFIXES_NAMED_MAX)
     .map(({ prefix, usedPercent }) => `the prefix "${showInvisible(prefix)}" is ${usedPercent}% full`)
   return full.length > notes.length ? [...notes, `"parliament status" shows ${full.length - notes.length} more`] : notes
-}
-
-/** It rounds down, so that it promises no room that is not there. */
-export function sizeText(bytes: number): string {
-  if (bytes >= 2 * MIB) return `${Math.floor(bytes / MIB)} MiB`
-  return bytes >= 2_048 ? `${Math.floor(bytes / 1_024)} KiB` : `${bytes} bytes`
 }

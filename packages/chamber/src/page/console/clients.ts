@@ -5,13 +5,14 @@ import {
   isBystander,
   type ListedClient,
   runbookAt,
+  sizeText,
   type UntoldClients,
 } from '@paxon/wire'
 import { flooderOf, idOf, type RatedClient } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
 import { ROWS } from '../../live/keys.js'
 import type { RatedList, UseReading } from '../../live/use-reading.js'
-import { bytesText, countOf, countText, oneLine } from '../../live/value-texts.js'
+import { countOf, countText, oneLine } from '../../live/value-texts.js'
 import { breakable, button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { AccountsPanel } from './accounts.js'
 import { pageTurns } from './list-view.js'
@@ -219,7 +220,7 @@ function wideRow(follower: Follower, client: RatedClient, flooder: ReturnType<ty
     teamCell(follower, client),
     ...rateCells(rates),
     countText(rates.connects),
-    html('span', { title: 'The bytes of all its writes, also of the refused ones' }, bytesText(total.writtenBytes)),
+    html('span', { title: 'The bytes of all its writes, also of the refused ones' }, sizeText(total.writtenBytes)),
     lastKeyOf(client),
     keeps === '' ? '' : html('div', {}, keeps, ...lockLinks),
   ])

@@ -1,7 +1,7 @@
-import { STORE_WARN_PERCENT } from '@paxon/wire'
+import { STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { type Happening, storeOf } from '../../live/history.js'
-import { bytesText, countOf, timeText } from '../../live/value-texts.js'
+import { countOf, timeText } from '../../live/value-texts.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { quotaBar } from './teams.js'
 
@@ -12,7 +12,7 @@ export function showStore({ priests }: Follower): void {
   byId('store').hidden = store === undefined
   if (store === undefined) return
   const { keys, usedBytes, limitBytes, usedPercent } = store
-  const limit = limitBytes === null ? 'no limit set' : `limit ${bytesText(limitBytes)}`
+  const limit = limitBytes === null ? 'no limit set' : `limit ${sizeText(limitBytes)}`
   patch(
     byId('store'),
     html(
@@ -21,7 +21,7 @@ export function showStore({ priests }: Follower): void {
       html('h2', {}, 'The store'),
       html('b', { class: usedPercent >= STORE_WARN_PERCENT ? 'sign bad' : null }, `${usedPercent}% full`),
     ),
-    remark(`${countOf(keys, 'key')} in ${bytesText(usedBytes)}, ${limit}`),
+    remark(`${countOf(keys, 'key')} in ${sizeText(usedBytes)}, ${limit}`),
     ...(store.prefixes ?? []).map(quotaBar),
   )
 }

@@ -1,10 +1,10 @@
-import { SAMPLE_MS, SAMPLED_MS } from '@paxon/wire'
+import { SAMPLE_MS, SAMPLED_MS, sizeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { causeAt, type Hour, hourOf, type PriestCurves } from '../../live/hour.js'
 import type { Marks, Span } from '../../live/hour-marks.js'
 import { type HourReading, whyUnasked } from '../../live/hour-reading.js'
 import type { LivePriest } from '../../live/live-scene.js'
-import { bytesText, clockText, countText } from '../../live/value-texts.js'
+import { clockText, countText } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { drawLanes, drawLines, type Line, MARGINS, type Scale, spanOf } from './chart.js'
@@ -23,7 +23,7 @@ const KEYS: Readonly<Record<string, number>> = {
 
 const RATE: Scale = { text: (value) => `${value > 0 && value < 0.1 ? '<0.1' : countText(value)}/s`, topMin: 4 }
 const TIME: Scale = { text: (ms) => (ms === 0 ? 'none' : `${countText(Math.max(ms, 0.1))} ms`), topMin: 10 }
-const BYTES: Scale = { text: bytesText, topMin: 64 * 1_024, isBinary: true }
+const BYTES: Scale = { text: sizeText, topMin: 64 * 1_024, isBinary: true }
 
 /** The parliament has one line in a chart of writes and keys. In the others each priest has its own. */
 const CHARTS = [

@@ -1,7 +1,7 @@
-import type { Problem } from '@paxon/wire'
+import { type Problem, sizeText } from '@paxon/wire'
 import type { Follower } from '../../live/follower.js'
 import { rollOf, stateOf, toneOf } from '../../live/priest-rows.js'
-import { bytesText, dateText, oneLine } from '../../live/value-texts.js'
+import { dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { byId, html, patch, remark, table } from '../elements.js'
 
@@ -65,7 +65,7 @@ export function showMachines(follower: Follower): void {
     ]
     if (status === null || silence !== null) return { id: name, cells: [...known, ...FIGURES.map(() => '')] }
     const { release = 'before 0.7', certificateEndsAt: end, historySince, historyFrom } = status
-    const size = (bytes: number | undefined) => (bytes === undefined ? '–' : bytesText(bytes))
+    const size = (bytes: number | undefined) => (bytes === undefined ? '–' : sizeText(bytes))
     const cells = [
       ...known,
       release,

@@ -1,7 +1,8 @@
 import type { Citizen } from '@paxon/citizen'
+import { sizeText } from '@paxon/wire'
 import { type FolderSize, measureFolder, type Size } from '../../live/folder-size.js'
 import { whyOf } from '../../live/follower.js'
-import { bytesText, countOf, countText, oneLine } from '../../live/value-texts.js'
+import { countOf, countText, oneLine } from '../../live/value-texts.js'
 import { button, type Child, html, patch, remark, table } from '../elements.js'
 
 interface Measurement {
@@ -51,11 +52,11 @@ export class SizesPanel {
     if (shown === undefined) return patch(this.element)
     const { prefix, size, failure } = shown
     const isReading = !size.isComplete && failure === null
-    const title = `${prefix === '' ? 'The store' : oneLine(prefix)} has ${size.isComplete ? 'about' : 'at least'} ${bytesText(size.bytes)} in ${countOf(size.keys, 'key')}`
+    const title = `${prefix === '' ? 'The store' : oneLine(prefix)} has ${size.isComplete ? 'about' : 'at least'} ${sizeText(size.bytes)} in ${countOf(size.keys, 'key')}`
     const close = button(isReading ? 'Stop' : 'Close', () => this.forget((one) => one === shown), { class: 'whole' })
     const cellsOf = ({ keys, bytes }: Size) => [
       countText(keys),
-      bytesText(bytes),
+      sizeText(bytes),
       html('meter', { value: bytes, max: size.bytes, 'aria-label': 'share' }),
     ]
     const rows = size.parts.map((part) => ({

@@ -1,9 +1,9 @@
-import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT } from '@paxon/wire'
+import { type ClientCounts, fullestPrefixes, STORE_WARN_PERCENT, sizeText } from '@paxon/wire'
 import { hasLimit, isTight, type Quota, type TeamUse } from '../../live/account-use.js'
 import type { Follower } from '../../live/follower.js'
 import { storeOf } from '../../live/history.js'
 import { type RefusedTeam, refusalText } from '../../live/refused-writes.js'
-import { bytesText, countText, oneLine } from '../../live/value-texts.js'
+import { countText, oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
 import { byId, type Child, html, patch, remark } from '../elements.js'
 import { link } from './place.js'
@@ -13,10 +13,10 @@ import { link } from './place.js'
 export const RATES = ['reads/s', 'writes/s', 'refused/s', 'written/s']
 
 export const rateCells = (rates: ClientCounts): Child[] => [
-  html('span', { title: `${bytesText(rates.sentBytes)} a second` }, countText(rates.reads)),
+  html('span', { title: `${sizeText(rates.sentBytes)} a second` }, countText(rates.reads)),
   passedText(countText, rates.passed, rates.writes),
   html('span', { class: rates.refusals > 0 ? 'bad' : null }, countText(rates.refusals)),
-  passedText(bytesText, rates.passedBytes, rates.writtenBytes),
+  passedText(sizeText, rates.passedBytes, rates.writtenBytes),
 ]
 
 /** Priests up to 0.9 count only the tries. */
@@ -33,13 +33,13 @@ function bar(name: Child, text: string, share: number, isTight: boolean): HTMLEl
 export function quotaBar(quota: Quota): HTMLElement {
   const { prefix, usedPercent, limitBytes } = quota
   const name = link({ view: 'keys', prefix }, oneLine(prefix))
-  return bar(name, `${usedPercent}% of its quota of ${bytesText(limitBytes)}`, usedPercent / 100, isTight(quota))
+  return bar(name, `${usedPercent}% of its quota of ${sizeText(limitBytes)}`, usedPercent / 100, isTight(quota))
 }
 
 function limitBars({ account, rates, isSlowed }: TeamUse): Child[] {
   const limits = [
     ['Writes a second', countText, rates.passed, rates.writes, account.rate],
-    ['Bytes a second', bytesText, rates.passedBytes, rates.writtenBytes, account.bandwidth],
+    ['Bytes a second', sizeText, rates.passedBytes, rates.writtenBytes, account.bandwidth],
   ] as const
   return limits.flatMap(([name, text, passed, tried, limit]) => {
     if (limit === null) return []
