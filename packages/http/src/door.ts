@@ -134,7 +134,10 @@ export class Door implements HttpDoor {
     const method = request.isHead ? 'GET' : exchange.method
     // It would be carried out beside the one before, and so perhaps earlier.
     if (request.isEarly)
-      throw new ParliamentError('OVERLOADED', 'Send a request only when the one before on its connection is answered.')
+      throw new ParliamentError(
+        'OVERLOADED',
+        'Send a request only after the previous one on its connection is answered.',
+      )
     refuseForeignPages(exchange, this.host)
     if (method === 'OPTIONS' && exchange.header('origin') !== undefined)
       return request.answer(200, TEXT_TYPE, '', PREFLIGHT_HEADERS)

@@ -14,7 +14,7 @@ export const ERROR_STATUSES = {
   413: 'The body, a key or a value is too large.',
   415: 'The body is compressed.',
   422: 'The law has refused it, and nothing has changed.',
-  500: 'The door has failed, which is a bug. The outcome is unknown.',
+  500: 'The priest has failed, which is a bug. The outcome is unknown.',
   503: 'It could not be done now, and nothing has changed. It may be sent again.',
   504: 'The outcome is unknown: the write may have happened, or may still happen.',
 } as const

@@ -81,7 +81,7 @@ const OF_KEYS: readonly Route[] = [
       method: 'DELETE',
       path: KEY_PATH,
       id: 'deleteValue',
-      summary: 'Deletes a key. It is no error if it does not exist.',
+      summary: 'Deletes a key. It is not an error if it does not exist.',
       takes: z.strictObject(ofCall),
       gives: deleted,
       answerType: JSON_TYPE,
@@ -352,7 +352,7 @@ const OF_LOCKS: readonly Route[] = [
       takes: z.strictObject({
         name: s.lockName,
         token,
-        lease: lease.optional().describe('That of the holder, where several readers have the token.'),
+        lease: lease.optional().describe('The lease of the holder, if several readers have the token.'),
         all: z.boolean().optional().describe('Instead of "lease": all readers with the token.'),
         ...ofCall,
       }),

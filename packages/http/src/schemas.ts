@@ -115,7 +115,7 @@ export const lockLine = z
   ])
   .register(NAMES, { id: 'LocksLine' })
 
-const cursor = z.string().describe('Give it as "after" to go on behind this line.')
+const cursor = z.string().describe('Give it as "after" to continue after this line.')
 export const watchLine = z
   .union([
     z

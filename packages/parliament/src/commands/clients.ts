@@ -87,7 +87,7 @@ function tableOf({ clients, recentMs, leftOut }: ClientList, counts: 'recent' | 
     withoutControls([...widths.map((width, at) => (cells[at] ?? '').padStart(width)), text].join('  '))
   const more = clients.length - shown.length
   return [
-    line(HEADS, counts === 'total' ? 'since each has come' : `in the last ${Math.ceil(recentMs / 1_000)} s at most`),
+    line(HEADS, counts === 'total' ? 'since each connected' : `in the last ${Math.ceil(recentMs / 1_000)} s at most`),
     ...shown.flatMap((client, at) => [line(rows[at] ?? [], clientLabel(client)), line([], `  ${detailsOf(client)}`)]),
     ...(more > 0 ? [`${more} more ${more === 1 ? 'is' : 'are'} shown with --all`] : []),
     ...(leftOut > 0 ? [`at least ${leftOut} more, which are less busy, did not fit into the answers`] : []),

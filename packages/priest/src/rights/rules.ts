@@ -116,7 +116,7 @@ export function statusFor(
 export function refusalOfChange(text: string | undefined, hasKeys: boolean): ParliamentError | null {
   if (text === undefined) return null
   const change = readAccountChange(text)
-  if (change === null) return badRequest('the change of the account is malformed')
+  if (change === null) return badRequest('the request to change the account is malformed')
   const { read = [], write = [] } = change.terms ?? {}
   if (hasKeys || [...read, ...write].every((prefix) => prefix === '')) return null
   return badRequest(
