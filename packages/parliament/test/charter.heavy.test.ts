@@ -78,9 +78,9 @@ describe('hosts', () => {
   ])('%s is refused', (host) => expect(() => foundersFrom([host])).toThrow(refusal('is not a host')))
 
   test.each([
-    [['a', 'A:4701'], 'a:4701 stands twice'],
-    [['fd00::4', '[fd00:0::4]'], '[fd00::4]:4701 stands twice'],
-    [['ada=a', 'ada=b'], 'ada stands twice'],
+    [['a', 'A:4701'], 'a:4701 occurs twice'],
+    [['fd00::4', '[fd00:0::4]'], '[fd00::4]:4701 occurs twice'],
+    [['ada=a', 'ada=b'], 'ada occurs twice'],
     [['localhost', 'b'], 'localhost'],
     [['a.test.:4701'], 'the dot at its end'],
     [[], '0 hosts'],

@@ -367,7 +367,7 @@ test('a seq that stands twice or is acknowledged is no snapshot', () => {
     expect(bytes[end - 1]).toBe(before)
     bytes[end - 1] = 1
     expect(() => new LawExecutor(new CountingLaw()).restore(bytes)).toThrow(
-      'seq 1 stands twice, acknowledged, or out of order, in session 1',
+      'seq 1 occurs twice, acknowledged, or out of order, in session 1',
     )
   }
 })
