@@ -132,7 +132,7 @@ export class ElectionLog {
     this.log.info(
       { event: 'takes over', ballot: ballotText(ballot), count, decrees },
       count === 0
-        ? 'takes over no decree: its quorum has voted for none that is still open (B3)'
+        ? 'takes over no decree: all that its quorum has voted for is already decided (B3)'
         : `takes over ${list}: what may have passed in a lower ballot must be proposed again (B3)`,
     )
   }
