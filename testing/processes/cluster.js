@@ -474,7 +474,9 @@ export class Cluster {
    * @param {string} name
    */
   async catchesUp(name) {
-    const { applied, lag } = await this.becomes(name, 'is back', ({ president }) => president !== null)
+    // It may still be loading its modules and its ledger, for which a first start has this time too.
+    const startMs = Math.max(START_MS, this.#deadlineMs)
+    const { applied, lag } = await this.becomes(name, 'is back', ({ president }) => president !== null, startMs)
     await this.becomes(name, 'has caught up', (status) => status.applied >= applied + lag)
   }
 
