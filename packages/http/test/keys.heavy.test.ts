@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { TransactStep } from '@paxon/citizen'
+import { Citizen, RELAYED, type TransactStep } from '@paxon/citizen'
 import { STEP_NAMES, STEPS, type StepName, VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
@@ -77,6 +77,14 @@ test('HEAD is answered like GET without the body, also for streams, and the conn
   }
   expect(await raw.closed()).not.toContain('a body')
   expect(await island.ask('/metrics', { method: 'HEAD' })).toMatchObject({ status: 200, text: '' })
+})
+
+test('the door marks its watches, so that their credit does not grow in the memory of the priest', async () => {
+  const watch = jest.spyOn(Citizen.prototype, 'watch')
+  await (await island.open('/v1/watch?key=marked')).body?.cancel()
+  const marks = watch.mock.calls.map(([, options = {}]) => RELAYED in options)
+  watch.mockRestore()
+  expect(new Set(marks)).toEqual(new Set([true]))
 })
 
 test('a target in absolute form names the key and the host', async () => {

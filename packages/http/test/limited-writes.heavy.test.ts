@@ -109,6 +109,14 @@ describe('a write that cannot get its turn before its deadline', () => {
     expect(await stored('reports/n')).toBeNull()
   })
 
+  test('is not one behind writes that have passed', async () => {
+    await start()
+    const reports = await inDebt()
+    await expectToPass('reports', await waiting([reports.put('x'.repeat(60_000), PATIENT)]))
+    await admin.accounts.set('reports', { bandwidth: 1_000 })
+    await expectToPass('reports', await waiting([reports.put('1')]))
+  })
+
   test('is not one behind escapes, which the limit does not count', async () => {
     await start()
     const reports = await inDebt()

@@ -68,6 +68,20 @@ test('a mail that replaces one which is being sent is sent too, and a crash only
   expect([send.mock.calls.flat(), await values('mail/')]).toEqual([['old', 'new', 'new'], []])
 })
 
+test('a leader that has lost its lock leaves its mail to the next one', async () => {
+  const { island, start, shop, soon, pass, pause, values } = await badDay()
+  const send = jest.fn(() => pause(500))
+  start(RECIPE, { send })
+  await soon(shop.putAll(mails(['one'])))
+  await island.until(() => send.mock.calls.length === 1)
+  const { holders } = await soon(shop.lockStatus('mail/leader'))
+  await soon(
+    Promise.all([shop.acquire('mail/leader'), ...holders.map(({ token }) => shop.freeLock('mail/leader', { token }))]),
+  )
+  await pass(1_000)
+  expect(await values('mail/')).toEqual(['one'])
+})
+
 test('with nodemailer at a full quota, no bad mail holds up another, and only refused ones are set aside', async () => {
   const answers = new Map<string, readonly [number, string]>([
     ['unknown', [550, 'No such user']],

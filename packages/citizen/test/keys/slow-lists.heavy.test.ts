@@ -77,6 +77,12 @@ test('the list of the command keeps its view while it waits for its pipe, and le
   expect(after.mock.calls.filter(([ms]) => ms !== 100)).toEqual([])
 })
 
+test('a limit counts across pages', async () => {
+  const { citizen, take } = await setUp()
+  for (const limit of [5, 7])
+    expect((await take(citizen.list(USERS, { limit }))).map(({ key }) => key)).toEqual(KEYS.slice(0, limit))
+})
+
 test('the long job of the manual gets each key once through a restart', async () => {
   const { citizen, soon, restart } = await setUp()
   const done: string[] = []
