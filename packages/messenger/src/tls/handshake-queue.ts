@@ -5,6 +5,8 @@ import { realTime } from '../real-time.js'
 const HANDSHAKES_IN_A_TURN = 2
 /** A round ends after so many turns of the event loop or after this time, even if connections keep arriving. */
 const ROUND = { turns: 16, ms: 50 }
+/** A turn of this length that begins no handshake owes one, and a shorter turn owes a part of one. */
+const LONG_TURN_MS = 4
 /** Beyond so many, further connections are left in the kernel's queue, where they cost this process nothing. */
 export const HANDSHAKES_WAITING = 4_096
 
@@ -21,6 +23,7 @@ export interface HandshakeRoom {
  *
  * The kernel's queue knows no hosts, so a crowd must wait here and not there. Therefore a host gets one handshake in
  * each round, and a round lasts while connections are being accepted. Its short turns empty the kernel's queue.
+ * Turns that are long with other work are made up for at its end, or a busy process would fall behind a steady host.
  */
 export class HandshakeQueue {
   /** How many handshakes wait. */
@@ -58,17 +61,34 @@ export class HandshakeQueue {
   private schedule(): void {
     if (this.isScheduled || this.size === 0) return
     this.isScheduled = true
+    const scheduledAt = realTime().performance.now()
     realTime().setImmediate(() => {
       this.isScheduled = false
-      this.round.turns += 1
-      for (let begun = 0; begun < HANDSHAKES_IN_A_TURN; begun++) this.beginNext()
-      this.hasAccepted = false
+      this.endTurn(realTime().performance.now() - scheduledAt)
       this.schedule()
     })
   }
 
+  private endTurn(tookMs: number): void {
+    const { size } = this
+    this.round.turns += 1
+    for (let begun = 0; begun < HANDSHAKES_IN_A_TURN; begun++) {
+      if (this.isRoundOver) this.endRound()
+      this.beginNext()
+    }
+    if (this.size === size) this.round.owed += Math.min(1, tookMs / LONG_TURN_MS)
+    this.hasAccepted = false
+  }
+
+  private endRound(): void {
+    for (let { owed } = this.round; owed >= 1; owed--) {
+      this.round.served.clear()
+      this.beginNext()
+    }
+    this.round = newRound()
+  }
+
   private beginNext(): void {
-    if (this.isRoundOver) this.round = newRound()
     for (const [host, line] of this.lines) {
       const [begin] = line
       if (begin === undefined || this.round.served.has(host)) continue
@@ -89,4 +109,4 @@ export class HandshakeQueue {
   }
 }
 
-const newRound = () => ({ served: new Set<string>(), turns: 0, begunAt: realTime().performance.now() })
+const newRound = () => ({ served: new Set<string>(), turns: 0, owed: 0, begunAt: realTime().performance.now() })

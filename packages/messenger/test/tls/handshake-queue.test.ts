@@ -11,6 +11,7 @@ test('hosts take turns, and a handshake that was taken out uses none', async () 
   add('127.0.0.2', 'gone')()
   const endQuiet = add('127.0.0.3', 'quiet')
   flood[1]?.()
+  expect(queue.size).toBe(4)
   await nextTurn()
   expect(begun.splice(0)).toEqual(['flood 1', 'quiet'])
   add('127.0.0.3', 'quiet again')
@@ -34,4 +35,22 @@ test('while connections keep arriving, a crowd goes on, and hosts with one hands
   expect(begun.crowd).toBeGreaterThanOrEqual(3)
   while (queue.size > 0) await nextTurn()
   expect(begun).toEqual({ crowd: 40, others: 40 })
+})
+
+test.each([
+  ['most', 6],
+  ['all', 100],
+])('a process with long turns keeps up with a host that connects in %s of them', async (_, quietEvery) => {
+  const queue = new HandshakeQueue(ROOMY)
+  for (let turn = 1; turn <= 60; turn++) {
+    if (turn % quietEvery > 0) {
+      queue.accepted()
+      queue.add('127.0.0.1', () => {})
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5)
+    await nextTurn()
+    // No more wait than arrive within one round.
+    expect(queue.size).toBeLessThanOrEqual(12)
+  }
+  while (queue.size > 0) await nextTurn()
 })
