@@ -3,6 +3,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { isLoopback } from '@paxon/messenger'
 import { temporaryFolder } from '../../../testing/folder.js'
+import { list as listCommand } from '../src/commands/list.js'
 import { run } from '../src/index.js'
 import { flagsToPassOn, optionsOf, passedOnSettings, priestSettings } from '../src/settings/priest-settings.js'
 import { flag, list, readPlainly, resolveSettings, type Sources, value } from '../src/settings/settings.js'
@@ -36,6 +37,11 @@ const message = (sources: Partial<Sources>): string => {
   }
   throw new Error('it was taken')
 }
+
+test('list skips no keys because of the "after" that a config file has for watch', () => {
+  const { values } = resolveSettings(listCommand.settings, { ...nothing, config: config({ after: 17 }) })
+  expect(values.after).toBeNull()
+})
 
 test('a flag wins over its variable, that over the config file, and that over the default', () => {
   const flags = { listen: 'flag' }

@@ -11,7 +11,11 @@ import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parser
 const settings = {
   ...citizenSettings,
   keys: flag('print the keys alone'),
-  after: value<string | null>('only the keys after this one', keyArgument, { default: null, defaultText: 'all' }),
+  after: value<string | null>('only the keys after this one', keyArgument, {
+    default: null,
+    defaultText: 'all',
+    isFlagOnly: true,
+  }),
   limit: value<number | null>('the most entries', wholeNumber(1, Number.MAX_SAFE_INTEGER), {
     default: null,
     defaultText: 'all',
