@@ -98,7 +98,7 @@ services:
         PARLIAMENT_LISTEN: "0.0.0.0:4700",
         PARLIAMENT_GOD: "ws://127.0.0.1:4700",
         # For `docker compose exec god parliament url`, whose URL is for programs on the host.
-        PARLIAMENT_PUBLISHED_AT: "ws://127.0.0.1:4701,ws://127.0.0.1:4702,ws://127.0.0.1:4703,ws://127.0.0.1:4704,ws://127.0.0.1:4705",
+        PARLIAMENT_PUBLISHED_AT: "ws://alpha:4701=ws://127.0.0.1:4701,ws://beta:4701=ws://127.0.0.1:4702,ws://gamma:4701=ws://127.0.0.1:4703,ws://delta:4701=ws://127.0.0.1:4704,ws://epsilon:4701=ws://127.0.0.1:4705",
         # The console. Whoever opens it with #token=… may make priests absent, if a token is set.
         PARLIAMENT_CHAMBER: "http://127.0.0.1:4700",
         PARLIAMENT_CHAMBER_TOKEN: "${PARLIAMENT_CHAMBER_TOKEN:-}",

@@ -5,6 +5,7 @@ import { Citizen } from '@paxon/citizen'
 import { httpToken } from '@paxon/messenger'
 import { TestParliament } from '@paxon/simulator'
 import { type ParliamentUrl, readUrl } from '@paxon/wire'
+import { parse } from 'yaml'
 import { Authority } from '../../../testing/messenger/authority.js'
 import { COMMANDS } from '../src/command-list.js'
 import type { Command } from '../src/define-command.js'
@@ -39,12 +40,17 @@ beforeAll(async () => {
 })
 
 describe('parliament url', () => {
-  test('prints published addresses without asking a priest, unless a flag names another parliament', async () => {
-    const variables = { PARLIAMENT_AT: 'ws://localhost:3', PARLIAMENT_PUBLISHED_AT: 'ws://127.0.0.1:4' }
-    const addressesOf = async (line: string) => readUrl((await parliament(line, variables)).stdout.trim()).at
-    expect(await addressesOf('url')).toEqual(['ws://127.0.0.1:4'])
-    expect(await addressesOf('url --at ws://127.0.0.1:5')).toEqual(['ws://127.0.0.1:5'])
-    expect(await addressesOf('url --at ws://127.0.0.1:5 --published-at ws://127.0.0.1:6')).toEqual(['ws://127.0.0.1:6'])
+  test("in god's container prints the host's addresses without asking a priest, unless the user names others", async () => {
+    const file = readFileSync(join(__dirname, '../../../docker-compose.yml'), 'utf8')
+    const { PARLIAMENT_AT, PARLIAMENT_PUBLISHED_AT } = parse(file, { merge: true }).services.god.environment
+    const addressesOf = async (line: string, at = PARLIAMENT_AT) =>
+      readUrl((await parliament(line, { PARLIAMENT_AT: at, PARLIAMENT_PUBLISHED_AT })).stdout.trim()).at
+    expect(await addressesOf('url')).toEqual([1, 2, 3, 4, 5].map((place) => `ws://127.0.0.1:470${place}`))
+    // An override file that publishes other ports sets this variable.
+    expect(await addressesOf('url', 'ws://127.0.0.1:5')).toEqual(['ws://127.0.0.1:5'])
+    expect(await addressesOf('url --at ws://alpha:4701')).toEqual(['ws://alpha:4701'])
+    expect(await addressesOf('url --at ws://a:5 --published-at ws://a:5=ws://b:6')).toEqual(['ws://b:6'])
+    expect((await parliament('url --at ws://a:5 --published-at ws://b:6')).stderr).toContain('write pairs')
   })
 
   test('has the founders, the secret and every certificate of a charter, and no key that is among them', async () => {

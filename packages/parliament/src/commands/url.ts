@@ -12,7 +12,7 @@ import { at, dir, ISLAND, priestAddresses } from '../settings/priests.js'
 import { flag, list, orNull, rankOf, type Settings, type Values } from '../settings/settings.js'
 import { countdown, deadline, rightsFile, roundTrip, secretFile, secretFrom } from '../settings/shared-flags.js'
 import { tlsCa } from '../settings/tls.js'
-import { urls as urlsFrom } from '../settings/value-parsers.js'
+import { url as addressFrom } from '../settings/value-parsers.js'
 import { accessOf } from './account.js'
 import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
@@ -32,6 +32,13 @@ export const secretSettings = {
 /** Linux starts no program with a variable of over 128 KiB. */
 const LONGEST = 100_000
 
+function pairFrom(text: string): [inner: string, outer: string] {
+  const [inner, outer, more] = text.split('=')
+  if (!inner || !outer || more !== undefined)
+    throw new RangeError('write pairs, such as ws://beta:4701=ws://127.0.0.1:4702')
+  return [addressFrom(inner), addressFrom(outer)]
+}
+
 export const url = command({
   usage: 'url',
   describe: 'print the URL with which programs connect; it has a secret in it',
@@ -41,9 +48,9 @@ export const url = command({
       ...secretSettings.for,
       describe: `${secretSettings.for.describe}; for an account, the usual form is "parliament account url"`,
     },
-    'published-at': list<readonly string[] | null>(
-      'the addresses to print, if programs reach the priests at other addresses than this command does, as from outside a container',
-      urlsFrom,
+    'published-at': list<ReadonlyMap<string, string> | null>(
+      'pairs INNER=OUTER of addresses: print OUTER in place of INNER, as for programs outside a container',
+      (texts) => new Map(texts.map(pairFrom)),
       { env: 'PARLIAMENT_PUBLISHED_AT', default: null },
     ),
     present: flag('ask the priests which have seats now, and name those; by default it names those of the charter'),
@@ -59,12 +66,13 @@ export const url = command({
       (of) => rankOf(of) > rankOf(origins['published-at']),
     )
     const published = isOutranked ? null : values['published-at']
-    const { urls, guessed } = await priestAddresses({ ...values, at: published ?? values.at })
+    const { urls, guessed } = await priestAddresses(values)
     if (guessed) throw usage(`there is no parliament in ${ISLAND}: name one with --charter, --dir or --at`)
     const secret = values.for === null ? secretFrom(values['secret-file']) : await secretFor(values.for, values)
     const { ca = [] } = (await tlsFilesFrom(values)).tls
     const authorities = [ca].flat().flatMap((pem) => cleanCertificates(pem, `--tls-ca ${values['tls-ca']}`))
-    const url = writeUrl({ at: values.present ? await presentUrls(values) : urls, ...secret, ca: authorities.join('') })
+    const at = (values.present ? await presentUrls(values) : urls).map((inner) => published?.get(inner) ?? inner)
+    const url = writeUrl({ at, ...secret, ca: authorities.join('') })
     if (url.length > LONGEST)
       throw usage(
         `${authorities.length} authorities are too many for a variable: give --tls-ca only those of the priests`,
