@@ -109,6 +109,7 @@ describe('an island of three real processes', () => {
 
   test('has a status line for each priest', async () => {
     const president = await island.president()
+    await island.all('have their promises on disk', ({ promised }) => promised?.[1] === president)
     // The deadline is long, so that all answer on a busy machine too.
     const { code, said } = await run('status', ...at, '--deadline', '10s')
     expect(code).toBe(0)
