@@ -172,6 +172,8 @@ export class Island {
           const url =
             address.peer === `ws://${ISLAND_HOST}:${portOf(address.citizens)}` ? address.peer : address.citizens
           this.update(name, isUrl(url) ? { url, pid } : { pid })
+          if (url !== address.citizens && options.exposure === undefined && options.launch !== null)
+            this.warnOfExposure(name, address.citizens)
         },
         onLost: (name) => this.priest(name)?.disconnected(),
         onFounded: (founding) => {
@@ -367,6 +369,14 @@ export class Island {
     const isRunningHere = (name: Name) => this.runs(name)
     const urls = this.current.priests.flatMap(({ name, url }) => (url === null || isRunningHere(name) ? [] : url))
     await requireNoCopyRunning({ dir: this.dir, parliament, urls, isRunningHere }, this.options)
+  }
+
+  /** It is not refused, since a person may have started it so by hand. */
+  private warnOfExposure(priest: Name, url: string): void {
+    this.options.logger.warn(
+      { event: 'priest exposed', priest, url },
+      `was started earlier for clients at ${url}, so other machines may still reach it: stop "up" and start it again to close that port`,
+    )
   }
 
   /** A priest that runs already listens where it was told to at its own start. @throws ParliamentError USAGE */

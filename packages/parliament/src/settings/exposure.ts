@@ -45,7 +45,10 @@ export function exposureFrom(values: Given): Pick<IslandOptions, 'size' | 'expos
     '--listen runs only one priest, because the addresses of further ones would be wrong either for other containers or for the host'
   if ((priests ?? 1) > 1) throw usage(`${why}: leave out --priests, or use "parliament serve"`)
   const existing = readIsland(dir)?.priests.length ?? 1
-  if (existing > 1) throw usage(`${why}, and ${dir} has ${existing}: give another --dir`)
+  if (existing > 1)
+    throw usage(
+      `${why}, and ${dir} has ${existing}: give another --dir, or start it without --listen and take the others out with "parliament roll remove"`,
+    )
   const host = advertise ?? hostIn(hostname())
   if (host === null) throw usage("this machine's name cannot be part of an address: give one with --advertise")
   return { size: 1, exposure: { listen, advertise: host } }

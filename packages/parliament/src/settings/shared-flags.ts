@@ -102,7 +102,6 @@ export function secretIn(bytes: Uint8Array): string {
   throw new RangeError(`${weakness}: write a secret into it, such as openssl rand -hex 32 prints`)
 }
 
-/** `--insecure` of every command that listens. */
 /** `--format` of `ledger` and `messagebook`. */
 export const archiveFormat = value<'prose' | 'csv' | 'first'>(
   'prose, or csv for comma-separated values; first is another name for csv',
@@ -110,6 +109,7 @@ export const archiveFormat = value<'prose' | 'csv' | 'first'>(
   { defaultText: 'prose', default: 'prose' },
 )
 
+/** `--insecure` of every command that listens. */
 export const insecure = flag('listen beyond this machine without a secret, although anyone can connect')
 
 type ListenerValues = { readonly listen: HostPort; readonly 'secret-file': string | null; readonly insecure: boolean }

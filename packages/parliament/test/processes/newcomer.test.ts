@@ -86,6 +86,16 @@ describe('up --listen', () => {
     })
   })
 
+  test('refuses an island that has several priests', async () => {
+    writeFileSync(terminal.path('secret'), 'a secret that only this test knows', { mode: 0o600 })
+    const secret = ['--secret-file', 'secret']
+    await terminal.start(['up', '--priests', '2', '--port', '0', ...secret]).line('is ready')
+    expect(await terminal.run(['up', '--listen', '0.0.0.0', ...secret])).toMatchObject({
+      code: 2,
+      stderr: expect.stringMatching(/only one priest, because .* has 2: give another --dir, or .*roll remove/),
+    })
+  })
+
   test("takes the machine's name, is not stored, adopts no priest, and comes from no variable or config file", async () => {
     writeFileSync(terminal.path('secret'), 'a secret that only this test knows', { mode: 0o600 })
     writeFileSync(terminal.path('config.json'), '{ "listen": "0.0.0.0:1", "advertise": "ws://other:1" }')
@@ -103,7 +113,15 @@ describe('up --listen', () => {
     const advertised = url.replace('127.0.0.1', hostname().toLowerCase())
     expect(JSON.parse(await second.line('ready'))).toMatchObject({ advertised, priests: [{ url }] })
     expect(await terminal.json(['status', ...secret])).toMatchObject([{ url: advertised }])
-    await second.stop()
+    await second.stop('SIGKILL')
+    // Its priest goes on listening, although the next `up` prints only addresses of loopback.
+    const third = terminal.start(plain)
+    await third.line('ready')
+    await third.stop()
+    const warnings = [first, second, third].map(({ logged }) =>
+      logged.filter(({ event }) => event === 'priest exposed'),
+    )
+    expect(warnings).toMatchObject([[], [], [{ level: 40, priest: 'alpha', url: advertised }]])
     expect(JSON.parse(read('island.json')).priests).toMatchObject([{ url }])
 
     await terminal.start(plain, { env }).line('ready')
