@@ -11,6 +11,7 @@ const PROGRAMS = [
   'cc',
   'chromium',
   'curl',
+  'jq',
   'docker',
   'ip',
   'mkfs.ext4',

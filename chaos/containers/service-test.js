@@ -16,7 +16,11 @@ export async function testService() {
     assert.equal(await example('run', '--rm', 'app'), 'this is run 2')
     assert.equal((await runOutside('get', 'runs', '--at', 'ws://127.0.0.1:4701')).value, '2')
     assert.equal(await example('exec', '-T', 'paxon', 'paxon', 'get', 'runs'), '2')
-    const urls = ['http://paxon:4701/v1/keys/runs', 'http://paxon-example-paxon-1:4701/v1/keys/runs', 'http://paxon:4700/']
+    const urls = [
+      'http://paxon:4701/v1/keys/runs',
+      'http://paxon-example-paxon-1:4701/v1/keys/runs',
+      'http://paxon:4700/',
+    ]
     const program = `for (const url of ${JSON.stringify(urls)})
       console.log(await fetch(url).then(({ status }) => status, ({ cause }) => cause.code))`
     const answers = await example('run', '--rm', '--entrypoint', 'node', 'app', '--input-type=module', '-e', program)

@@ -210,7 +210,7 @@ test('in a TestParliament a command that leaves work behind is refused with its 
   try {
     const careless = (await parliament.connect()).law<typeof law>().commands
     for (const call of [careless.each, careless.timer, careless.hash, careless.zip])
-      await expect(call()).rejects.toThrow(/behind.*defined-law\.test/)
+      await expect(call()).rejects.toThrow(/behind.*defined-law\.heavy\.test/)
     expect(await careless.size()).toBe(0)
     expect(await careless.synchronous()).toEqual([true, 8, 'ticket'])
   } finally {
