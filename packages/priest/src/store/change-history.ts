@@ -43,6 +43,8 @@ export const LATEST_BYTES_MAX = 8 * 1024 * 1024
 const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
+/** A larger last decree is not kept for a watch that may never come, since it holds on to its whole frame. */
+const UNWATCHED_BYTES_MAX = 64 * 1024
 
 /** Notes the outcome of each decree, and reads what earlier decrees have changed from the ledger and these notes. */
 export class ChangeHistory {
@@ -150,6 +152,11 @@ export class ChangeHistory {
   rewind(): void {
     this.changes = NO_CHANGES
     this.tail = this.lastDecree = null
+  }
+
+  /** This priest has no watch at present. */
+  unwatched(): void {
+    if (this.lastDecree !== null && this.lastDecree.length > UNWATCHED_BYTES_MAX) this.lastDecree = null
   }
 
   keepTail(isNeeded: boolean): void {

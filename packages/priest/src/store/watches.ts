@@ -43,7 +43,16 @@ export interface WatchesOptions {
   readonly core: Pick<LegislatorCore, 'presidentName' | 'isBehind' | 'state' | 'passedTo'>
   readonly history: Pick<
     ChangeHistory,
-    'last' | 'agreedTo' | 'bytesAfter' | 'read' | 'keepTail' | 'from' | 'since' | 'findDate' | 'pastSource'
+    | 'last'
+    | 'agreedTo'
+    | 'bytesAfter'
+    | 'read'
+    | 'keepTail'
+    | 'unwatched'
+    | 'from'
+    | 'since'
+    | 'findDate'
+    | 'pastSource'
   >
 }
 
@@ -339,7 +348,7 @@ export class Watches {
   /** Called regularly. */
   tick(now: number): void {
     this.copies.dropOld()
-    if (this.count === 0) return
+    if (this.count === 0) return this.options.history.unwatched()
     const { core, keeper, history } = this.options
     const { stuckSince } = this.catchUp
     if (stuckSince !== null && now - stuckSince > STUCK_MS) this.goOnWithoutDisk(now)

@@ -33,6 +33,7 @@ function setUp() {
     backlogBytes: 0,
     bytesAfter: () => history.backlogBytes,
     keepTail: () => {},
+    unwatched: () => {},
     read: (after: number, done: (read: Stretch) => void) => {
       history.reads += 1
       done({ after, to: keeper.number, changed: past.slice(after) })
