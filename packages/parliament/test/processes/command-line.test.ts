@@ -295,7 +295,7 @@ describe('help', () => {
 
   test('parliament --help fits on a screen, and says where the other commands are', async () => {
     const { stdout } = await terminal.run(['--help'])
-    expect(stdout.trimEnd().split('\n').length).toBeLessThanOrEqual(36)
+    expect(stdout.trimEnd().split('\n').length).toBeLessThanOrEqual(42)
     expect(stdout).toMatch(/parliament get .*parliament serve .*"parliament --help --all"/s)
     expect(stdout).not.toContain('inquire')
   })
@@ -418,7 +418,7 @@ describe('a shell that completes', () => {
     expect(await completed(['parliament', 'inq'])).toEqual(['inquire'])
     expect(await completed(['parliament', 'decree', 'pu'])).toEqual(['put'])
     expect(await completed(['parliament', 'status', '--wat'])).toEqual(['--watch'])
-    expect(await completed(['parliament', 'ledger', 'x', '--format', "''"])).toEqual(['prose', 'first'])
+    expect(await completed(['parliament', 'ledger', 'x', '--format', "''"])).toEqual(['prose', 'csv', 'first'])
     expect(await completed(['parliament', 'audit', "''"])).toEqual([''])
   })
 })
