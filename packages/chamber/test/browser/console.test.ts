@@ -6,7 +6,7 @@ import type { Page } from 'playwright-core'
 import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
+import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.js'
 
 /** `parliament console` against `serve`, in a browser that trusts no extra certificate. */
 
@@ -16,7 +16,7 @@ const PHONE = { width: 360, height: 740 }
 
 let link = 'http://127.0.0.1'
 
-inBrowser(
+inWholeBrowser(
   'the console',
   ({ origin }) => origin === new URL(link).origin,
   (newPage) => {

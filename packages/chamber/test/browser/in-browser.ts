@@ -18,7 +18,10 @@ export async function accessibilityFaults(page: Page): Promise<string[]> {
   return violations.flatMap(({ id, nodes }) => nodes.map(({ html }) => `${id}: ${html}`))
 }
 
-/** Opens a link as a user does with Ctrl-click, which gives the new tab neither an opener nor a copy of any storage. */
+/**
+ * Opens a link as a user does with Ctrl-click, which gives the new tab neither an opener nor a copy of any storage.
+ * It needs {@link inWholeBrowser}, because such a tab crashes in the headless shell of Chromium 150, whatever its page.
+ */
 export async function inNewTab(link: Locator): Promise<Page> {
   const [page] = await Promise.all([
     link.page().context().waitForEvent('page'),

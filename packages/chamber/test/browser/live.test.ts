@@ -11,7 +11,7 @@ import { DEADLINE_MS, eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { PROGRAM } from '../../../../testing/processes/command-server.js'
 import { HOSTILE } from '../book.js'
-import { accessibilityFaults, inBrowser, inNewTab } from './in-browser.js'
+import { accessibilityFaults, inNewTab, inWholeBrowser } from './in-browser.js'
 
 const ILLEGIBLE = readFileSync(join(__dirname, 'illegible.js'), 'utf8')
 
@@ -47,7 +47,7 @@ const patientCitizen = () => new Citizen({ at: island.urls, deadlineMs: DEADLINE
 
 const isHere = ({ hostname }: URL): boolean => hostname === '127.0.0.1' || hostname === 'localhost'
 
-inBrowser('the live page', isHere, (newPage) => {
+inWholeBrowser('the live page', isHere, (newPage) => {
   let page: Page
 
   beforeEach(async () => {
