@@ -8,9 +8,9 @@ import { VALUE } from '../values.js'
 /** @import { Client } from '../measure.js' */
 
 /** Puts a second. */
-const RATES = { idle: 0, 'puts-10': 10, 'puts-100': 100 }
-/** The first puts cost more, until V8 has compiled their path. A cluster in use is long past them. */
-const WARM_UP_PUTS = 2_000
+const RATES = { idle: 0, 'puts-10': 10, 'puts-100': 100, warm: 100 }
+/** The first puts cost more, until V8 has compiled their path. The case `warm` comes after so many. */
+const WARM_PUTS = 10_000
 
 /** @type {import('../turns.js').Scenario} */
 export const scenario = {
@@ -27,23 +27,27 @@ export const scenario = {
     const sides = {}
     for (const [name, { pids, connect }] of Object.entries(await run.startAll())) {
       const client = await connect()
-      await inParallel(run.plan.isTiny ? 20 : WARM_UP_PUTS, 1, (n) => client.put(keyOf(n), VALUE))
+      await inParallel(20, 1, (n) => client.put(keyOf(n), VALUE))
       sides[name] = { pids, client }
     }
     await sleep(1_000 * run.plan['warm-up'])
     for (const name of run.plan.cases) {
+      if (name === 'warm')
+        for (const { client } of Object.values(sides))
+          await inParallel(run.plan.isTiny ? 20 : WARM_PUTS, 1, (n) => client.put(keyOf(n), VALUE))
       const options = { cases: [name], isTogether: name === 'idle' }
-      await run.inTurns((side) => costAt(entryOf(RATES, name), entryOf(sides, side), run.plan.seconds), options)
+      await run.inTurns((side) => costOf(name, entryOf(sides, side), run.plan.seconds), options)
     }
   },
   tables: (run) => [figuresTable(run, 'the three servers together')],
 }
 
 /**
- * @param {number} rate @param {{ pids: number[], client: Client }} side @param {number} seconds
+ * @param {string} name of the case @param {{ pids: number[], client: Client }} side @param {number} seconds
  * @returns {Promise<import('../turns.js').Figures>}
  */
-async function costAt(rate, { pids, client }, seconds) {
+async function costOf(name, { pids, client }, seconds) {
+  const rate = entryOf(RATES, name)
   const [before, begin] = [sum(pids.map(cpuMs)), performance.now()]
   const puts = []
   for (let n = 0; n < rate * seconds; n++) {
@@ -52,6 +56,7 @@ async function costAt(rate, { pids, client }, seconds) {
   }
   await (rate === 0 ? sleep(1_000 * seconds) : Promise.all(puts))
   const share = (100 * (sum(pids.map(cpuMs)) - before)) / (performance.now() - begin)
+  if (name === 'warm') return { [`at ${rate} a second, after ${WARM_PUTS} puts`]: [share, '%'] }
   if (rate > 0) return { [`at ${rate} puts a second`]: [share, '%'] }
   return {
     'their own memory when idle': [sum(pids.map(ownMiBOf)), 'MiB'],
