@@ -456,8 +456,8 @@ inWholeBrowser(
       for (const name of cluster.names) {
         rmSync(cluster.folderOf(name), { recursive: true })
         renameSync(join(restored, name), cluster.folderOf(name))
-        cluster.startPriest(name)
       }
+      await Promise.all(cluster.names.map((name) => cluster.startPriest(name).says('listening')))
       await shows('#verdict.healthy', String(parliament).slice(0, 8))
       await client().delete('ancient')
       await press('Deleted keys')
