@@ -99,7 +99,10 @@ export class AccountWrites {
     }
   }
 
-  /** @throws ParliamentError OVERLOADED at once, if the limit holds writes up and there is no room or no time for this one */
+  /**
+   * @throws ParliamentError OVERLOADED at once, if the limit holds writes up and there is no room or no time for this
+   * one
+   */
   async run<T>(write: AccountWrite, work: () => Promise<T>): Promise<T> {
     const { refusal } = this.limit
     if (refusal === null) this.unhindered.add(write)

@@ -211,7 +211,9 @@ export class LegislatorCore {
     return this.president.inHand?.quorum ?? []
   }
 
-  /** The decree that has passed last in this priest's own ballot. Votes that came after the majority are not counted. */
+  /**
+   * The decree that has passed last in this priest's own ballot. Votes that came after the majority are not counted.
+   */
   get lastPassed(): { readonly number: number; readonly voters: readonly Legislator[] } | null {
     const last = this.president.inHand?.lastPassed
     return last ? { number: last.number, voters: last.roll.members(last.voters) } : null

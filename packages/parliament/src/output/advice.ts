@@ -25,6 +25,8 @@ export const forCommandLine = (message: string): string =>
     option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   )
 
-/** Lets the lines that a text advises, after a colon or in quotation marks, run in the service `tool` of deploy/compose. */
+/**
+ * Lets the lines that a text advises, after a colon or in quotation marks, run in the service `tool` of deploy/compose.
+ */
 export const forCompose = (text: string): string =>
   text.replace(/(: |")parliament /g, '$1docker compose run --rm tool ')

@@ -39,6 +39,8 @@ const stackOf = (error: unknown): string =>
 const ELECTION_ANSWERS = ['hears none', 'promises', 'refuses', 'refused', 'hears']
 const BOOKKEEPING = ['session', 'farewell', 'forget', 'presides', 'sweep', 'lease', 'lock', 'unlock']
 
-/** What the format `brief` leaves out, so that one sees who is absent, how a president is elected and which writes pass. */
+/**
+ * What the format `brief` leaves out, so that one sees who is absent, how a president is elected and which writes pass.
+ */
 export const isDetail = ({ event = '', kind = '' }: { readonly event?: string; readonly kind?: string }): boolean =>
   event === 'decree passed' ? BOOKKEEPING.includes(kind) : ELECTION_ANSWERS.includes(event)

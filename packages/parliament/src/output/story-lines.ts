@@ -2,7 +2,9 @@ import { type ChamberEvent, type StoryEvent, shortStoryText, storyText } from '@
 import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name } from '@paxon/synod'
 import { colouredNames } from './coloured-names.js'
 
-/** The main events of a story, a few lines for each ballot. Of the letters it tells the LastVotes that force a decree. */
+/**
+ * The main events of a story, a few lines for each ballot. Of the letters it tells the LastVotes that force a decree.
+ */
 export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): string[] {
   const passed = new Set<number>()
   const forced = forcedDecrees()

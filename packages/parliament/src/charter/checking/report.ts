@@ -42,7 +42,9 @@ export interface CharterReport {
   readonly hasMoreClients: boolean
   /** Those who need the new CA before the next step, although their secret may not show that. */
   readonly mustTrust: { readonly entries: readonly { name: string; line: string }[]; readonly http: string[] } | null
-  /** Before `ca.key` is swapped: the connected library clients whose URL no change of the secret has shown to be new. */
+  /**
+   * Before `ca.key` is swapped: the connected library clients whose URL no change of the secret has shown to be new.
+   */
   readonly uncheckedClients: readonly string[]
   /** The priests whose `--tls-cert` is from the old CA. */
   readonly oldCertificates: readonly string[]
