@@ -55,8 +55,8 @@ import type { Secrets } from './rights/secrets.js'
 import { Tokens } from './rights/tokens.js'
 import { type Times, timesFor } from './scaled-timeouts.js'
 import { tlsNetworkOf, withSecret } from './secure-network.js'
-import { HistoryCopy } from './snapshots/history-copy.js'
-import { HISTORY_BYTES, SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
+import { HISTORY_BYTES, HistoryCopy } from './snapshots/history-copy.js'
+import { SNAPSHOT_INTERVALS, Snapshots } from './snapshots/snapshots.js'
 import { type Health, notReadyReason, statusOf } from './status-and-ready.js'
 import {
   Completion,

@@ -2,6 +2,9 @@ import type { Birth } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
 import { type Held, startsIn } from './snapshot-messages.js'
 
+/** How many bytes of cut decrees a ledger keeps at least, unless the option `history` says otherwise. */
+export const HISTORY_BYTES = 64 * 1024 * 1024
+
 /** For how long a priest without a vote replays old decrees, ms. */
 export const REPLAY_MS_MAX = 10_000
 
@@ -83,7 +86,7 @@ export class HistoryCopy {
       ? `the replay has taken over ${REPLAY_MS_MAX / 1_000} s`
       : seats.some(({ absent }) => absent > 0)
         ? 'another seat is absent'
-        : start !== null && isFutile(start, newest, lists)
+        : start !== null && isFutile(start, newest, facts)
           ? `the replay would take over ${REPLAY_MS_MAX / 1_000} s`
           : null
     if (start === newest || why === null) return start === null ? null : { to: next, preferred: start }
@@ -115,7 +118,9 @@ export class HistoryCopy {
 }
 
 /** Whether a peer that has both snapshots shows too much to replay between them. */
-function isFutile(start: number, newest: number, lists: readonly Held[]): boolean {
+function isFutile(start: number, newest: number, { lists, historyBytes }: CopyFacts): boolean {
+  // The time of a replay is only a guess, and whoever has raised `history` relies on that history.
+  if (historyBytes > HISTORY_BYTES) return false
   if (newest - start <= FUTILE_REPLAY.decrees) return false
   return lists.some(({ snapshots }) => {
     const [from, to] = [start, newest].map((number) => snapshots.find((info) => info.number === number))

@@ -24,8 +24,6 @@ export interface SnapshotIntervals {
 }
 
 export const SNAPSHOT_INTERVALS: SnapshotIntervals = { decrees: 100_000, bytes: 32 * 1024 * 1024 }
-/** How many bytes of cut decrees a ledger keeps at least, unless the option `history` says otherwise. */
-export const HISTORY_BYTES = 64 * 1024 * 1024
 /** A ledger keeps its last 2α decrees for a priest that was away for a short time, but only so many bytes of them. */
 export const RECENT_BYTES = 64 * 1024 * 1024
 
