@@ -52,6 +52,7 @@ class AtomicCall {
   #turn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
+  #longestRunMs = 0
 
   constructor(parts: UpdateParts, options: AtomicallyOptions | undefined) {
     this.#fence = termsOf('atomically', options).fence
@@ -69,7 +70,7 @@ class AtomicCall {
           // Calls that only read the same key do not collide, so they do not wait for each other.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
           if (replaced.length > 0) await this.#takeTurn(replaced, reads)
-          if (replaced.length > 0 && changedKeys(reads, this.#known).length > 0) continue
+          if (replaced.length > 0 && (this.#turn === undefined || changedKeys(reads, this.#known).length > 0)) continue
         }
         const confirmed = await this.#confirm(attempt, ending)
         if (confirmed !== null) return confirmed
@@ -79,6 +80,14 @@ class AtomicCall {
       this.#plainReads.close()
       this.#turn?.leave()
     }
+  }
+
+  /**
+   * How much longer plain gets may hold up this call. They must not cost it its deadline, because nobody knows whether
+   * its writes depend on them: a correct program may only log the value that it replaces.
+   */
+  get #spareMs(): number {
+    return Math.max(0, this.#budget.spareUntil - this.#longestRunMs - this.#parts.clock.now())
   }
 
   async #attempt<T>(work: (tx: Attempt) => T | Promise<T>) {
@@ -91,10 +100,12 @@ class AtomicCall {
       return await read
     }
     const attempt = new Attempt(readKey, this.#fence.conditions.length, ATOMICALLY)
+    const begunAt = this.#parts.clock.now()
     const running = this.#plainReads.beginRun(() => attempt.run(work))
     try {
       const ending = await this.#budget.awaitProgram('The function of atomically', running, this.#turn)
-      this.#plainReads.endRun('result' in ending ? attempt : null)
+      this.#longestRunMs = Math.max(this.#longestRunMs, this.#parts.clock.now() - begunAt)
+      this.#plainReads.endRun('result' in ending ? attempt : null, this.#spareMs === 0)
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
@@ -158,7 +169,8 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    if ((await this.#budget.collided(key)) === 'paused') await this.#readAnew(reads)
+    const pauseMsMax = this.#plainReads.hasAdopted ? this.#spareMs : Infinity
+    if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
     // This citizen's own writes of a key that the function only reads may leave no gap, unless it has a turn there too.
     if (!changed.every(waitsFor)) await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
@@ -171,7 +183,10 @@ class AtomicCall {
     this.#turn = turn
     for (const [key, state] of reads) turn.saw(key, state)
     if (!turn.hasBegun()) {
-      await this.#budget.awaitTurn(turn.begun, keys[0] ?? '')
+      const cancel = this.#plainReads.hasAdopted ? this.#parts.clock.after(this.#spareMs, turn.leave) : undefined
+      await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
+      // If it has left the queues, its next run enters only those of the keys that it reads through tx.
+      if (!turn.hasBegun()) this.#turn = undefined
       // Of a key without a queue, nobody has told what happened during the wait.
       if (turn.readsAnew || [...reads.keys()].some((key) => !keys.includes(key))) return await this.#readAnew(reads)
     }

@@ -15,6 +15,7 @@ const UNCHECKED = {
   stale: 'its level may give a stale value',
   written: 'the function also writes that key outside of tx',
   full: 'the transaction has no room for it',
+  late: 'another run of the function could miss the deadline',
 } as const
 type Unchecked = keyof typeof UNCHECKED
 
@@ -73,20 +74,29 @@ export class PlainReads {
     return Boolean(this.#run?.gets)
   }
 
+  /** Whether the last run has added reads to its transaction. */
+  get hasAdopted(): boolean {
+    return this.#adopted.length > 0
+  }
+
   beginRun<T>(start: () => T): T {
     this.#run = { call: this, gets: new Map(), chars: 0 }
     this.#adopted = []
     return within(this.#run, start)
   }
 
-  /** @param attempt gets the reads of the keys that it writes; null if it is not going to write */
-  endRun(attempt: Attempt | null): void {
+  /**
+   * @param attempt gets the reads of the keys that it writes; null if it is not going to write
+   * @param isLate the call has no time to spare for a conflict
+   */
+  endRun(attempt: Attempt | null, isLate = false): void {
     const gets = this.#run?.gets ?? []
     if (this.#run !== undefined) this.#run.gets = null
     for (const [key, state] of gets) {
       if (!attempt?.writes.has(key) || attempt.reads.has(key)) continue
       if (typeof state === 'string') warnOf(key, state)
       else if (this.#hasWritten(key)) warnOf(key, 'written')
+      else if (isLate) warnOf(key, 'late')
       else if (attempt.adopt(key, state)) this.#adopted.push(key)
       else warnOf(key, 'full')
     }

@@ -10,6 +10,8 @@ import type { Turn } from './turns.js'
 
 /** A call stops waiting for others at this part of its deadline, since a later write would have an unknown outcome. */
 const WAITS_UNTIL = 19 / 20
+/** What a call can do without ends at this part of its deadline, which leaves the rest to its write. */
+const SPARE_UNTIL = 2 / 3
 /** A function that takes longer loses its turn, since it may hang, or wait for another call with the same key. */
 export const TURN_MS = 1_000
 
@@ -21,6 +23,7 @@ export interface BudgetParts {
 
 /** The deadline and the signal of a call that waits between its requests: for the program, or for other writers. */
 export class TimeBudget {
+  readonly spareUntil: number
   readonly #parts: BudgetParts
   readonly #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
@@ -42,6 +45,7 @@ export class TimeBudget {
     this.#slowedFrom = now - slowedMs
     this.#endsAt = now + deadlineMs
     this.#waitsUntil = now + WAITS_UNTIL * deadlineMs
+    this.spareUntil = now + SPARE_UNTIL * deadlineMs
   }
 
   /** The limits of the next request. */
@@ -79,11 +83,11 @@ export class TimeBudget {
   }
 
   /** Notes that another citizen has written first. The first retry comes at once, and each second one after a pause. */
-  async collided(key: string): Promise<'paused' | 'at once'> {
+  async collided(key: string, pauseMsMax = Infinity): Promise<'paused' | 'at once'> {
     const { clock, chance } = this.#parts
     this.#key = key
     if (++this.#collisions % 2 === 1) return 'at once'
-    const pauseMs = retryPauseMs(this.#collisions - 2, chance())
+    const pauseMs = Math.min(pauseMsMax, retryPauseMs(this.#collisions - 2, chance()))
     if (clock.now() + pauseMs >= this.#waitsUntil) throw this.#contentionError()
     let cancel = () => {}
     const over = new Promise<void>((resolve) => {

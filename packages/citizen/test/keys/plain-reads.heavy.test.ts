@@ -98,6 +98,17 @@ test('a get that an earlier run has left behind does not count for the next', as
   expect(runs).toBe(2)
 })
 
+test('a get is still checked after half of the deadline in the queue of its key', async () => {
+  const { ada, soon, pause, read } = await twoPrograms()
+  const add = async (tx: Tx) => {
+    const { value } = await ada.get('k')
+    await pause(100)
+    tx.put('k', `${Number(value) + 1}`)
+  }
+  await soon(Promise.all(times(11, () => ada.atomically(add, { deadlineMs: 2_000 }))))
+  expect(await read('k')).toBe('11')
+})
+
 test('a get in the function of consume repeats no batch', async () => {
   const { island, ada, bob, soon, pause } = await twoPrograms()
   const handle = jest.fn(async (_, tx: Tx) => tx.put('k', `${await ada.get('k').then(() => pause(100))}`))
@@ -145,6 +156,35 @@ describe('a get that cannot be checked only warns', () => {
     })
     await soon(ada.atomically(work))
     expect(work).toHaveBeenCalledTimes(1)
+  })
+
+  test('once the queue of its key would cost the call its deadline, and what tx has read is still checked', async () => {
+    const { ada, soon, pause, read } = await twoPrograms()
+    const work = async (tx: Tx, i: number) => {
+      await ada.get('k')
+      if (i >= 38) tx.put('count', `${Number((await tx.get('count')).value) + 1}`)
+      await pause(100)
+      tx.put('k', `${i}`)
+    }
+    await soon(Promise.all(times(40, (i) => ada.atomically((tx) => work(tx, i), { deadlineMs: 2_000 }))))
+    expect(await read('count')).toBe('2')
+  })
+
+  test.each([10, 150, 400])('once conflicts would cost a function of %i ms its deadline', async (ms) => {
+    const { island, ada, bob, soon, pause, read } = await twoPrograms()
+    let ending: unknown
+    const work = async (tx: Tx) => {
+      await ada.get('k')
+      await pause(ms)
+      tx.put('k', '')
+      tx.put('done', 'yes')
+    }
+    void ada
+      .atomically(work, { deadlineMs: 600 })
+      .then(() => 'passed', String)
+      .then((end) => (ending = end))
+    while (ending === undefined) await soon(bob.put('k', '')).then(() => island.pass(2))
+    expect([ending, await read('done')]).toEqual(['passed', 'yes'])
   })
 
   test('if the transaction has no bytes left for it', async () => {
