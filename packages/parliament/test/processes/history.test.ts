@@ -8,7 +8,7 @@ import { Terminal } from './terminal.js'
 
 /** `history`, `export` and `import --if-absent`. */
 
-const terminal = Terminal.forEachTest()
+const terminal = new Terminal()
 const run = (line: string) => terminal.run(line.split(' '))
 const json = (line: string) => terminal.json(line.split(' '))
 const refusal = (code: number, words: RegExp) => ({ code, stdout: '', stderr: expect.stringMatching(words) })
@@ -39,66 +39,71 @@ async function followBlocks(page: string, count: number): Promise<void> {
   }
 }
 
-test('the blocks of SETTINGS print what it shows', async () => {
-  await terminal.raiseOnePriest()
-  await followBlocks(manual('programs/SETTINGS'), 2)
-})
+describe('in an empty folder', () => {
+  afterEach(() => terminal.clear())
 
-test('the blocks of HISTORY print what it shows', async () => {
-  await terminal.raiseOnePriest()
-  const ofFolders = /^### Read a priest's folder$.*?^## /ms.exec(manual('reference/COMMANDS'))
-  await followBlocks(`${manual('operations/HISTORY')}${ofFolders}`, 4)
-  expect(await run('undo flags/ --prefix --decrees 7')).toMatchObject({
-    code: 3,
-    stdout: expect.stringMatching(/^add\tflags\/dark\nwrote 1 key and deleted 0 /),
-    stderr: expect.stringMatching(/flags\/beta is left as it is, since it was changed later\n.*values are mixed/),
+  test('the blocks of SETTINGS print what it shows', async () => {
+    await terminal.raiseOnePriest()
+    await followBlocks(manual('programs/SETTINGS'), 2)
   })
-  await recorded()
-  expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
-  const [all, [status]] = [await json('history flags/ --prefix'), await json('status')]
-  expect(await json('history flags/ --prefix --after 6')).toEqual(all.slice(2))
-  expect(await json(`history flags/ --prefix --after p${status?.parliament}.6+1`)).toEqual(all.slice(3))
-  expect(await run('history island/alpha flags/dark --after 6')).toMatchObject(refusal(2, /--after/))
-})
 
-test.each([
-  ['2527c30-islands', 'key-value'],
-  ['1718b970-data', 'level-2'],
-  ...SINCE_BACKUPS.flatMap(({ release, level }) =>
-    ['', '.backup'].map((end) => [`${release}-data`, `level-${level}${end}`]),
-  ),
-  ...['0.4.0', '0.5.0', '0.6.0'].map((release) => [`${release}-data`, 'served']),
-])('%s: %s is read', async (archive, name) => {
-  unpack(`${archive}.tar.gz`, terminal.folder)
-  const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))
-  const keys = Object.entries<{ value: string | null; version: number }>((expected[name] ?? expected).keys)
-  // In `level-4` only gamma knows that the last decree has passed.
-  const source = name.endsWith('.backup') ? name : `${name}/${name === 'level-4' ? 'gamma' : 'alpha'}`
-  const byKey = async (line: string) => new Map((await json(line)).map((entry) => [entry.key, entry]))
-  const exported = await byKey(`export ${source} --expiring`)
-  for (const [key, { value, version }] of keys)
-    expect(exported.get(key) ?? { value: null, version: null }).toMatchObject({ value, version })
-  if (source === name) return
-  const last = await byKey(`history ${source}  --prefix`)
-  const from = Number(/decrees (\d+) to/.exec((await run(`history ${source} x`)).stderr)?.[1])
-  const known = keys.filter(([, { version }]) => version >= from)
-  expect(known.length).toBeGreaterThan(0)
-  const dates = expected[name]?.dates
-  for (const [key, { value, version }] of known) {
-    const change = last.get(key)
-    expect(change).toMatchObject({ decree: version, value, time: dates ? expect.any(String) : null })
-    if (dates) expect([dates.from, change?.time, dates.to].sort()[1]).toBe(change?.time)
-  }
-})
+  test('the blocks of HISTORY print what it shows', async () => {
+    await terminal.raiseOnePriest()
+    const ofFolders = /^### Read a priest's folder$.*?^## /ms.exec(manual('reference/COMMANDS'))
+    await followBlocks(`${manual('operations/HISTORY')}${ofFolders}`, 4)
+    expect(await run('undo flags/ --prefix --decrees 7')).toMatchObject({
+      code: 3,
+      stdout: expect.stringMatching(/^add\tflags\/dark\nwrote 1 key and deleted 0 /),
+      stderr: expect.stringMatching(/flags\/beta is left as it is, since it was changed later\n.*values are mixed/),
+    })
+    await recorded()
+    expect((await run('export island/alpha')).stdout).toBe((await run('list --json')).stdout)
+    const [all, [status]] = [await json('history flags/ --prefix'), await json('status')]
+    expect(await json('history flags/ --prefix --after 6')).toEqual(all.slice(2))
+    expect(await json(`history flags/ --prefix --after p${status?.parliament}.6+1`)).toEqual(all.slice(3))
+    expect(await run('history island/alpha flags/dark --after 6')).toMatchObject(refusal(2, /--after/))
+  })
 
-test('a folder that has only a vote for the last decree says that there may be more', async () => {
-  unpack('86f9fde1-data.tar.gz', terminal.folder)
-  expect((await run('export level-4/alpha')).stderr).toContain('to 14043 (later')
-  expect((await run('export level-4/gamma')).stderr).toContain('to 14044;')
+  test.each([
+    ['2527c30-islands', 'key-value'],
+    ['1718b970-data', 'level-2'],
+    ...SINCE_BACKUPS.flatMap(({ release, level }) =>
+      ['', '.backup'].map((end) => [`${release}-data`, `level-${level}${end}`]),
+    ),
+    ...['0.4.0', '0.5.0', '0.6.0'].map((release) => [`${release}-data`, 'served']),
+  ])('%s: %s is read', async (archive, name) => {
+    unpack(`${archive}.tar.gz`, terminal.folder)
+    const expected = JSON.parse(readFileSync(terminal.path('expected.json'), 'utf8'))
+    const keys = Object.entries<{ value: string | null; version: number }>((expected[name] ?? expected).keys)
+    // In `level-4` only gamma knows that the last decree has passed.
+    const source = name.endsWith('.backup') ? name : `${name}/${name === 'level-4' ? 'gamma' : 'alpha'}`
+    const byKey = async (line: string) => new Map((await json(line)).map((entry) => [entry.key, entry]))
+    const exported = await byKey(`export ${source} --expiring`)
+    for (const [key, { value, version }] of keys)
+      expect(exported.get(key) ?? { value: null, version: null }).toMatchObject({ value, version })
+    if (source === name) return
+    const last = await byKey(`history ${source}  --prefix`)
+    const from = Number(/decrees (\d+) to/.exec((await run(`history ${source} x`)).stderr)?.[1])
+    const known = keys.filter(([, { version }]) => version >= from)
+    expect(known.length).toBeGreaterThan(0)
+    const dates = expected[name]?.dates
+    for (const [key, { value, version }] of known) {
+      const change = last.get(key)
+      expect(change).toMatchObject({ decree: version, value, time: dates ? expect.any(String) : null })
+      if (dates) expect([dates.from, change?.time, dates.to].sort()[1]).toBe(change?.time)
+    }
+  })
+
+  test('a folder that has only a vote for the last decree says that there may be more', async () => {
+    unpack('86f9fde1-data.tar.gz', terminal.folder)
+    expect((await run('export level-4/alpha')).stderr).toContain('to 14043 (later')
+    expect((await run('export level-4/gamma')).stderr).toContain('to 14044;')
+  })
 })
 
 describe('with stored data', () => {
   beforeEach(() => unpack('0.4.0-data.tar.gz', terminal.folder))
+  afterEach(() => terminal.clear())
 
   test('keys that expire are exported only on request, and then import warns', async () => {
     const [plain, all] = [await run('export level-5.backup'), await run('export level-5.backup --expiring')]
@@ -161,65 +166,67 @@ describe('with stored data', () => {
   })
 })
 
-test('history tells a TTL, and export warns of a deletion that it splits', async () => {
-  await terminal.raiseOnePriest()
-  writeFileSync(terminal.path('keys.env'), Array.from({ length: 2_500 }, (_, i) => `K${i}=v\n`).join(''))
-  await json('import keys.env')
-  const last = Number((await json('delete K --prefix'))[0]?.decree)
-  await json('put session x --ttl 60s')
-  await recorded()
-  for (const before of [last, last - 1])
-    expect((await run(`export island/alpha K1 --before ${before}`)).stderr).toContain(`--before ${last - 2} `)
-  for (const words of [`K --before ${last - 2}`, `K --before ${last + 1}`, `other --before ${last}`])
-    expect((await run(`export island/alpha ${words}`)).stderr).not.toContain('warning')
-  expect((await run(`export K --before ${last}`)).stderr).toContain(`--before ${last - 2} `)
-  expect((await run(`export K --before ${last - 2}`)).stderr).not.toContain('warning')
-  expect(await run('history island/alpha')).toMatchObject(refusal(2, /name a key/))
-  expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
-  expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
-})
+describe('with one priest', () => {
+  beforeAll(() => terminal.start(['up', '--priests', '1', '--port', '0', '--messagebook', '--json']).line('ready'))
+  afterAll(() => terminal.clear())
 
-test('export gives the same from a priest as from its folder, and takes no misspelt file for a prefix', async () => {
-  await terminal.raiseOnePriest()
-  await json('put config/a old')
-  await json('put config/session x --ttl 60s')
-  const before = Number((await json('put config/a new'))[0]?.decree)
-  await recorded()
-  mkdirSync(terminal.path('config'))
-  for (const words of ['config/', `config/ --before ${before}`, `config/a --before ${before}`])
-    expect(await json(`export ${words}`)).toEqual(await json(`export island/alpha ${words}`))
-  expect(await json('export')).toEqual(await json('export island/alpha'))
-  const { stdout } = await run(`export config/ --before ${before} --expiring`)
-  expect(stdout).toMatch(/"old".*\n.*"lifetime":"ttl"/)
-  expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('TTL or lease of 1 key')
-  for (const words of ['paxon.backup', 'island/alpah/', 'paxon.backup --before 2'])
-    expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup|alpah/))
-  expect(await run('export nothing/ --dir island')).toMatchObject({ code: 0, stdout: '' })
-  expect(await run('export config/ --before 99')).toMatchObject({
-    stdout: '',
-    stderr: expect.stringContaining('at most'),
+  test('history tells a TTL, and export warns of a deletion that it splits', async () => {
+    writeFileSync(terminal.path('keys.env'), Array.from({ length: 2_500 }, (_, i) => `K${i}=v\n`).join(''))
+    await json('import keys.env')
+    const last = Number((await json('delete K --prefix'))[0]?.decree)
+    await json('put session x --ttl 60s')
+    await recorded()
+    for (const before of [last, last - 1])
+      expect((await run(`export island/alpha K1 --before ${before}`)).stderr).toContain(`--before ${last - 2} `)
+    for (const words of [`K --before ${last - 2}`, `K --before ${last + 1}`, `other --before ${last}`])
+      expect((await run(`export island/alpha ${words}`)).stderr).not.toContain('warning')
+    expect((await run(`export K --before ${last}`)).stderr).toContain(`--before ${last - 2} `)
+    expect((await run(`export K --before ${last - 2}`)).stderr).not.toContain('warning')
+    expect(await run('history island/alpha')).toMatchObject(refusal(2, /name a key/))
+    expect(await json('history island/alpha session')).toMatchObject([{ ttlMs: 60_000 }])
+    expect((await run('history island/alpha session')).stderr).toContain('60000 ms')
   })
-})
 
-test('no line of JSON has a character at which some readers split it', async () => {
-  await terminal.start(['up', '--priests', '1', '--port', '0', '--messagebook', '--json']).line('ready')
-  const text = 'a\u0085\u2028\u2029z'
-  await json(`put ${text} ${text}`)
-  await recorded()
-  writeFileSync(terminal.path('keys.json'), JSON.stringify({ [text]: text }))
-  const ofFolder = ['export', 'ledger', 'messagebook'].map((command) => `${command} island/alpha`)
-  const outputs: string[] = []
-  for (const line of [`get ${text}`, 'list', `history ${text}`, 'import keys.json --dry-run', ...ofFolder])
-    outputs.push((await run(`${line} --json`)).stdout)
-  for (const words of [['--json'], ['--', 'cat']]) {
-    const watch = terminal.start(['watch', text, ...words])
-    await watch.line('"cursor"')
-    await watch.stop()
-    outputs.push((await watch.ended).stdout)
-  }
-  appendFileSync(terminal.path('island/alpha/log.jsonl'), `${text}\n${JSON.stringify({ msg: text })}\n`)
-  outputs.push((await run('logs --json')).stdout)
-  expect(outputs).toEqual(outputs.map(() => expect.stringContaining('a\\u0085\\u2028\\u2029z')))
-  expect(outputs.join()).not.toMatch(/[\u0085\u2028\u2029]/)
-  expect((await run(`get ${text}`)).stdout).toBe(text)
+  test('export gives the same from a priest as from its folder, and takes no misspelt file for a prefix', async () => {
+    await json('put config/a old')
+    await json('put config/session x --ttl 60s')
+    const before = Number((await json('put config/a new'))[0]?.decree)
+    await recorded()
+    mkdirSync(terminal.path('config'))
+    for (const words of ['config/', `config/ --before ${before}`, `config/a --before ${before}`])
+      expect(await json(`export ${words}`)).toEqual(await json(`export island/alpha ${words}`))
+    expect(await json('export')).toEqual(await json('export island/alpha'))
+    const { stdout } = await run(`export config/ --before ${before} --expiring`)
+    expect(stdout).toMatch(/"old".*\n.*"lifetime":"ttl"/)
+    expect((await terminal.run(['import', '--dry-run'], { input: stdout })).stderr).toContain('TTL or lease of 1 key')
+    for (const words of ['paxon.backup', 'island/alpah/', 'paxon.backup --before 2'])
+      expect(await run(`export ${words}`)).toMatchObject(refusal(2, /backup|alpah/))
+    expect(await run('export nothing/ --dir island')).toMatchObject({ code: 0, stdout: '' })
+    expect(await run('export config/ --before 99999')).toMatchObject({
+      stdout: '',
+      stderr: expect.stringContaining('at most'),
+    })
+  })
+
+  test('no line of JSON has a character at which some readers split it', async () => {
+    const text = 'a\u0085\u2028\u2029z'
+    await json(`put ${text} ${text}`)
+    await recorded()
+    writeFileSync(terminal.path('keys.json'), JSON.stringify({ [text]: text }))
+    const ofFolder = ['export', 'ledger', 'messagebook'].map((command) => `${command} island/alpha`)
+    const outputs: string[] = []
+    for (const line of [`get ${text}`, 'list', `history ${text}`, 'import keys.json --dry-run', ...ofFolder])
+      outputs.push((await run(`${line} --json`)).stdout)
+    for (const words of [['--json'], ['--', 'cat']]) {
+      const watch = terminal.start(['watch', text, ...words])
+      await watch.line('"cursor"')
+      await watch.stop()
+      outputs.push((await watch.ended).stdout)
+    }
+    appendFileSync(terminal.path('island/alpha/log.jsonl'), `${text}\n${JSON.stringify({ msg: text })}\n`)
+    outputs.push((await run('logs --json')).stdout)
+    expect(outputs).toEqual(outputs.map(() => expect.stringContaining('a\\u0085\\u2028\\u2029z')))
+    expect(outputs.join()).not.toMatch(/[\u0085\u2028\u2029]/)
+    expect((await run(`get ${text}`)).stdout).toBe(text)
+  })
 })

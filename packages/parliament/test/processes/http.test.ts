@@ -20,7 +20,15 @@ function testWith(program: string, name: string, check: () => Promise<void>): vo
 }
 
 let island: Cluster
-afterEach(() => island.remove())
+/** The tests under `serve` share their priests, so only the last one may kill any. */
+let served: Cluster | undefined
+afterEach(() => (island === served ? island.thaw() : island.remove()))
+afterAll(() => served?.remove())
+
+async function useServed(): Promise<void> {
+  island = served ??= new Cluster()
+  await (island.priests.length === 0 ? island.start() : island.json('health', '--wait', '1m'))
+}
 
 const folder = () => island.folder
 const urls = () => island.priests.map(({ url }) => url.replace(/^ws/, 'http'))
@@ -95,8 +103,7 @@ testWith(
 )
 
 testWith('python3', 'that lock passes a frozen priest, and names a certificate that it does not trust', async () => {
-  island = new Cluster()
-  await island.start()
+  await useServed()
   const env = { ...process.env, TOKEN: String((await island.json('token')).token), no_proxy: '*' }
   // A request for a lock may be silent for 55 s.
   const options = { cwd: join(ROOT, 'examples/python'), timeout: 40_000 }
@@ -140,8 +147,7 @@ except Refused as refusal:
 `
 
 testWith('nginx', 'behind nginx as in the manual, waits harm nobody, keys stay, and no write is repeated', async () => {
-  island = new Cluster()
-  await island.start()
+  await useServed()
   const bearer = String((await island.json('token')).token)
   const headers = { authorization: `Bearer ${bearer}` }
   await behindNginx(async (url) => {
