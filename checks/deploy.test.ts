@@ -135,7 +135,11 @@ test('each metric of the dashboard is chosen by job and namespace, which togethe
   const { panels, templating } = JSON.parse(
     readFileSync(join(__dirname, '../deploy/monitoring/dashboard.json'), 'utf8'),
   )
-  expect(templating.list).toMatchObject([{ name: 'datasource' }, { name: 'job' }, { name: 'namespace' }])
+  expect(templating.list).toMatchObject([
+    { name: 'datasource' },
+    { name: 'job' },
+    { name: 'namespace', query: 'label_values(paxon_presides{job="$job"}, namespace)' },
+  ])
   const queries = panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)).join('\n')
   const metrics = queries.match(/\b(?:paxon|process|nodejs)_\w+(?:\{.*?\})?/g)
   expect(metrics.filter((metric: string) => !metric.includes('{job="$job",namespace="$namespace"'))).toEqual([])

@@ -2,15 +2,17 @@ import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { judgeHealth, type ListedClient, SAMPLE_MS, type Sample } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
-import { flooderOf, ratesOf, useOf } from '../src/live/account-use.js'
+import { flooderOf, ratesOf } from '../src/live/account-use.js'
 import { bannerOf, slowDisks, slowedTeams } from '../src/live/banner.js'
+import type { Follower } from '../src/live/follower.js'
 import { PageHistory, storeOf } from '../src/live/history.js'
 import { causeAt, hourOf, type Life, sampleWith } from '../src/live/hour.js'
 import { marksOf } from '../src/live/hour-marks.js'
 import { furthestOf, type LivePriest, sightingOf, wholeParliament } from '../src/live/live-scene.js'
 import { captionOf, stateOf } from '../src/live/priest-rows.js'
-import { quotaRefusals, refusedTeams } from '../src/live/refused-writes.js'
+import { quotaRefusals } from '../src/live/refused-writes.js'
 import type { Settings } from '../src/live/settings.js'
+import { UseReading } from '../src/live/use-reading.js'
 import { clientOf, listOf } from './listed-clients.js'
 
 /** From states to sentences. COMMANDS.md lists the fact on which each sentence rests. */
@@ -109,12 +111,13 @@ function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), cli
   for (const [at, told] of accounts.entries()) history.compare(OPENED + at, { accounts: told })
   const priests = wholeParliament(looks.at(-1) ?? [])
   const rated = ratesOf(listOf(...clients))
-  const teams = (accounts.at(-1) ?? []).map((account) => useOf(account, rated, storeOf(priests)))
-  const refused = quotaRefusals(refusedTeams(rated, teams, storeOf(priests)))
   const verdict = judgeHealth(priests.map((priest) => sightingOf(priest)))
+  const use = new UseReading({ priests, verdict, team: null } as unknown as Follower, () => {})
+  use.clients.answer = { ...listOf(), clients: rated }
+  use.accounts.answer = [...(accounts.at(-1) ?? [])]
   const { word, summary, items } = bannerOf(priests, verdict, [
-    ...refused,
-    ...slowedTeams(teams),
+    ...quotaRefusals(use.refused),
+    ...slowedTeams(use.teams),
     ...slowDisks([life], OPENED),
   ])
   const hour = hourOf([life], OPENED)
@@ -291,6 +294,16 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     { looks: [quota(120)], clients: [clientOf(REFUSED, { entry: null, isAccount: undefined, lastKey: 'billing/a' })] },
     /writes are being refused.*billing/,
     /team/,
+  ],
+  [
+    'a quota is nearly full, but writes are refused for lack of a majority',
+    {
+      looks: [answering({ ...LEADERLESS, store: storeOf(quota(120)) }, ['beta', 'gamma'])],
+      accounts: [[BILLING]],
+      clients: [clientOf(REFUSED)],
+    },
+    /^No majority/,
+    /being refused/,
   ],
   ...Object.entries({
     'only the rate limit refuses': { ...REFUSED, limited: REFUSED.refusals },

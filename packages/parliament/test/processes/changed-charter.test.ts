@@ -5,6 +5,7 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run, runShort } from '../../../../testing/processes/command-server.js'
 import type { Process } from '../../../../testing/processes/process.js'
+import { copyCharter } from './charter-steps.js'
 
 // One priest of `serve`, whose charter is changed while it runs.
 
@@ -35,6 +36,14 @@ test('git takes nothing of a charter, a priest, backups or a restore', async () 
 test('a command is not taken for "charter" because its first flag names that folder', async () => {
   await runShort({ args: ['--charter', 'charter', 'increment', 'count'], cwd: file() })
   expect(JSON.stringify((await ask('clients', '--all')).said)).toContain('parliament increment')
+})
+
+test('under Compose, authority and charter print steps without the path that the folder has in the container', async () => {
+  copyCharter(file('charter'), file('edited'))
+  const printedBy = async (command: string) =>
+    (await runShort({ args: [command, '--charter', file('edited'), '--compose'], cwd: file() })).stdout
+  expect(await printedBy('authority')).toMatch(/cat edited\/ca\.crt\.new >> edited\/ca\.crt\n.*"docker compose run/)
+  expect(await printedBy('charter')).toMatch(/ >> edited\/ca\.crt\nchown -R 1000 edited\n/)
 })
 
 test('running commands follow a change of the secret', async () => {
