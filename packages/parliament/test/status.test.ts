@@ -191,6 +191,7 @@ test('it is redrawn in place: from the top, and the rest of each line and of the
 test.each([
   ['a terminal', { isTTY: true }, {}, true],
   ['no terminal', {}, {}, false],
+  ['a dumb terminal', { isTTY: true }, { TERM: 'dumb' }, false],
   ['NO_COLOR', { isTTY: true }, { NO_COLOR: '1' }, false],
   ['an empty NO_COLOR', { isTTY: true }, { NO_COLOR: '' }, true],
 ])('colours with %s: %s %s %s', (_, stream, env, wanted) => {

@@ -2,7 +2,7 @@ import type { Name } from '@paxon/synod'
 import { holdTexts, ParliamentError, secretTexts, standingOf } from '@paxon/wire'
 import { command } from '../define-command.js'
 import { lawTexts } from '../output/law-lines.js'
-import { EXIT, print, printText, wantsColours } from '../output/print-and-exit-codes.js'
+import { EXIT, print, printText, takesEscapeCodes, wantsColours } from '../output/print-and-exit-codes.js'
 import {
   changeText,
   disputeText,
@@ -71,7 +71,7 @@ export const status = command({
     const founders = await founderNames(values)
     const times = timesOf(values)
     const answerMs = values.watch ? times.watchedStatusMs : times.statusMs
-    const redraws = !json && process.stdout.isTTY && values.watch
+    const redraws = !json && takesEscapeCodes(process.stdout) && values.watch
     if (redraws) printText(CLEAR)
     for (let isFirst = true; ; isFirst = false) {
       const leftMs = values.deadline === null && values.watch ? () => answerMs : countdown(values.deadline ?? answerMs)

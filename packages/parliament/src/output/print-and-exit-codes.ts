@@ -163,11 +163,12 @@ export function printAnswer(json: boolean, result: object, answer: Uint8Array): 
  * @returns replaces the text of that line; the empty text removes it
  */
 export function progressLine(json: boolean): (text: string) => void {
-  return json || !canRedraw() ? () => {} : replaceProgress
+  return json || !takesEscapeCodes(process.stderr) ? () => {} : replaceProgress
 }
 
-/** Whether stderr is a terminal that understands the escape code with which a line is replaced. */
-export const canRedraw = (): boolean => process.stderr.isTTY === true && process.env.TERM !== 'dumb'
+/** Whether a stream is a terminal that can show colours and redraw lines. */
+export const takesEscapeCodes = ({ isTTY }: { readonly isTTY?: boolean }, env = process.env): boolean =>
+  isTTY === true && env.TERM !== 'dumb'
 
 let shownProgress = ''
 
@@ -267,10 +268,8 @@ export async function endProcess(code: number): Promise<never> {
 }
 
 /** Whether to colour the output: only on a terminal, and not where NO_COLOR is set (no-color.org). */
-export const wantsColours = (
-  { isTTY }: { readonly isTTY?: boolean },
-  env: Readonly<Record<string, string | undefined>> = process.env,
-): boolean => isTTY === true && (env.NO_COLOR === undefined || env.NO_COLOR === '')
+export const wantsColours = (stream: { readonly isTTY?: boolean }, env = process.env): boolean =>
+  takesEscapeCodes(stream, env) && (env.NO_COLOR === undefined || env.NO_COLOR === '')
 
 /** Says on stderr that the command goes on with something that the user may not have meant. */
 export const warn = (text: string): void => void process.stderr.write(`parliament: warning: ${text}\n`)

@@ -1,4 +1,4 @@
-import { canRedraw, printNote, progressLine } from './print-and-exit-codes.js'
+import { printNote, progressLine, takesEscapeCodes } from './print-and-exit-codes.js'
 
 /** Without a terminal, a line is printed so often, ms. */
 const LINE_EVERY_MS = 10_000
@@ -42,7 +42,7 @@ export class Progress {
 
   private print(isNews: boolean): void {
     const { columns } = process.stderr
-    const redraws = canRedraw()
+    const redraws = takesEscapeCodes(process.stderr)
     const sinceMs = performance.now() - this.shownAt
     if (this.step === null || !(redraws ? isNews || sinceMs >= REDRAW_MS : sinceMs >= LINE_EVERY_MS)) return
     this.shownAt += sinceMs

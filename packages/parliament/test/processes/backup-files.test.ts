@@ -4,7 +4,7 @@ import { gzipSync } from 'node:zlib'
 import { ISLAND_PORT } from '@paxon/god'
 import { eventually } from '../../../../testing/eventually.js'
 import { backupOf, LEASED } from '../../../../testing/god/backups.js'
-import { Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.js'
 
 /** Backups and other output where they meet files, pipes, terminals and disks that fill. */
 
@@ -58,7 +58,7 @@ test.each(['backup', 'get large', 'list --json'])(
 
 test('--to shows progress on a terminal, and a disk that fills does not cost the last backup', async () => {
   mkdirSync(terminal.path('backups'))
-  const shell = `exec script --quiet --return --command "'$0' '$1' backup --to backups/last" /dev/null`
+  const shell = onTerminal('backup --to backups/last')
   expect(await terminal.run([], { shell })).toMatchObject({
     code: 0,
     stdout: expect.stringMatching(/100 %.*backed up/s),

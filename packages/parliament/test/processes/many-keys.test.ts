@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
-import { Terminal } from './terminal.js'
+import { onTerminal, Terminal } from './terminal.js'
 
 /** `import`, `delete --prefix`, `get --wait` and `watch --coalesce`. */
 
@@ -71,7 +71,7 @@ test('an import that stops halfway ends with 3, and is completed by the next one
   await citizen.limitMemory(2 ** 20)
   expect(await terminal.run(['import', 'halfway.env', '--prefix', 'half/'])).toMatchObject({ code: 3 })
   await citizen.limitMemory(2 ** 27)
-  const shell = `exec script --quiet --return --command "'$0' '$1' import halfway.env --prefix half/" /dev/null`
+  const shell = onTerminal('import halfway.env --prefix half/')
   expect(await terminal.run([], { shell })).toMatchObject({ code: 0, stdout: expect.stringContaining('50 %') })
   expect(await keysWith('half/')).toBe(9_000)
 })

@@ -62,6 +62,14 @@ describe('on a terminal', () => {
     expect((await watching.ended).stdout).toContain(`${line}${ESCAPE}K`)
   })
 
+  test('status --watch writes no escape codes if the terminal is dumb', async () => {
+    const shell = onTerminal('status --watch --at ws://127.0.0.1:1', 'dumb')
+    const watching = terminal.start([], { shell, env: { NO_COLOR: '' } })
+    await watching.line('unreachable')
+    watching.kill('SIGTERM')
+    expect((await watching.ended).stdout).not.toContain(ESCAPE)
+  })
+
   test("a priest's log is readable, and without a terminal it is printed as it is", async () => {
     const log = `${JSON.stringify(EVENT)}\n`
     writeLog(log)

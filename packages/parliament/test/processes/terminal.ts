@@ -75,5 +75,5 @@ export class Terminal {
 export const kill = (pid: number) => signal(pid, 'SIGKILL')
 
 /** A `shell` that runs a command on a pseudo terminal, with `script` of util-linux, which every Debian has. */
-export const onTerminal = (words: string) =>
-  `export TERM=xterm; exec script --quiet --return --command "'$0' '$1' ${words}" /dev/null`
+export const onTerminal = (words: string, term = 'xterm') =>
+  `export TERM=${term}; exec script --quiet --return --command "'$0' '$1' ${words}" /dev/null`
