@@ -26,7 +26,7 @@ export interface Law {
    *
    * @param number the number of the decree. It rises from call to call, and may skip numbers
    * @param time parliament time in whole ms. It begins near 0 at the founding, never falls, and stands still while
-   *    nobody presides. It is no wall clock, so compare it only with other parliament times
+   *    nobody presides. It is not a wall clock, so compare it only with other parliament times
    */
   apply(decree: Uint8Array, number: number, time: number): Uint8Array
   /**
@@ -47,7 +47,7 @@ export interface Law {
   snapshot(): Uint8Array | Iterable<Uint8Array>
   /**
    * Replaces the state. If it throws, the priest stops: correct the law, and start it with `--resume`.
-   * @throws RangeError if the bytes are no snapshot of this law
+   * @throws RangeError if the bytes are not a snapshot of this law
    */
   restore(snapshot: Uint8Array): void
 }

@@ -88,7 +88,7 @@ interface Parts {
 }
 
 /**
- * One replica of a parliament, to embed in a program. `enter` opens its ledger and port; when a god has founded a
+ * One priest of a parliament, to embed in a program. `enter` opens its ledger and port; when a god has founded a
  * parliament with it, or its ledger says that one has, it takes part. It never ends the process:
  * {@link Priest.done} tells how it has ended.
  */
