@@ -9,9 +9,9 @@ import { Random } from './random.js'
 import { runPlainTest } from './run-test.js'
 
 /**
- * Copies of the lock in examples/python contend while priests of `serve` are killed, restarted and frozen. None may give
- * up, no two may hold a lock at once, and no kill or restart may leave a lock idle until a lease runs out. `--seed N`
- * repeats the choices of an earlier run, and `--example DIR` tests another paxon_lock.py.
+ * Copies of the lock in examples/python contend while priests of `serve` are killed, restarted and frozen. None may
+ * give up, no two may hold a lock at once, and no kill or restart may leave a lock idle until a lease runs out.
+ * `--seed N` repeats the choices of an earlier run, and `--example DIR` tests another paxon_lock.py.
  */
 const TTLS_MS = { long: 30_000, short: 2_000 }
 /** A lease that is left behind has at least three quarters of its TTL. */

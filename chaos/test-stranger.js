@@ -12,9 +12,9 @@ import { THIS_BUILD } from '../testing/processes/releases.js'
 import { repositoryFiles } from '../testing/repository-files.js'
 
 /**
- * Runs `./scripts/start`, and beside it `./scripts/test`, as a stranger would: not as root, from an archive, without git
- * and openssl, in a path with a space, in another time zone and language, and on one core. As on macOS, the temporary
- * folder lies behind a link. Root runs them as the user `nobody`. They install from npm's registry.
+ * Runs `./scripts/start`, and beside it `./scripts/test`, as a stranger would: not as root, from an archive, without
+ * git and openssl, in a path with a space, in another time zone and language, and on one core. As on macOS, the
+ * temporary folder lies behind a link. Root runs them as the user `nobody`. They install from npm's registry.
  *
  *   ./scripts/test-system stranger [--port N] [-- ARGUMENTS OF JEST]
  *

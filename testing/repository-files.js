@@ -31,7 +31,10 @@ function unignoredFiles(root) {
   return filesIn('')
 }
 
-/** @param {string} line of .gitignore @returns a test of paths that begin with a slash, and end with one for a folder */
+/**
+ * @param {string} line of .gitignore
+ * @returns a test of paths that begin with a slash, and end with one for a folder
+ */
 function patternOf(line) {
   if (/[^\w./*-]|\*\*/.test(line)) throw new Error(`Without git, .gitignore can have only names, / and *: ${line}`)
   const name = line.replace(/^\//, '').replaceAll('.', '\\.').replaceAll('*', '[^/]*')

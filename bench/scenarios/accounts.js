@@ -165,7 +165,10 @@ async function start(run, name, count, release) {
   return { cluster, president: await cluster.president(), secret: `${secrets.at(-1)}` }
 }
 
-/** Adds so many accounts. @param {Team} team @param {number} count @param {string} last @returns the last one's way in */
+/**
+ * Adds so many accounts.
+ * @param {Team} team @param {number} count @param {string} last @returns the last one's way in
+ */
 async function withAccounts(team, count, last) {
   const { accounts } = team.cluster.citizen()
   for (let n = 1; n < Math.max(2, count); n++) await accounts.add(`team-${n}`, { write: [''] })
