@@ -81,6 +81,8 @@ export const MARGIN_MS = 100
 export const WATCH_ROOM_BYTES = 512 * 1024
 /** That room doubles up to this while the program keeps up, since a few large values would use all of it. */
 export const WATCH_ROOM_BYTES_MAX = 2 * 1024 * 1024
+/** No room grows while a citizen has more watches, since all of their readers may stall at once. */
+export const GROWING_WATCHES_MAX = 4
 /** Older priests send without being asked, and so do all for mirrors. With more unread bytes they are told to stop. */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 

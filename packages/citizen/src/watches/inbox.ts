@@ -7,7 +7,7 @@ import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.j
  */
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
-  readonly #mayGrow: boolean
+  readonly #mayGrow: () => boolean
   /** A reader keeps up if it has needed more credit, and has read everything since. */
   #growsWhenEmpty = false
   #room = WATCH_ROOM_BYTES
@@ -17,7 +17,7 @@ export class Inbox<Item> {
   #credit = 0
 
   /** @param grant tells the priest of more credit; null for a watch that names none */
-  constructor(grant: ((bytes: number) => void) | null, mayGrow = false) {
+  constructor(grant: ((bytes: number) => void) | null, mayGrow = () => false) {
     this.#mayGrow = mayGrow
     this.#grant = grant
   }
@@ -66,11 +66,11 @@ export class Inbox<Item> {
     if (slot === undefined) return undefined
     this.#bytes -= slot.bytes
     if (this.#growsWhenEmpty && this.#bytes === 0) {
-      this.#room = Math.min(2 * this.#room, WATCH_ROOM_BYTES_MAX)
+      if (this.#mayGrow()) this.#room = Math.min(2 * this.#room, WATCH_ROOM_BYTES_MAX)
       this.#growsWhenEmpty = false
     }
     if (this.#grant !== null && this.#bytes + this.#credit <= this.#room / 2) {
-      this.#growsWhenEmpty = this.#mayGrow
+      this.#growsWhenEmpty = true
       const free = this.#room - this.#bytes - this.#credit
       this.#credit += free
       this.#grant(free)

@@ -114,7 +114,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     this.#place = options.place
     this.#inbox = new Inbox(
       this.kind.wantsEachChange ? (bytes) => options.feed.more(this, bytes) : null,
-      this.kind.keepsPace,
+      () => this.kind.keepsPace === true && options.feed.hasFewWatches,
     )
   }
 

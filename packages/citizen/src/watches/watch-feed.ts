@@ -14,6 +14,7 @@ import { askStatuses } from '../connection/ask-each.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import type { Confirmation } from '../connection/touch.js'
+import { GROWING_WATCHES_MAX } from '../defaults-and-limits.js'
 import { closedError } from '../errors.js'
 import { type Moment, momentOf, msBetween } from '../moment.js'
 import { Flow } from './flow.js'
@@ -73,6 +74,13 @@ export class WatchFeed implements Watching {
 
   get isWanted(): boolean {
     return this.#followed.size > 0
+  }
+
+  /** Whether so few watches keep pace that each may have more room. */
+  get hasFewWatches(): boolean {
+    let count = 0
+    for (const { kind } of this.#ids.keys()) if (kind.keepsPace && ++count > GROWING_WATCHES_MAX) return false
+    return true
   }
 
   get isAtPresident(): boolean {

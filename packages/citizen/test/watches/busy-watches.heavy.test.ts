@@ -2,6 +2,7 @@ import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { Touch } from '../../src/connection/touch.js'
 import { Inbox } from '../../src/watches/inbox.js'
+import { WatchFeed } from '../../src/watches/watch-feed.js'
 
 const KIB = 1024
 
@@ -11,10 +12,13 @@ test.each([
   ['keeps up, but may not have more room', false, 0, 512],
 ])('the credit of a reader that %s', (_, mayGrow, unread, mostKiB) => {
   let [credit, most] = [0, 0]
-  const inbox = new Inbox<null>((bytes) => {
-    credit += bytes
-    most = Math.max(most, credit + inbox.bytes)
-  }, mayGrow)
+  const inbox = new Inbox<null>(
+    (bytes) => {
+      credit += bytes
+      most = Math.max(most, credit + inbox.bytes)
+    },
+    () => mayGrow,
+  )
   credit = inbox.renewCredit()
   for (let i = 0; i < 100; i++) {
     credit += inbox.bytes
@@ -23,6 +27,25 @@ test.each([
     if (i >= unread) inbox.take()
   }
   expect(most).toBe(mostKiB * KIB)
+})
+
+test.each([
+  [4, true],
+  [5, false],
+])('with %i watches of one citizen, their credit grows: %s', async (count, grows) => {
+  const island = await Island.founded('alpha')
+  const citizen = citizenOf(island, ['alpha'])
+  const watches = Array.from({ length: count }, () => citizen.watch({ key: 'large' }))
+  const more = jest.spyOn(WatchFeed.prototype, 'more')
+  for (const watch of watches)
+    void (async () => {
+      for await (const _ of watch);
+    })()
+  for (let i = 0; i < 10; i++) await settled(island, citizen.put('large', 'x'.repeat(100_000)))
+  const grants = more.mock.calls.map(([, bytes]) => bytes)
+  more.mockRestore()
+  expect(grants.length).toBeGreaterThan(count)
+  expect(Math.max(...grants) > 512 * KIB).toBe(grows)
 })
 
 /** A watch at a follower, which notes when each change arrives. */
