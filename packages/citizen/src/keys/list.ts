@@ -4,7 +4,7 @@ import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError } 
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
 import { HELD_VIEW } from '../internal-options.js'
-import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
+import { checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { keepingView } from './kept-view.js'
 
 /** A key with its value. */
@@ -94,11 +94,8 @@ export async function page(ask: ListInquiry, what: KeyRange, options: PageOption
 export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions, room?: number): Promise<Page> {
   const { after, values, limit, ...inquiry } = options
   const place = after === undefined ? null : placeFrom(after)
-  const { prefix, from, to } = what
   const range: ListRange = {
-    ...(prefix === undefined ? {} : { prefix }),
-    ...(from === undefined ? {} : { from }),
-    ...(to === undefined ? {} : { to }),
+    ...rangeOf(what),
     ...(place === null ? {} : { after: place.key }),
     ...(limit === undefined ? {} : { limit }),
     ...(values === false ? { keys: true } : {}),
@@ -109,6 +106,14 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
     place === null ? null : { by: place.by, decree: place.decree, room },
     ({ decree, by, body }) => pageOf(decree, by, body),
   )
+}
+
+function rangeOf({ prefix, from, to }: KeyRange): ListRange {
+  return {
+    ...(prefix === undefined ? {} : { prefix }),
+    ...(from === undefined ? {} : { from }),
+    ...(to === undefined ? {} : { to }),
+  }
 }
 
 /** @throws ParliamentError REFUSED_BY_LAW, BAD_REQUEST */
@@ -152,11 +157,16 @@ async function* listEntries(
 ): AsyncGenerator<Entry, undefined> {
   let { limit } = options
   let { entries, next } = await readPage(ask, what, options)
-  while (next !== null && entries.length !== limit) {
+  for (let isFirstPage = true; next !== null && entries.length !== limit; isFirstPage = false) {
     const { key, ...copy } = placeFrom(next)
-    const askView: ListInquiry = (build, limits, _, read) => ask(build, limits, copy, read)
-    const refresh = (limits: CallOptions) => readPage(askView, what, { ...limits, limit: 1, values: false })
-    yield* keepingView(entries, { clock, refresh, everyMs: REFRESH_MS, isHeld: HELD_VIEW in options })
+    yield* keepingView(entries, {
+      clock,
+      ask: (question, limits) => ask(question, limits, copy, () => {}),
+      beginning: () => attachedQuestion({ list: { ...rangeOf(what), limit: 1, keys: true } }),
+      isFirstPage,
+      everyMs: REFRESH_MS,
+      isHeld: HELD_VIEW in options,
+    })
     if (limit !== undefined) limit -= entries.length
     try {
       ;({ entries, next } = await readPage(ask, what, { ...options, limit, after: next }))

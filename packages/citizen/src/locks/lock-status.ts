@@ -13,7 +13,7 @@ import { badRequest, nameSchema, nameValue, ParliamentError, quoted } from '@pax
 import type { StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode, type LawCalls } from '../calls/law-calls.js'
 import { limitsIn } from '../deadline.js'
-import { keepingView } from '../keys/kept-view.js'
+import { keepingView, type View } from '../keys/kept-view.js'
 import type { ListInquiry, ListReader } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-option-checks.js'
@@ -139,14 +139,11 @@ export class LockPages {
     return this.#range !== null
   }
 
-  /** Asks for the first page again, so that the priest keeps the state. */
-  readonly refresh = (limits: CallOptions): Promise<void> =>
-    this.#ask(
-      () => locksQuestion({ prefix: this.#prefix }),
-      limits,
-      this.#copy,
-      () => {},
-    )
+  /** The state that the priest keeps for the later pages. */
+  readonly view: Pick<View, 'ask' | 'beginning'> = {
+    ask: (question, limits) => this.#ask(question, limits, this.#copy, () => {}),
+    beginning: () => locksQuestion({ prefix: this.#prefix }),
+  }
 
   /** The holders of a lock come before its waiters, and both may go on in the next page. */
   next(): Promise<(readonly [name: string, place: LockHolder | LockWaiter])[]> {
@@ -163,13 +160,13 @@ export class LockPages {
   }
 }
 
-/** A list of locks has no limit, so a refresh costs a whole page. */
+/** A list of locks has no limit, so a refresh can cost a whole page. */
 const REFRESH_MS = 15_000
 
 async function* locksIn(pages: LockPages, clock: ListReader['clock']): AsyncGenerator<ListedLock, undefined> {
   let lock: { name: string; holders: LockHolder[]; waiting: LockWaiter[] } | null = null
-  const view = { clock, refresh: pages.refresh, everyMs: REFRESH_MS }
-  while (pages.hasMore) {
+  for (let isFirstPage = true; pages.hasMore; isFirstPage = false) {
+    const view = { ...pages.view, clock, isFirstPage, everyMs: REFRESH_MS }
     const places = await pages.next()
     for (const [name, place] of pages.hasMore ? keepingView(places, view) : places) {
       if (lock === null || lock.name !== name) {

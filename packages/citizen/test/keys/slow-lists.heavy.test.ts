@@ -5,6 +5,7 @@ import { Island } from '../../../../testing/priest/island.js'
 
 /** A page has up to 1 MiB, so five of these keys. */
 const KEYS = Array.from({ length: 8 }, (_, i) => `users/${i}`)
+const VIEWS_MAX = 64
 const HELD = { values: true, [HELD_VIEW]: true }
 const USERS = { prefix: 'users/' }
 
@@ -30,7 +31,7 @@ async function setUp() {
     island.host('alpha').kill()
     void island.host('alpha').start()
   }
-  return { island, citizen, soon, take, restart }
+  return { island, citizen, soon, pass, take, restart }
 }
 
 test.each(['plain', 'typed'])('a slow loop over a %s list ends, and sees one state', async (kind) => {
@@ -75,6 +76,28 @@ test('the list of the command keeps its view while it waits for its pipe, and le
   island.clock.advance(120_000)
   // Only god's heartbeat is left.
   expect(after.mock.calls.filter(([ms]) => ms !== 100)).toEqual([])
+})
+
+test('slow loops that were left in their first page do not displace the views of new lists', async () => {
+  const { citizen, soon, pass, take } = await setUp()
+  async function begin() {
+    await soon(citizen.put('tick', ''))
+    const entries = citizen.list(USERS)
+    await soon(entries.next())
+    return entries
+  }
+  const left = []
+  while (left.length < VIEWS_MAX) left.push(await begin())
+  await pass(1_100)
+  await soon(Promise.all(left.map((entries) => entries.next())))
+  await pass(200)
+  for (const entries of [await begin(), await begin()]) expect(await take(entries)).toHaveLength(KEYS.length - 1)
+})
+
+test('a slow loop keeps its view in a later page too', async () => {
+  const { citizen, soon, take } = await setUp()
+  await soon(citizen.putAll(KEYS.map((key) => [`${key}b`, 'x'.repeat(200_000)])))
+  expect(await take(citizen.list(USERS), 0, 0, 0, 0, 0, 40_000, 40_000)).toHaveLength(2 * KEYS.length)
 })
 
 test('a limit counts across pages', async () => {

@@ -1,5 +1,6 @@
 import { asPlainJson, hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
+import { isEmptyQuestion } from '../rights/rules.js'
 
 /** A state is kept for this time after the last page of it was asked for, ms. */
 export const COPY_MS = 60_000
@@ -71,7 +72,8 @@ export class KeptCopies {
     copy.usedAt = this.clock.now()
     // The feature level may have risen since the copy was made.
     const answer = copy.law.queryWithin(room, copy.law.takesAttached ? question : asPlainJson(question), copy.time)
-    copy.isReadOn = hasMore(answer)
+    // The empty question only keeps the copy, for a reader that is still in its first page.
+    if (!isEmptyQuestion(question)) copy.isReadOn = hasMore(answer)
     return answer
   }
 

@@ -1,4 +1,4 @@
-import { KeyValueLaw, LATEST_LEVEL, listQuestion, lockQuestion, putBody } from '@paxon/law'
+import { EMPTY_QUESTION, KeyValueLaw, LATEST_LEVEL, listQuestion, lockQuestion, putBody } from '@paxon/law'
 import { ManualClock } from '@paxon/messenger'
 import { COPIES_MAX, COPY_MS, KeptCopies } from '../../src/store/kept-copies.js'
 
@@ -46,6 +46,8 @@ test('where too many are kept, those go first of which nobody has read a second 
   const { clock, copies, put, keep } = setUp()
   const first = keep()
   copies.ask(PAGE, first)
+  // Another reader of this state is still in its first page.
+  copies.ask(EMPTY_QUESTION, first)
   const numbers = Array.from({ length: COPIES_MAX }, () => {
     clock.advance(1)
     put('a')
