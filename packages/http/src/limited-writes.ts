@@ -1,7 +1,7 @@
 import type { Citizen } from '@paxon/citizen'
 import { type Bearer, type HttpHost, LimitedRoom, type RoomSize } from '@paxon/priest'
 import type { ParliamentError } from '@paxon/wire'
-import { isTooLate, msOfOne, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
+import { isTooLate, textBytesIn, turnAt, type WriteLimits } from './time-ahead.js'
 
 type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
@@ -22,6 +22,7 @@ export interface WriteCall {
 /** What a request tells of one of its writes. */
 export interface Writer {
   readonly call: WriteCall
+  readonly program: string
   /** Of its body. */
   readonly bytes: number
   readonly deadlineAt: number
@@ -37,8 +38,8 @@ export class AccountWrite {
   private readonly limit: AccountLimit
   /** The refusal that has held it up, which may be that of a write ahead of it; null if none has. */
   heldBy: ParliamentError | null = null
-  /** The program in whose share it waits. Until it has left that, small writes and other programs overtake it. */
-  share: string | null = null
+  /** While it waits for room in the share of its program, small writes overtake it. */
+  awaitsShare = false
   readonly deadlineAt: number
   readonly isRelease: boolean
   isWithdrawn = false
@@ -70,10 +71,6 @@ export class AccountWrite {
     this.withdrawal.abort(why)
     if (!this.isRelease) this.writer.stop(why)
   }
-
-  callerGone(): void {
-    if (this.heldBy !== null && !this.isRelease) this.withdraw(this.heldBy)
-  }
 }
 
 /** The open writes of one version of an account, which share a citizen and so wait in one line. */
@@ -85,8 +82,8 @@ export class AccountWrites {
   private readonly unhindered = new Set<AccountWrite>()
   /** Those that a refusal has held up, the oldest first. */
   private readonly line = new Set<AccountWrite>()
-  /** When the bandwidth will have covered the writes that have passed through this door, ms of the clock. */
-  private paidAt = Number.NEGATIVE_INFINITY
+  /** The latest deadline of a write whose caller has left the line. Until then, others are expected to leave too. */
+  private callersLeaveUntil = Number.NEGATIVE_INFINITY
   private readonly bearer: Bearer
 
   constructor(name: string, bearer: Bearer, limit: AccountLimit, limited: LimitedWrites) {
@@ -110,9 +107,7 @@ export class AccountWrites {
     try {
       // A release that frees something passes the limit, so it is tried once in any case.
       if (!write.isRelease) write.signal.throwIfAborted()
-      const result = await work()
-      this.charge(write)
-      return result
+      return await work()
     } finally {
       this.unhindered.delete(write)
       this.line.delete(write)
@@ -120,33 +115,30 @@ export class AccountWrites {
     }
   }
 
+  callerGone(write: AccountWrite): void {
+    if (write.heldBy === null || write.isRelease) return
+    if (this.line.has(write)) this.callersLeaveUntil = Math.max(this.callersLeaveUntil, write.deadlineAt)
+    write.withdraw(write.heldBy)
+  }
+
   /**
-   * How long the limit needs for the writes that wait ahead of this one, if it came now. A debt can shorten that, since
-   * large writes may expire while it is paid. It never lengthens the estimate, because a new president forgets it.
+   * How long the limit needs for the writes that wait ahead of this one, if it came now. A write costs nothing if its
+   * caller leaves. So those of other programs do not count, which may have shorter timeouts, and none count while
+   * callers are leaving.
    */
-  aheadMs({ share }: AccountWrite): number {
-    const { limits, paidAt } = this
+  aheadMs({ writer, awaitsShare }: AccountWrite): number {
     const now = this.limited.clock.now()
-    const ahead = [...this.line].filter((each) => !each.isWithdrawn && (each.share === null || each.share === share))
-    const turn = turnAt(ahead, limits, now)
-    return Math.round((paidAt > now ? Math.min(turn, turnAt(ahead, limits, now, paidAt)) : turn) - now)
-  }
-
-  private get limits(): WriteLimits {
-    return this.bearer.limits?.() ?? NO_LIMITS
-  }
-
-  /** The write has passed, so there was no debt before it. */
-  private charge(write: AccountWrite): void {
-    const { bandwidth } = this.limits
-    if (bandwidth === null || write.isRelease) return
-    this.paidAt = this.limited.clock.now() + msOfOne(bandwidth) * write.chargedBytes
+    if (now < this.callersLeaveUntil) return 0
+    const ahead = [...this.line].filter(
+      (each) => !each.isWithdrawn && each.writer.program === writer.program && (awaitsShare || !each.awaitsShare),
+    )
+    return Math.round(turnAt(ahead, this.bearer.limits?.() ?? NO_LIMITS, now) - now)
   }
 
   private hold(write: AccountWrite, refusal: ParliamentError): void {
     this.unhindered.delete(write)
     write.heldBy = refusal
-    if (write.writer.isGone()) write.callerGone()
+    if (write.writer.isGone()) this.callerGone(write)
     if (write.isWithdrawn) return
     const { kind } = write.writer.call
     if (kind === 'write' && isTooLate(this.limited.clock.now() + this.aheadMs(write), write))

@@ -89,8 +89,11 @@ export class OpenRequest {
     if (this.writes === null) return work(undefined)
     const [isGone, stop] = [() => this.isGone, (why: ParliamentError) => this.stop(why)]
     const deadlineAt = this.context.clock.now() + (call.deadlineMs ?? this.context.deadlineMs)
-    const write = new AccountWrite({ call, bytes: this.bodyBytes, deadlineAt, isGone, stop }, this.writes)
-    if (call.kind === 'write' && this.callBytes > LARGE_BYTES) write.share = this.program
+    const write = new AccountWrite(
+      { call, program: this.program, bytes: this.bodyBytes, deadlineAt, isGone, stop },
+      this.writes,
+    )
+    write.awaitsShare = call.kind === 'write' && this.callBytes > LARGE_BYTES
     this.write = write
     return this.writes.run(write, () => work(write.signal))
   }
@@ -114,7 +117,7 @@ export class OpenRequest {
     return this.context.shares.run(
       { ...step, signal: () => this.signal, writtenBytes: () => this.writtenBytes },
       (leftMs) => {
-        if (write !== null) write.share = null
+        if (write !== null) write.awaitsShare = false
         return work(leftMs === deadlineMs ? options : { ...options, deadlineMs: leftMs })
       },
     )
@@ -143,7 +146,7 @@ export class OpenRequest {
     const why = callerGoneError()
     this.stopReading(why)
     this.stopping?.abort(why)
-    this.write?.callerGone()
+    if (this.write !== null) this.writes?.callerGone(this.write)
   }
 
   /** Its bytes count among those of all bodies until {@link release}. @throws ParliamentError, also in its promise */

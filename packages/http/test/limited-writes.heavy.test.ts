@@ -142,6 +142,35 @@ describe('a write that cannot get its turn before its deadline', () => {
     const upload = await waiting([reports.put('x'.repeat(500_000))])
     await expectToPass('reports', [...upload, ...(await waiting([reports.put('1', { deadlineMs: 70_000 })]))])
   })
+
+  test('is not one behind an upload that will expire during a debt of another client', async () => {
+    await start()
+    const reports = await team('reports', { bandwidth: 1_000 })
+    await reports.client().put('reports/a', 'x'.repeat(60_000))
+    const upload = await waiting([reports.put('x'.repeat(500_000))])
+    await expectToPass('reports', [...upload, ...(await waiting([reports.put('1', { deadlineMs: 70_000 })]))])
+  })
+
+  test('is not one behind the writes of another program, whose callers may leave', async () => {
+    await start()
+    const reports = await inDebt()
+    const ahead = await waiting([reports.put('x'.repeat(60_000), PATIENT)])
+    const headers = { ...reports.headers, 'user-agent': 'billing' }
+    const other = await waiting([reports.post('increment', { key: 'reports/n' }, { headers })])
+    await expectToPass('reports', [...ahead, ...other])
+  })
+
+  test('is not one in a line that callers leave before their deadline', async () => {
+    await start()
+    const reports = await inDebt()
+    const leaving = new AbortController()
+    await waiting([reports.post('increment', { key: 'reports/n', ...PATIENT }, { signal: leaving.signal })])
+    const ahead = await waiting([reports.put('x'.repeat(60_000), PATIENT)])
+    const leave = jest.spyOn(LimitedWrites.prototype, 'leave')
+    leaving.abort()
+    await eventually('the end of the first write', () => leave.mock.calls.length > 0)
+    await expectToPass('reports', [...ahead, ...(await waiting([reports.put('1')]))])
+  })
 })
 
 describe('limited writes', () => {

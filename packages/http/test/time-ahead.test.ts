@@ -9,7 +9,8 @@ test.each([
   ['no limit', writes(100, 10_000), null, null, 0],
   ['writes of which most expire', writes(4_000, 10_000), 50, null, 11_020],
   ['hasty writes behind patient ones', [...writes(200, 10_000), ...writes(900, 1_000)], 50, null, 4_000],
-  ['a write that leaves a debt', writes(2, 10_000, 1_000_000), null, 1_000, 1_000_000],
+  ['a write that leaves a debt', writes(1, 2_000_000, 1_000_000), null, 1_000, 1_000_000],
+  ['large writes that may expire', writes(2, 10_000, 1_000_000), null, 1_000, 11_100],
 ])('the turn behind a line with %s', (_, ahead, rate, bandwidth, ms) => {
   expect(turnAt(ahead, { rate, bandwidth }, 0)).toBe(ms)
 })
