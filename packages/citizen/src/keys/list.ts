@@ -1,6 +1,6 @@
-import { attachedQuestion, type ListRange, readListAnswer } from '@paxon/law'
+import { attachedQuestion, KEY_BYTES_MAX, type ListRange, readListAnswer } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError } from '@paxon/wire'
+import { badRequest, nameSchema, nameValue, type OptionNames, ParliamentError, utf8 } from '@paxon/wire'
 import type { Answer, StateCopy } from '../calls/call.js'
 import { checkKeys, decode, encode } from '../calls/law-calls.js'
 import { HELD_VIEW } from '../internal-options.js'
@@ -111,9 +111,15 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
 function rangeOf({ prefix, from, to }: KeyRange): ListRange {
   return {
     ...(prefix === undefined ? {} : { prefix }),
-    ...(from === undefined ? {} : { from }),
+    ...(from === undefined ? {} : startAt(from)),
     ...(to === undefined ? {} : { to }),
   }
+}
+
+/** A program goes on after a key by adding a NUL to it, which makes the longest keys too long for a priest. */
+function startAt(from: string): ListRange {
+  const key = typeof from === 'string' && from.endsWith('\0') ? from.slice(0, -1) : ''
+  return utf8(key).length === KEY_BYTES_MAX ? { from: key, after: key } : { from }
 }
 
 /** @throws ParliamentError REFUSED_BY_LAW, BAD_REQUEST */

@@ -113,3 +113,12 @@ test('the long job of the manual gets each key once through a restart', async ()
   await soon(run(blockOf('CLIENT', 'list', 1), { citizen, console: { log } }))
   expect(done).toEqual(KEYS)
 })
+
+test('a list goes on after a key that has the greatest length', async () => {
+  const { citizen, soon, take } = await setUp()
+  const longest = 'users/1'.padEnd(1_024, 'x')
+  await soon(citizen.put(longest, ''))
+  const after = (key: string) => take(citizen.list({ ...USERS, from: `${key}\0` }))
+  expect((await after(longest)).map(({ key }) => key)).toEqual(KEYS.slice(2))
+  await expect(after(`${longest}x`)).rejects.toMatchObject({ code: 'TOO_LARGE' })
+})
