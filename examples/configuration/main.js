@@ -12,7 +12,8 @@ async function main(at) {
   const settings = citizen.json('config/')
   await citizen.deletePrefix('config/')
   await settings.put('log', 'info')
-  const config = settings.mirror()
+  // If the priests have no majority when the service starts, the mirror waits for them up to an hour.
+  const config = settings.mirror({ prefix: '' }, { deadlineMs: 3_600_000 })
   const writes = []
   config.onChange(() => {
     console.log('the service uses', JSON.stringify(Object.fromEntries(config)))

@@ -1,3 +1,5 @@
+import { setTimeout as pause } from 'node:timers/promises'
+
 /**
  * Works on this worker's share of the partitions, until `signal` aborts. All workers compute the shares from the same
  * list. While they see different lists, the lock of a partition still keeps two from working on it.
@@ -9,13 +11,25 @@ export async function share(citizen, { me, count, work, signal, ttlMs }) {
   const stops = new Map()
   const running = new Set()
 
+  /** If an error ended this worker, one bad partition would end each worker that takes it over. */
+  async function keepWorking(partition, lock) {
+    while (!lock.signal.aborted) {
+      try {
+        await work(partition, lock)
+      } catch (error) {
+        if (!lock.signal.aborted) console.error(`partition ${partition}:`, error)
+      }
+      if (!lock.signal.aborted) await pause(1_000)
+    }
+  }
+
   function begin(partition) {
     const stop = new AbortController()
     const options = { value: me, signal: stop.signal, ttlMs }
-    const leading = citizen.lead(`partitions/${partition}`, (lock) => work(partition, lock), options)
+    const leading = citizen.lead(`partitions/${partition}`, (lock) => keepWorking(partition, lock), options)
     stops.set(partition, stop)
     running.add(leading)
-    // If the work throws, the rejection ends this process, and the other workers take over.
+    // An error of `lead` cannot heal, so its rejection ends this process.
     leading.finally(() => running.delete(leading))
   }
 
