@@ -4,7 +4,7 @@ import { citizenOf, settled } from './citizen.js'
 import { run } from './manual.js'
 
 const NAMES = ['alpha', 'beta', 'gamma']
-const SHORT_HISTORY = { snapshotIntervals: { decrees: 100 }, pageBytes: 65_536, history: 1 }
+export const SHORT_HISTORY = { snapshotIntervals: { decrees: 100 }, pageBytes: 65_536, history: 1 }
 
 /** Three priests in virtual time, the programs of the manual, and what can happen to them. */
 export async function badDay(

@@ -10,12 +10,12 @@ import { HttpIsland } from '../../../../testing/http/http-island.js'
 
 // The lock of examples/python with a single address, which is a proxy that fails as a test tells it to.
 
-const JOB = `
-import sys
+const PRELUDE = `
+import sys, time
 from paxon_lock import Lock
 sys.argv[0] = "/jobs/nächtlich.py"
 Lock.pause = 0.02
-with Lock([sys.argv[1]], sys.argv[2], ttl=600, wait=float(sys.argv[3])): pass
+def lock(ttl=600): return Lock([sys.argv[1]], sys.argv[2], ttl=ttl, wait=float(sys.argv[3]))
 `
 
 type Fault = (response: ServerResponse, body: string) => unknown
@@ -35,7 +35,7 @@ afterEach(() => proxy?.close().closeAllConnections())
 afterAll(() => island.stop())
 
 /** @param faults for the first requests of each route */
-async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15): Promise<void> {
+async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = 'with lock(): pass'): Promise<void> {
   proxy = createServer(async (request, response) => {
     const { url = '', method = '', headers } = request
     const [route, body] = [url.replace(/^\/v1\/|\?.*/g, ''), await text(request)]
@@ -48,7 +48,7 @@ async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15): Promis
   await once(proxy, 'listening')
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
   const [cwd, env] = [join(__dirname, '../../../../examples/python'), { ...process.env, no_proxy: '*' }]
-  await promisify(execFile)('python3', ['-B', '-c', JOB, url, name, `${waitSeconds}`], {
+  await promisify(execFile)('python3', ['-B', '-c', PRELUDE + job, url, name, `${waitSeconds}`], {
     cwd,
     env,
     timeout: DEADLINE_MS,
@@ -110,5 +110,41 @@ if (spawnSync('python3', ['--version']).status === 0) {
 
   test('a job gives up when its wait has ended', async () => {
     await expect(runJob({ 'openapi.json': Array(1_000).fill(breakOff) }, 0.2)).rejects.toThrow('Unavailable')
+  })
+
+  test('thirty jobs take turns, also after one whose process has ended and one that has raised', async () => {
+    const jobs = `
+from concurrent.futures import ThreadPoolExecutor
+coins = [30]
+def take(job):
+    with lock():
+        if job == 0: raise OSError("the database is down")
+        left = coins[0]
+        time.sleep(0.005)
+        coins[0] = left - 1
+with ThreadPoolExecutor(30) as workers:
+    for job in range(30): workers.submit(take, job)
+assert coins == [1], coins`
+    await runJob({}, 15, 'import os\nwith lock(ttl=1): os._exit(0)')
+    proxy?.close()
+    await runJob({}, 15, jobs)
+    expect(await status()).toMatchObject({ holders: [], waiting: [] })
+  })
+
+  test('a job whose renewals find no majority learns that its lock is lost', async () => {
+    const faults: Record<string, Fault[]> = {}
+    const noMajority: Fault = (response) => response.writeHead(503).end()
+    faults.outage = [
+      (response) => {
+        faults.renew = Array(1_000).fill(noMajority)
+        response.end()
+      },
+    ]
+    const job = `
+from urllib.request import urlopen
+with lock(ttl=1):
+    urlopen(sys.argv[1] + "/v1/outage")
+    time.sleep(1)`
+    await expect(runJob(faults, 15, job)).rejects.toThrow('LockLost')
   })
 } else console.warn('Left out for want of python3: the lock of examples/python')
