@@ -69,7 +69,8 @@ const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
 
 function checkRange(what: KeyRange): void {
   if (typeof what === 'string') throw badRequest(`The range of keys is ${nameValue(what)}: write it as { prefix: … }.`)
-  checkKeys('the range of keys', what, ['prefix', 'from', 'to'])
+  const last = longestKeyBefore(what?.from)
+  checkKeys('the range of keys', last === null ? what : { ...what, from: last }, ['prefix', 'from', 'to'])
 }
 
 function checkListOptions(call: string, options: PageOptions, names: OptionNames): void {
@@ -109,17 +110,19 @@ export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOp
 }
 
 function rangeOf({ prefix, from, to }: KeyRange): ListRange {
+  const last = longestKeyBefore(from)
   return {
     ...(prefix === undefined ? {} : { prefix }),
-    ...(from === undefined ? {} : startAt(from)),
+    ...(from === undefined ? {} : { from }),
+    ...(last === null ? {} : { from: last, after: last }),
     ...(to === undefined ? {} : { to }),
   }
 }
 
 /** A program goes on after a key by adding a NUL to it, which makes the longest keys too long for a priest. */
-function startAt(from: string): ListRange {
+function longestKeyBefore(from: unknown): string | null {
   const key = typeof from === 'string' && from.endsWith('\0') ? from.slice(0, -1) : ''
-  return utf8(key).length === KEY_BYTES_MAX ? { from: key, after: key } : { from }
+  return utf8(key).length === KEY_BYTES_MAX ? key : null
 }
 
 /** @throws ParliamentError REFUSED_BY_LAW, BAD_REQUEST */

@@ -118,7 +118,7 @@ test('a list goes on after a key that has the greatest length', async () => {
   const { citizen, soon, take } = await setUp()
   const longest = 'users/1'.padEnd(1_024, 'x')
   await soon(citizen.put(longest, ''))
-  const after = (key: string) => take(citizen.list({ ...USERS, from: `${key}\0` }))
+  const after = async (key: string) => await take(citizen.list({ ...USERS, from: `${key}\0` }))
   expect((await after(longest)).map(({ key }) => key)).toEqual(KEYS.slice(2))
   await expect(after(`${longest}x`)).rejects.toMatchObject({ code: 'TOO_LARGE' })
 })
