@@ -44,8 +44,9 @@ export interface ConsumeOptions extends LeadOptions {
 export interface Consuming extends Promise<void> {
   /**
    * Resolves once the cursor is stored, also in an instance that waits for the lock. Every write that begins afterwards
-   * is handled by some instance, so without `onGap` it does not resolve at a gap. It rejects if the call ends first,
-   * which you may ignore. Like `end` it is always there, and is optional only so that a subclass can leave it out.
+   * is handled by some instance, or is part of the state that `onGap` gets. So without `onGap` it does not resolve at a
+   * gap. It rejects if the call ends first, which you may ignore. Like `end` it is always there, and is optional only
+   * so that a subclass can leave it out.
    */
   readonly ready?: Promise<void>
   /**
