@@ -164,7 +164,7 @@ describe('a write that cannot get its turn before its deadline', () => {
     await start()
     const reports = await inDebt()
     const leaving = new AbortController()
-    await waiting([reports.post('increment', { key: 'reports/n', ...PATIENT }, { signal: leaving.signal })])
+    void (await waiting([reports.post('increment', { key: 'reports/n', ...PATIENT }, { signal: leaving.signal })]))
     const ahead = await waiting([reports.put('x'.repeat(60_000), PATIENT)])
     const leave = jest.spyOn(LimitedWrites.prototype, 'leave')
     leaving.abort()
