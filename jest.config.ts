@@ -59,7 +59,7 @@ const config: Config = {
       `/checks/(?:${Object.values(INSTALLING).flat().join('|')})\\.test`,
     ]),
     // Tests in memory that take more than about a second for each file, or need openssl or git.
-    project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'),
+    { ...project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'), ...patient },
     // Real processes, started and killed by the command line.
     { ...project('processes', 'packages/*/test/processes/**/*.test.ts', ['\\.long\\.test\\.ts$']), ...patient },
     // The same for long stories, with many restarts, old releases or much data.
