@@ -201,7 +201,8 @@ export async function* linesOf({ body }: Response): AsyncGenerator<Answer['json'
   const decoder = new TextDecoder()
   let rest = ''
   for await (const part of body ?? []) {
-    const lines = (rest + decoder.decode(part, { stream: true })).split('\n')
+    const lines = decoder.decode(part, { stream: true }).split('\n')
+    lines[0] = rest + lines[0]
     rest = lines.pop() ?? ''
     for (const line of lines) yield JSON.parse(line)
   }

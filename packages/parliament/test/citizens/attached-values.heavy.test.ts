@@ -78,7 +78,8 @@ describe.each(['"', '\u0001'])('1 MiB of %j', (char) => {
     }))
 
   test('passes through HTTP', async () => {
-    const island = await HttpIsland.start()
+    // The priest shares this process, which megabytes of escapes can stop for seconds on a busy machine.
+    const island = await HttpIsland.start({ limits: { outOfTouchMs: 60_000 } })
     try {
       const put = async () => (await island.ask('/v1/keys/a', { method: 'PUT', body: value })).status
       expect(await put()).toBe(200)
