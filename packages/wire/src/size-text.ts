@@ -7,5 +7,8 @@ export function sizeText(bytes: number): string {
     UNITS.findLastIndex((_, place) => bytes >= 1_024 ** place),
   )
   const amount = bytes / 1_024 ** power
+  // A limit of 1100 MiB must not look like one of 1024.
+  if (power > 1 && amount < 10 && Number.isInteger(amount * 1_024) && !Number.isInteger(amount * 10))
+    return `${amount * 1_024} ${UNITS[power - 1]}`
   return `${amount < 10 ? Math.floor(amount * 10) / 10 : Math.floor(amount)} ${UNITS[power]}`
 }
