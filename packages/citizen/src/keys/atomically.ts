@@ -50,6 +50,8 @@ class AtomicCall {
   readonly #fence: Fence
   readonly #plainReads: PlainReads
   #turn: Turn | undefined
+  /** Its place among the calls that replace a key after a plain get. */
+  #plainTurn: Turn | undefined
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
   #longestRunMs = 0
@@ -70,7 +72,7 @@ class AtomicCall {
           // Calls that only read the same key do not collide, so they do not wait for each other.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
           if (replaced.length > 0) await this.#takeTurn(replaced, reads)
-          if (replaced.length > 0 && (this.#turn === undefined || changedKeys(reads, this.#known).length > 0)) continue
+          if (replaced.length > 0 && changedKeys(reads, this.#known).length > 0) continue
         }
         const confirmed = await this.#confirm(attempt, ending)
         if (confirmed !== null) return confirmed
@@ -78,8 +80,18 @@ class AtomicCall {
       }
     } finally {
       this.#plainReads.close()
-      this.#turn?.leave()
+      this.#leave()
     }
+  }
+
+  #leave(): void {
+    this.#turn?.leave()
+    this.#plainTurn?.leave()
+  }
+
+  #saw(key: string, state: KeyState): void {
+    this.#turn?.saw(key, state)
+    this.#plainTurn?.saw(key, state)
   }
 
   /**
@@ -103,7 +115,8 @@ class AtomicCall {
     const begunAt = this.#parts.clock.now()
     const running = this.#plainReads.beginRun(() => attempt.run(work))
     try {
-      const ending = await this.#budget.awaitProgram('The function of atomically', running, this.#turn)
+      const turns = this.#turn && { leave: () => this.#leave() }
+      const ending = await this.#budget.awaitProgram('The function of atomically', running, turns)
       this.#longestRunMs = Math.max(this.#longestRunMs, this.#parts.clock.now() - begunAt)
       this.#plainReads.endRun('result' in ending ? attempt : null, this.#spareMs === 0)
       return { attempt, ending }
@@ -160,7 +173,7 @@ class AtomicCall {
       const put = writes.get(key)
       const ttlMs = put?.keepTtl ? read.ttlMs : put?.ttlMs
       const written = storedIn({ value: put?.value ?? null, version: decree, ...(ttlMs !== undefined && { ttlMs }) })
-      this.#turn?.saw(key, { ...(put === undefined ? read : written), decree })
+      this.#saw(key, { ...(put === undefined ? read : written), decree })
     }
   }
 
@@ -169,24 +182,44 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    const pauseMsMax = this.#plainReads.hasAdopted ? this.#spareMs : Infinity
+    // Other calls do not wait while this one repeats its function for a plain get.
+    const yields = changed.some((each) => this.#plainReads.hasAdopted(each))
+    if (yields) this.#turn?.leave()
+    const pauseMsMax = yields ? this.#spareMs : Infinity
     if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
     // This citizen's own writes of a key that the function only reads may leave no gap, unless it has a turn there too.
-    if (!changed.every(waitsFor)) await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
+    if (yields || !changed.every(waitsFor))
+      await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
   }
 
-  /** @param reads what this call has read last, of these keys and others */
+  /**
+   * Calls with plain gets first wait for each other. So `update` and `tx.get`, which cannot do without their turn, find
+   * only one of them ahead.
+   * @param reads what this call has read last, of these keys and others
+   */
   async #takeTurn(keys: readonly string[], reads: States): Promise<void> {
     this.#turn?.leave()
-    const turn = this.#parts.turns.enter(keys)
-    this.#turn = turn
+    this.#known = reads
+    const plain = keys.filter((key) => this.#plainReads.hasAdopted(key))
+    if (plain.length > 0 && this.#plainTurn === undefined) {
+      this.#plainTurn = this.#parts.plainTurns.enter(plain)
+      await this.#awaitTurn(this.#plainTurn, plain)
+    }
+    const throughTx = keys.filter((key) => !plain.includes(key))
+    const wanted = throughTx.length > 0 ? throughTx : plain
+    this.#turn = this.#parts.turns.enter(wanted)
+    await this.#awaitTurn(this.#turn, wanted)
+  }
+
+  /** A turn that only plain gets need is given up when the call has no more time to spare. */
+  async #awaitTurn(turn: Turn, keys: readonly string[]): Promise<void> {
+    const reads = this.#known
     for (const [key, state] of reads) turn.saw(key, state)
     if (!turn.hasBegun()) {
-      const cancel = this.#plainReads.hasAdopted ? this.#parts.clock.after(this.#spareMs, turn.leave) : undefined
+      const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
+      const cancel = isPlain ? this.#parts.clock.after(this.#spareMs, turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // If it has left the queues, its next run enters only those of the keys that it reads through tx.
-      if (!turn.hasBegun()) this.#turn = undefined
       // Of a key without a queue, nobody has told what happened during the wait.
       if (turn.readsAnew || [...reads.keys()].some((key) => !keys.includes(key))) return await this.#readAnew(reads)
     }
@@ -197,7 +230,7 @@ class AtomicCall {
   async #readAnew(reads: States): Promise<void> {
     const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
     this.#known = new Map(await Promise.all([...reads.keys()].map(read)))
-    for (const [key, state] of this.#known) this.#turn?.saw(key, state)
+    for (const [key, state] of this.#known) this.#saw(key, state)
   }
 }
 

@@ -15,6 +15,7 @@ const UNCHECKED = {
   stale: 'its level may give a stale value',
   written: 'the function also writes that key outside of tx',
   full: 'the transaction has no room for it',
+  replaced: 'a later tx.get has seen a newer value',
   late: 'another run of the function could miss the deadline',
 } as const
 type Unchecked = keyof typeof UNCHECKED
@@ -74,9 +75,9 @@ export class PlainReads {
     return Boolean(this.#run?.gets)
   }
 
-  /** Whether the last run has added reads to its transaction. */
-  get hasAdopted(): boolean {
-    return this.#adopted.length > 0
+  /** Whether the last run has added a get of this key to its transaction. */
+  hasAdopted(key: string): boolean {
+    return this.#adopted.includes(key)
   }
 
   beginRun<T>(start: () => T): T {
@@ -93,8 +94,12 @@ export class PlainReads {
     const gets = this.#run?.gets ?? []
     if (this.#run !== undefined) this.#run.gets = null
     for (const [key, state] of gets) {
-      if (!attempt?.writes.has(key) || attempt.reads.has(key)) continue
-      if (typeof state === 'string') warnOf(key, state)
+      if (!attempt?.writes.has(key)) continue
+      const read = attempt.reads.get(key)
+      if (read !== undefined) {
+        if (typeof state !== 'string' && state.decree < read.decree && state.version !== read.version)
+          warnOf(key, 'replaced')
+      } else if (typeof state === 'string') warnOf(key, state)
       else if (this.#hasWritten(key)) warnOf(key, 'written')
       else if (isLate) warnOf(key, 'late')
       else if (attempt.adopt(key, state)) this.#adopted.push(key)

@@ -64,7 +64,7 @@ export class TimeBudget {
   }
 
   /** Waits for what a function of the program has returned. @param what names that function */
-  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Turn): Promise<T> {
+  awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<Turn, 'leave'>): Promise<T> {
     const { clock } = this.#parts
     const leftMs = Math.round(Math.max(0, this.#endsAt - clock.now()))
     const late = () =>

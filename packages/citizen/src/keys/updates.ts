@@ -35,6 +35,8 @@ export interface UpdateOptions extends PutOptions {
 export interface UpdateParts extends BudgetParts {
   readonly calls: LawCalls & { takesChains(): boolean }
   readonly turns: Turns
+  /** Where calls of `atomically` wait for the keys that they have read with a plain get. */
+  readonly plainTurns: Turns
 }
 
 /** Reads a key, changes it, and writes it if nobody else has done so in between. */

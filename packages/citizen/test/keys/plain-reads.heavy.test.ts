@@ -12,6 +12,8 @@ beforeEach(() => {
   PlainReads.hasWarned = false
 })
 
+const HASTY = { deadlineMs: 1_000 }
+
 const times = <T>(length: number, call: (at: number) => T) => Array.from({ length }, (_, at) => call(at))
 
 /** Runs a function and writes `k`, which a rival changes at the end of the first run. @returns how often it has run */
@@ -109,6 +111,38 @@ test('a get is still checked after half of the deadline in the queue of its key'
   expect(await read('k')).toBe('11')
 })
 
+test.each<[string, (ada: Citizen, slowly: () => Promise<unknown>) => Promise<unknown>]>([
+  ['update', (ada, slowly) => ada.update('k', (old) => slowly().then(() => `${Number(old) + 1}`), HASTY)],
+  [
+    'tx.get',
+    (ada, slowly) =>
+      ada.atomically(async (tx) => tx.put('k', `${Number((await tx.get('k').finally(slowly)).value) + 1}`), HASTY),
+  ],
+])('a call with %s does not wait for a whole queue of plain gets', async (_, addOne) => {
+  const { island, ada, soon, pause, read } = await twoPrograms()
+  const add = async (tx: Tx) => tx.put('k', `${Number((await ada.get('k').finally(() => pause(100))).value) + 1}`)
+  const queue = times(30, () => ada.atomically(add, { deadlineMs: 10_000 }))
+  await island.pass(300)
+  await soon(Promise.all([addOne(ada, () => pause(150)), ...queue]))
+  expect(await read('k')).toBe('31')
+})
+
+test('a call whose plain get keeps conflicting lets others use the key that it reads through tx', async () => {
+  const { island, ada, bob, soon, pause, read } = await twoPrograms()
+  const call = ada.atomically(async (tx) => {
+    await ada.get('k')
+    tx.put('count', `${Number((await tx.get('count')).value) + 1}`)
+    await pause(100)
+    tx.put('k', '')
+  })
+  const other = pause(300)
+    .then(() => ada.update('count', (old) => `${Number(old) + 1}`, HASTY))
+    .catch(String)
+  for (let i = 0; i < 40; i++) await soon(bob.put('k', '')).then(() => island.pass(40))
+  await soon(call)
+  expect([await other, await read('count')]).toMatchObject([{ value: '1' }, '2'])
+})
+
 test('a get in the function of consume repeats no batch', async () => {
   const { island, ada, bob, soon, pause } = await twoPrograms()
   const handle = jest.fn(async (_, tx: Tx) => tx.put('k', `${await ada.get('k').then(() => pause(100))}`))
@@ -168,6 +202,32 @@ describe('a get that cannot be checked only warns', () => {
     }
     await soon(Promise.all(times(40, (i) => ada.atomically((tx) => work(tx, i), { deadlineMs: 2_000 }))))
     expect(await read('count')).toBe('2')
+  })
+
+  test('once it is late, and the call keeps its place for a key that tx has read', async () => {
+    const { ada, soon, pause, read } = await twoPrograms()
+    const work = async (tx: Tx, i: number) => {
+      if (i < 16) await ada.get(`k${i}`).then(() => tx.put(`k${i}`, ''))
+      tx.put('count', `${Number((await tx.get('count')).value) + 1}`)
+      await pause(100)
+    }
+    const older = times(16, (i) => ada.atomically((tx) => work(tx, i), { deadlineMs: 2_000 }))
+    const younger = times(14, () => pause(50).then(() => ada.atomically((tx) => work(tx, 16))))
+    await soon(Promise.all([...older, ...younger]))
+    expect(await read('count')).toBe('30')
+  })
+
+  test('if a later tx.get sees a newer value', async () => {
+    const { island, ada, bob, soon, pause } = await twoPrograms()
+    const work = jest.fn(async (tx: Tx) => {
+      await ada.get('k')
+      await pause(100)
+      tx.put('k', `after ${(await tx.get('k')).value}`)
+    })
+    const call = ada.atomically(work)
+    await island.pass(50)
+    await soon(Promise.all([bob.put('k', 'bob'), call]))
+    expect(work).toHaveBeenCalledTimes(1)
   })
 
   test.each([10, 150, 400])('once conflicts would cost a function of %i ms its deadline', async (ms) => {
