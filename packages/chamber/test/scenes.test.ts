@@ -10,7 +10,7 @@ import { causeAt, hourOf, type Life, sampleWith } from '../src/live/hour.js'
 import { marksOf } from '../src/live/hour-marks.js'
 import { furthestOf, type LivePriest, sightingOf, wholeParliament } from '../src/live/live-scene.js'
 import { captionOf, stateOf } from '../src/live/priest-rows.js'
-import { quotaRefusals } from '../src/live/refused-writes.js'
+import { quotaRefusals, refusalText } from '../src/live/refused-writes.js'
 import type { Settings } from '../src/live/settings.js'
 import { UseReading } from '../src/live/use-reading.js'
 import { clientOf, listOf } from './listed-clients.js'
@@ -328,4 +328,8 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   const sentences = sentencesOf(scene)
   expect(sentences).toMatch(says)
   expect(sentences).not.toMatch(never)
+})
+
+test('refusals without a tight quota may be those of an election, which no program notices', () => {
+  expect(refusalText({ name: 'shop', clients: [], quota: undefined })).toMatch(/shop.*election.*repeat/)
 })

@@ -39,7 +39,7 @@ export function refusedTeams(
 export function refusalText({ name, quota }: RefusedTeam): string {
   const writes = name === null ? 'writes' : `writes of the team ${name}`
   return quota === undefined
-    ? `${writes} were refused just now. The priests do not tell why, but the errors in its programs do`
+    ? `${writes} were refused just now. After an election that is usual, and clients repeat them. Otherwise the errors in its programs tell why`
     : `${writes} are being refused, probably because they do not fit into the quota of "${oneLine(quota.prefix)}"`
 }
 
