@@ -182,7 +182,7 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    // Other calls do not wait while this one repeats its function for a plain get.
+    // After a conflict of a plain get, the calls that wait go first, since this one may need many more runs.
     const yields = changed.some((each) => this.#plainReads.hasAdopted(each))
     if (yields) this.#turn?.leave()
     const pauseMsMax = yields ? this.#spareMs : Infinity
