@@ -43,8 +43,15 @@ function typesOf(release: string): string {
 }
 
 /** The lines that do not compile, each with its file and error. */
-function errorsIn(files: readonly string[]): string[] {
-  const compilerOptions = { noEmit: true, strict: true, skipLibCheck: true, module: 'nodenext', types: ['node'] }
+function errorsIn(files: readonly string[], options = {}): string[] {
+  const compilerOptions = {
+    noEmit: true,
+    strict: true,
+    skipLibCheck: true,
+    module: 'nodenext',
+    types: ['node'],
+    ...options,
+  }
   writeFileSync(join(folder, 'tsconfig.json'), JSON.stringify({ compilerOptions, files }))
   const compiler = join(THIS_BUILD, 'node_modules/typescript/bin/tsc')
   const { stdout, stderr, status } = spawnSync(process.execPath, [compiler], { cwd: folder, encoding: 'utf8' })
@@ -60,6 +67,13 @@ function errorsIn(files: readonly string[]): string[] {
 test('the types of each release from 0.7.0 on are recorded', () => {
   const since = (release: string) => release.localeCompare('0.7.0', 'en', { numeric: true }) >= 0
   expect(releasesWith('types')).toEqual(releasesWith('packages').filter(since))
+})
+
+test('a program for browsers compiles without the types of Node', () => {
+  programOf()
+  writeFileSync(join(folder, 'page.ts'), "export * from '@paxon/citizen'")
+  const options = { skipLibCheck: false, module: 'esnext', lib: ['es2023', 'dom'], types: [] }
+  expect(errorsIn(['page.ts'], options)).toEqual([])
 })
 
 test('uses, wrappers, subclasses and test doubles of each public method still compile', () => {

@@ -3,7 +3,7 @@ import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
 import { doorKeyText, optionChecks } from '@paxon/wire'
-import type { DiagnosticsChannel, Trusting } from './browser.js'
+import type { asyncStorage as browserStorage, DiagnosticsChannel, Trusting } from './browser.js'
 import { isTimeFrozen } from './real-time.js'
 import { type Mac, type Secret, secretText } from './secret/proofs.js'
 import { onlyTrust, TlsNetwork } from './tls/network.js'
@@ -49,4 +49,4 @@ const background = new AsyncResource('paxon')
 export const inBackground = <T>(start: () => T): T => background.runInAsyncScope(start)
 
 /** @internal */
-export const asyncStorage = <Store>(): AsyncLocalStorage<Store> | null => new AsyncLocalStorage()
+export const asyncStorage: typeof browserStorage = () => new AsyncLocalStorage()
