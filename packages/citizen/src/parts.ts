@@ -82,7 +82,7 @@ export function partsFor(given: CitizenOptions): Parts {
   const locks = new LockTaker(calls, clock, leases, watches)
   const end = new OrderlyEnd(clock)
   const named = new NamedCalls(calls, search, end)
-  const ofKeys = { turns: new Turns(), plainTurns: new Turns(), onceQueues: new OnceQueues(clock) }
+  const ofKeys = { turns: new Turns(clock), plainTurns: new Turns(clock), onceQueues: new OnceQueues(clock) }
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 

@@ -52,6 +52,8 @@ class AtomicCall {
   #turn: Turn | undefined
   /** Its place among the calls that replace a key after a plain get. */
   #plainTurn: Turn | undefined
+  /** The keys at which it cannot do without a turn, since it reads them through `tx`. */
+  #txKeys: readonly string[] = []
   /** What the next attempt need not read. None of it is older than a read of this call. */
   #known: States = new Map()
   #longestRunMs = 0
@@ -66,6 +68,7 @@ class AtomicCall {
   async run<T>(work: (tx: Attempt) => T | Promise<T>): Promise<Ending<T>> {
     try {
       for (;;) {
+        const begunAt = this.#parts.clock.now()
         const { attempt, ending } = await this.#attempt(work)
         const { reads, writes } = attempt
         if ('result' in ending && this.#turn === undefined) {
@@ -76,7 +79,7 @@ class AtomicCall {
         }
         const confirmed = await this.#confirm(attempt, ending)
         if (confirmed !== null) return confirmed
-        await this.#prepareRetry(reads)
+        await this.#prepareRetry(reads, begunAt)
       }
     } finally {
       this.#plainReads.close()
@@ -96,10 +99,14 @@ class AtomicCall {
 
   /**
    * How much longer plain gets may hold up this call. They must not cost it its deadline, because nobody knows whether
-   * its writes depend on them: a correct program may only log the value that it replaces.
+   * its writes depend on them: a correct program may only log the value that it replaces. The calls that
+   * need the same turn also need time, since they cannot run side by side.
+   * @param turnMs the length of a turn in a queue whose pace is unknown
    */
-  get #spareMs(): number {
-    return Math.max(0, this.#budget.spareUntil - this.#longestRunMs - this.#parts.clock.now())
+  #spareMs(turnMs = 0): number {
+    const { turns, clock } = this.#parts
+    const queueMs = Math.max(0, ...this.#txKeys.map((key) => turns.backlog.othersMs(key, turnMs)))
+    return Math.max(0, this.#budget.spareUntil - queueMs - this.#longestRunMs - clock.now())
   }
 
   async #attempt<T>(work: (tx: Attempt) => T | Promise<T>) {
@@ -118,7 +125,7 @@ class AtomicCall {
       const turns = this.#turn && { leave: () => this.#leave() }
       const ending = await this.#budget.awaitProgram('The function of atomically', running, turns)
       this.#longestRunMs = Math.max(this.#longestRunMs, this.#parts.clock.now() - begunAt)
-      this.#plainReads.endRun('result' in ending ? attempt : null, this.#spareMs === 0)
+      this.#plainReads.endRun('result' in ending ? attempt : null, this.#spareMs() === 0)
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
@@ -177,19 +184,23 @@ class AtomicCall {
     }
   }
 
-  async #prepareRetry(reads: States): Promise<void> {
+  async #prepareRetry(reads: States, begunAt: number): Promise<void> {
     await checkHeld(this.#parts.calls, this.#fence, this.#budget.rest())
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
     // After a conflict of a plain get, the calls that wait go first, since this one may need many more runs.
-    const yields = changed.some((each) => this.#plainReads.hasAdopted(each))
+    // It keeps its place if it has no time to wait for them, and then its own attempts tell the pace of the queue.
+    const isPlain = (each: string) => this.#plainReads.hasAdopted(each)
+    const pauseMsMax = changed.some(isPlain) ? this.#spareMs(this.#longestRunMs) : Infinity
+    const yields = changed.some(isPlain) && pauseMsMax > 0
+    const { turns, clock } = this.#parts
     if (yields) this.#turn?.leave()
-    const pauseMsMax = yields ? this.#spareMs : Infinity
+    else if (pauseMsMax === 0) for (const each of this.#txKeys) turns.backlog.noteTurn(each, clock.now() - begunAt)
     if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
     // This citizen's own writes of a key that the function only reads may leave no gap, unless it has a turn there too.
-    if (yields || !changed.every(waitsFor))
+    if (yields || !changed.every((each) => isPlain(each) || waitsFor(each)))
       await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
   }
 
@@ -202,12 +213,18 @@ class AtomicCall {
     this.#turn?.leave()
     this.#known = reads
     const plain = keys.filter((key) => this.#plainReads.hasAdopted(key))
+    this.#txKeys = keys.filter((key) => !plain.includes(key))
     if (plain.length > 0 && this.#plainTurn === undefined) {
       this.#plainTurn = this.#parts.plainTurns.enter(plain)
-      await this.#awaitTurn(this.#plainTurn, plain)
+      const { backlog } = this.#parts.turns
+      for (const key of this.#txKeys) backlog.add(key)
+      try {
+        await this.#awaitTurn(this.#plainTurn, plain)
+      } finally {
+        for (const key of this.#txKeys) backlog.remove(key)
+      }
     }
-    const throughTx = keys.filter((key) => !plain.includes(key))
-    const wanted = throughTx.length > 0 ? throughTx : plain
+    const wanted = this.#txKeys.length > 0 ? this.#txKeys : plain
     this.#turn = this.#parts.turns.enter(wanted)
     await this.#awaitTurn(this.#turn, wanted)
   }
@@ -215,15 +232,18 @@ class AtomicCall {
   /** A turn that only plain gets need is given up when the call has no more time to spare. */
   async #awaitTurn(turn: Turn, keys: readonly string[]): Promise<void> {
     const reads = this.#known
+    const told = (): States => new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
     for (const [key, state] of reads) turn.saw(key, state)
     if (!turn.hasBegun()) {
       const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
-      const cancel = isPlain ? this.#parts.clock.after(this.#spareMs, turn.leave) : undefined
+      const cancel = isPlain ? this.#parts.clock.after(this.#spareMs(this.#longestRunMs), turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // Of a key without a queue, nobody has told what happened during the wait.
-      if (turn.readsAnew || [...reads.keys()].some((key) => !keys.includes(key))) return await this.#readAnew(reads)
+      // Of a key without a queue, nobody has told what happened during the wait. A new run repeats its plain gets anyway.
+      const runsAgain = changedKeys(reads, told()).length > 0
+      const isUnknown = (key: string) => !keys.includes(key) && !(runsAgain && this.#plainReads.hasAdopted(key))
+      if (turn.readsAnew || [...reads.keys()].some(isUnknown)) return await this.#readAnew(reads)
     }
-    this.#known = new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
+    this.#known = told()
   }
 
   /** The reads travel together, so they are mostly answered as of one decree. */

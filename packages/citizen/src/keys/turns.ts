@@ -1,3 +1,5 @@
+import type { Clock } from '@paxon/messenger'
+import { Backlog } from './backlog.js'
 import { Chain, type KeyState, type SentWrite } from './chains.js'
 
 export type { KeyState }
@@ -46,6 +48,8 @@ interface Queue {
   /** In the order of the calls. */
   readonly places: Set<Place>
   entered: number
+  /** When the turn of the first place began. */
+  begunAt: number
   latest?: KeyState
   /** The latest chain, until all its members have left. They are the first of `places`. */
   chain: Chain<Place> | null
@@ -56,8 +60,14 @@ interface Queue {
  * only one can succeed, and each of the others would waste a decree.
  */
 export class Turns {
+  readonly backlog = new Backlog()
   /** By key, as long as a call wants it. */
   readonly #queues = new Map<string, Queue>()
+  readonly #clock: Clock
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
 
   /** A call enters all its queues at once, so the order is the same in each, and no two wait for each other. */
   enter(keys: readonly string[]): Turn {
@@ -95,13 +105,19 @@ export class Turns {
   }
 
   #placeFor(key: string, countsTurns: boolean): Place {
-    const queue: Queue = this.#queues.get(key) ?? { places: new Set(), entered: 0, chain: null }
+    const queue: Queue = this.#queues.get(key) ?? {
+      places: new Set(),
+      entered: 0,
+      begunAt: this.#clock.now(),
+      chain: null,
+    }
     this.#queues.set(key, queue)
     let begin = () => {}
     const begun = new Promise<void>((resolve) => {
       begin = resolve
     })
     queue.entered += 1
+    this.backlog.add(key)
     const place = { queue, begin, begun, readsAnew: countsTurns && queue.entered % TURNS_PER_READ === 0, join: null }
     if (queue.places.add(place).size === 1) begin()
     return place
@@ -109,7 +125,13 @@ export class Turns {
 
   #leave(key: string, place: Place): void {
     const { queue } = place
+    if (isFirst(place)) {
+      const now = this.#clock.now()
+      this.backlog.noteTurn(key, now - queue.begunAt)
+      queue.begunAt = now
+    }
     if (!queue.places.delete(place)) return
+    this.backlog.remove(key)
     place.begin()
     const next = firstOf(queue)
     if (next === undefined) return void this.#queues.delete(key)

@@ -143,6 +143,56 @@ test('a call whose plain get keeps conflicting lets others use the key that it r
   expect([await other, await read('count')]).toMatchObject([{ value: '1' }, '2'])
 })
 
+test('a call keeps its place after a conflict of its plain get, if it has no time for the queue behind it', async () => {
+  const { island, ada, bob, soon, pause, read } = await twoPrograms()
+  island.delayMs = () => 5
+  const add = async (tx: Tx, until: Promise<unknown>) =>
+    tx.put('count', `${Number((await tx.get('count').finally(() => until)).value) + 1}`)
+  const first = ada.atomically((tx) => Promise.all([ada.get('k'), add(tx, pause(150)), tx.put('k', '')]), HASTY)
+  const behind = times(20, () => ada.atomically((tx) => add(tx, pause(155))))
+  await soon(Promise.all([first, pause(80).then(() => bob.put('k', '')), ...behind]))
+  expect(await read('count')).toBe('21')
+})
+
+test('a plain get adds nothing but itself to each turn at a key that tx has read', async () => {
+  const { island, ada, soon, read } = await twoPrograms()
+  island.delayMs = () => 5
+  const burstMs = async (written: string) => {
+    const begunAt = island.clock.now()
+    const work = async (tx: Tx, i: number) => {
+      await ada.get(`k${i}`).then(() => tx.put(`${written}${i}`, ''))
+      tx.put('count', `${Number((await tx.get('count')).value) + 1}`)
+    }
+    await soon(Promise.all(times(40, (i) => ada.atomically((tx) => work(tx, i)))))
+    return island.clock.now() - begunAt
+  }
+  expect((await burstMs('k')) / (await burstMs('other'))).toBeLessThan(1.1)
+  expect(await read('count')).toBe('80')
+})
+
+test('calls that have ended cost later ones none of their checks', async () => {
+  const { ada, soon, pause, read } = await twoPrograms()
+  const work = async (tx: Tx) => {
+    await tx.get('count').then(() => tx.put('count', ''))
+    tx.put('k', `${Number((await ada.get('k').finally(() => pause(100))).value) + 1}`)
+  }
+  for (let round = 0; round < 8; round++) await soon(Promise.all(times(3, () => ada.atomically(work, HASTY))))
+  expect([PlainReads.hasWarned, await read('k')]).toEqual([false, '24'])
+})
+
+test('a function that hangs in its turn does not keep other plain gets waiting until they are unchecked', async () => {
+  const { ada, soon, pause, read } = await twoPrograms()
+  const add = async (tx: Tx) => tx.put('k', `${Number((await ada.get('k')).value) + 1}`)
+  const slow = jest.fn(add).mockImplementationOnce(add)
+  slow.mockImplementationOnce((tx) => pause(3_000).then(() => add(tx)))
+  await soon(
+    Promise.all(
+      [add, slow, add, add].map((work) => ada.atomically(work, { deadlineMs: work === slow ? 20_000 : 3_000 })),
+    ),
+  )
+  expect([slow.mock.calls.length, await read('k')]).toEqual([2, '4'])
+})
+
 test('a get in the function of consume repeats no batch', async () => {
   const { island, ada, bob, soon, pause } = await twoPrograms()
   const handle = jest.fn(async (_, tx: Tx) => tx.put('k', `${await ada.get('k').then(() => pause(100))}`))
@@ -215,6 +265,24 @@ describe('a get that cannot be checked only warns', () => {
     const younger = times(14, () => pause(50).then(() => ada.atomically((tx) => work(tx, 16))))
     await soon(Promise.all([...older, ...younger]))
     expect(await read('count')).toBe('30')
+  })
+
+  test.each([
+    ['one key', 1, 0],
+    ['a key each', 12, 0],
+    ['one key, behind other plain gets', 1, 3],
+  ])('once conflicts would leave no time for the queue of a key that tx has read: %s', async (_, keys, ahead) => {
+    const { island, ada, bob, soon, pause, read } = await twoPrograms()
+    const work = async (tx: Tx, i: number) => {
+      await ada.get(`k${i % keys}`).then(() => tx.put(`k${i % keys}`, ''))
+      if (i >= ahead) tx.put('count', `${Number((await tx.get('count')).value) + 1}`)
+      await pause(100)
+    }
+    const calls = times(ahead + 12, (i) => ada.atomically((tx) => work(tx, i), { deadlineMs: 2_000 }))
+    let isOver = false
+    void Promise.allSettled(calls).then(() => (isOver = true))
+    while (!isOver) await soon(bob.putAll(times(keys, (i) => [`k${i}`, '']))).then(() => island.pass(40))
+    expect(await read('count')).toBe('12')
   })
 
   test('if a later tx.get sees a newer value', async () => {
