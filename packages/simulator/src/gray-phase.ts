@@ -66,7 +66,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   await pass(WARM_UP_MS)
 
   const round = () => Math.max(...legislators.map(({ status }) => Number(status?.ballot?.[0] ?? 0)))
-  const before = { round: round(), bytes: links.bytesBetweenPriests }
+  const starts = () => legislators.reduce((sum, host) => sum + host.starts, 0)
+  const before = { round: round(), starts: starts(), bytes: links.bytesBetweenPriests }
   monitor.countsDigests = true
   const lasting = new LastingFaults(world, legislators, chance)
   trace.log(scheduler.now, '*', 'gray failures begin')
@@ -84,7 +85,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   const { digestBytes } = monitor
   const bytes = links.bytesBetweenPriests - before.bytes - digestBytes
   // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
-  const bytesMax = allowed.bytes(ballots) + lasting.returns * plan.valueBytes
+  const returns = starts() - before.starts + lasting.reconnections
+  const bytesMax = allowed.bytes(ballots) + returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)

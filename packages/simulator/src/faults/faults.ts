@@ -242,8 +242,8 @@ const SLOWDOWN = 100
  * with each other, and have working disks, unharmed ledgers and seats. They are a majority, so decrees must pass.
  */
 export class LastingFaults {
-  /** How often priests have come back that are killed or isolated again and again. */
-  returns = 0
+  /** How often priests have come back that are isolated again and again. */
+  reconnections = 0
   private readonly world: World
   private readonly hosts: readonly PriestHost[]
   private readonly chance: Chance
@@ -316,7 +316,10 @@ export class LastingFaults {
           () => {
             reconnect = links.isolate(name, true)
           },
-          () => reconnect(),
+          () => {
+            this.reconnections += 1
+            reconnect()
+          },
         )
       }
       case 'unable to receive':
@@ -361,10 +364,7 @@ export class LastingFaults {
       now()
       scheduler.after(this.chance.logBetween(...PHASE_MS), () => step(next, now))
     }
-    step(harm, () => {
-      this.returns += 1
-      repair()
-    })
+    step(harm, repair)
   }
 
   private isFounded({ disk, folder }: PriestHost): boolean {

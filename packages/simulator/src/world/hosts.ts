@@ -82,7 +82,7 @@ export class PriestHost {
   private inService: boolean
   /** In a run with deploys, the law of the next start. */
   deployed: DefinedLaw | null = null
-  private starts = 0
+  starts = 0
   private hasAnsweredWrongly = false
   /** The highest feature level that the priest's program supports. Earlier releases support lower ones. */
   private latestLevel = LATEST_LEVEL

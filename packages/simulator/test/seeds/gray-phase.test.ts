@@ -46,6 +46,12 @@ test('a priest that is killed again and again before a large value has arrived m
   expect((await runWith({ faults, strikesPresident: false, bytesPerMs: 150, valueBytes: 900_000 })).why).toBeNull()
 })
 
+test('a priest that stops again and again, because its disk has no room for a value, may be sent it each time', async () => {
+  const faults = ['out of disk space'] as const
+  expect((await runWith({ faults, strikesPresident: false, valueBytes: 500_000 })).why).toBeNull()
+  expect(await simulate({ seed: 731_030_064 })).toMatchObject({ why: null, plan: { gray: { faults } } })
+})
+
 test("a president whose disk hangs gives way in time although another's slow disk has just begun a page", async () => {
   const plan = { gray: { faults: ['waiting for a hung disk'], strikesPresident: true } }
   expect(await simulate({ seed: 91_002_800 })).toMatchObject({ why: null, plan })
