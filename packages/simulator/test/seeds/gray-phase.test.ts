@@ -4,6 +4,7 @@ import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
 import type { GrayPlan } from '../../src/faults/plan.js'
 import { drawPlan, simulate } from '../../src/index.js'
+import { PriestHost } from '../../src/world/hosts.js'
 import { small } from './first-failure.js'
 
 jest.setTimeout(120_000)
@@ -48,6 +49,11 @@ test('a priest that is killed again and again before a large value has arrived m
 
 test('a priest that stops again and again, because its disk has no room for a value, may be sent it each time', async () => {
   const faults = ['out of disk space'] as const
+  // With room for small writes, as after giving up history, it lives long enough to ask for the value.
+  const { fillDisk } = PriestHost.prototype
+  jest.spyOn(PriestHost.prototype, 'fillDisk').mockImplementationOnce(function (this: PriestHost) {
+    fillDisk.call(this, 100_000)
+  })
   expect((await runWith({ faults, strikesPresident: false, valueBytes: 500_000 })).why).toBeNull()
   expect(await simulate({ seed: 731_030_064 })).toMatchObject({ why: null, plan: { gray: { faults } } })
 })
