@@ -21,6 +21,7 @@ export const RELEASES: readonly Release[] = [
   { release: '0.8.0', level: 8 },
   { release: '0.9.0', level: 9 },
   { release: '0.10.0', level: 9 },
+  { release: '0.11.0', level: 9 },
 ]
 export const SINCE_BACKUPS: readonly Release[] = [
   { release: '1718b970', level: 3 },
