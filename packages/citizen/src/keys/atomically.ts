@@ -238,7 +238,8 @@ class AtomicCall {
       const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
       const cancel = isPlain ? this.#parts.clock.after(this.#spareMs(this.#longestRunMs), turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // Of a key without a queue, nobody has told what happened during the wait. A new run repeats its plain gets anyway.
+      // Of a key without a queue, nobody has told what happened during the wait.
+      // A new run repeats its plain gets anyway.
       const runsAgain = changedKeys(reads, told()).length > 0
       const isUnknown = (key: string) => !keys.includes(key) && !(runsAgain && this.#plainReads.hasAdopted(key))
       if (turn.readsAnew || [...reads.keys()].some(isUnknown)) return await this.#readAnew(reads)
