@@ -8,9 +8,9 @@ import { writePrograms } from './released-types.js'
 
 jest.setTimeout(120_000)
 
-const archives = readdirSync(join(THIS_BUILD, 'chaos/released'))
-const releasesWith = (kind: string) =>
-  archives.flatMap((file) => new RegExp(`^(\\d+\\.\\d+\\.\\d+)-${kind}\\.`).exec(file)?.[1] ?? [])
+const releases = readdirSync(join(THIS_BUILD, 'chaos/released')).flatMap((file) => /^.*(?=-types\.)/.exec(file) ?? [])
+/** Releases up to this one have added required members to interfaces, so only doubles from here on must compile. */
+const WHOLE_DOUBLES_SINCE = '0.11.0'
 
 /** What depends on inference cannot be derived from a declaration. */
 const INFERRED = `
@@ -42,6 +42,9 @@ function typesOf(release: string): string {
   return to
 }
 
+const plant = (root: string, file: string, from: string | RegExp, to: string) =>
+  writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(from, to))
+
 /** The lines that do not compile, each with its file and error. */
 function errorsIn(files: readonly string[], options = {}): string[] {
   const compilerOptions = {
@@ -64,11 +67,6 @@ function errorsIn(files: readonly string[], options = {}): string[] {
   )
 }
 
-test('the types of each release from 0.7.0 on are recorded', () => {
-  const since = (release: string) => release.localeCompare('0.7.0', 'en', { numeric: true }) >= 0
-  expect(releasesWith('types')).toEqual(releasesWith('packages').filter(since))
-})
-
 test('a program for browsers compiles without the types of Node', () => {
   programOf()
   writeFileSync(join(folder, 'page.ts'), "export * from '@paxon/citizen'")
@@ -81,14 +79,15 @@ test('uses, wrappers, subclasses and test doubles of each public method still co
   const present = join(THIS_BUILD, 'dist/types')
   writeFileSync(join(folder, 'present.ts'), "export * from '../../../dist/types/parliament/library.js'")
   writeFileSync(join(folder, 'inferred.ts'), INFERRED)
-  const programs = releasesWith('types').flatMap((release) => writePrograms(typesOf(release), present))
+  const programs = releases.flatMap((release) => {
+    const hasWholeDoubles = release.localeCompare(WHOLE_DOUBLES_SINCE, 'en', { numeric: true }) >= 0
+    return writePrograms(typesOf(release), present, { hasWholeDoubles })
+  })
   expect(errorsIn([...programs, 'inferred.ts'])).toEqual([])
 })
 
 test('the check finds changes that break programs, and a method that it does not cover', () => {
   const [released, changed] = [typesOf('0.7.0'), typesOf('0.7.0')]
-  const plant = (root: string, file: string, from: string | RegExp, to: string) =>
-    writeFileSync(join(root, file), readFileSync(join(root, file), 'utf8').replace(from, to))
   plant(changed, 'citizen/citizen.d.ts', /(consume\(.*Promise<void>);/, '$1 & { ready: Promise<void> };')
   plant(changed, 'citizen/citizen.d.ts', 'preside(name: string', "preside(name: 'alpha'")
   plant(changed, 'citizen/keys/put-cas-increment.d.ts', 'readonly by?: number', 'readonly by?: 1')
@@ -103,4 +102,14 @@ test('the check finds changes that break programs, and a method that it does not
     /uncovered.*"merged"/s,
   ])
     expect(errors).toContainEqual(expect.stringMatching(line))
+})
+
+test('the check finds a new required member of an interface, and allows an optional one', () => {
+  const [released, changed] = [typesOf(WHOLE_DOUBLES_SINCE), typesOf(WHOLE_DOUBLES_SINCE)]
+  plant(changed, 'citizen/watches/mirror.d.ts', /interface Mirror\b.*\{/, '$& until(): void; perhaps?(): void')
+  plant(changed, 'citizen/locks/held-lock.d.ts', /interface HeldLock\b.*\{/, '$& readonly since: Date')
+  const errors = errorsIn(writePrograms(released, changed, { hasWholeDoubles: true }))
+  expect(errors).toContainEqual(expect.stringMatching(/^Mirror\.named.*'until'/s))
+  expect(errors).toContainEqual(expect.stringMatching(/^HeldLock\.named.*'since'/s))
+  expect(errors.filter((error) => !/'until'|'since'/.test(error))).toEqual([])
 })

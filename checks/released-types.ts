@@ -57,9 +57,10 @@ interface Member {
  * builds its own options and reads the fields of results.
  * @param released the folder `dist/types` of the release, which is changed
  * @param present that of the build that the programs import
+ * @param options `hasWholeDoubles`: the programs also have a test double of each interface, which lacks later members
  * @returns the files of the programs
  */
-export function writePrograms(released: string, present: string): string[] {
+export function writePrograms(released: string, present: string, { hasWholeDoubles = false } = {}): string[] {
   const entries = readdirSync(join(released, 'parliament/entries')).map((file) => `parliament/entries/${file}`)
   const exported = new Map<Node, Declared & { readonly entry: string }>()
   for (const entry of [...entries, 'parliament/library.d.ts'])
@@ -72,7 +73,7 @@ export function writePrograms(released: string, present: string): string[] {
   const files = subjects.flatMap((subject) =>
     (['named', 'spelt-out'] as const).flatMap((style) => {
       const { name, module, entry } = subject
-      const lines = linesFor(subject, style)
+      const lines = [...linesFor(subject, style), ...(hasWholeDoubles && style === 'named' ? wholeDouble(subject) : [])]
       if (lines.length === 0) return []
       const from = (path: string) => `'./${relative(dirname(module.path), path).replace(/d\.ts$/, 'js')}'`
       const imports = [...new Set(lines.join('\n').match(/\b[A-Z]\w+/g))].flatMap((word) => {
@@ -145,6 +146,15 @@ function linesFor({ module, node }: Declared, style: 'named' | 'spelt-out'): str
     '}',
     ...(overrides.length > 0 ? [`declare class Subclass${declared} extends ${now} {`, ...overrides, '}'] : []),
   ]
+}
+
+/** A double has no member that the release lacked, so each of those must be optional. */
+function wholeDouble({ module, node }: Declared): string[] {
+  if (node.type !== 'TsInterfaceDeclaration') return []
+  const { names } = typeParametersOf(module, node)
+  // A conditional type would stay unresolved while it has type parameters.
+  const any = names.replaceAll(/\w+/g, 'any')
+  return [`{ const added: Omit<Now${any}, keyof Then${any}> = {} }`]
 }
 
 /** A function with the signature of the release, which calls the present one. */
