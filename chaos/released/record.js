@@ -1,6 +1,6 @@
-// Builds this clone, and writes VERSION-packages.tar.gz with its programs, VERSION-types.tar.gz with their
-// declarations, and VERSION-data.tar.gz with what they store:
-//   node chaos/released/record.js [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
+// Builds this clone, and writes VERSION-packages.tar.gz with its programs and VERSION-types.tar.gz with their
+// declarations. With --data it also writes VERSION-data.tar.gz with what they store:
+//   node chaos/released/record.js [--data] [--clone BUILT_CLONE] [--name NAME] [--port FIRST_OF_FOUR]
 // What is expected comes from what was written and acknowledged, not from reading it back.
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
@@ -16,7 +16,7 @@ import { parseArgs } from 'node:util'
 
 const HERE = fileURLToPath(new URL('.', import.meta.url))
 const TEXT = { type: 'string' }
-const { values: flags } = parseArgs({ options: { clone: TEXT, name: TEXT, port: TEXT } })
+const { values: flags } = parseArgs({ options: { data: { type: 'boolean' }, clone: TEXT, name: TEXT, port: TEXT } })
 const clone = resolve(flags.clone ?? join(HERE, '../..'))
 const release = flags.name ?? JSON.parse(readFileSync(join(clone, 'package.json'), 'utf8')).version
 const port = Number(flags.port ?? 22_600)
@@ -40,18 +40,22 @@ const [packages, data] = ['packages', 'data'].map((name) => join(folder, name))
 
 try {
   copyPrograms()
+  pack(packages, `${release}-packages.tar.gz`)
+  if (level >= 8) pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
+  if (flags.data) await recordData()
+} finally {
+  rmSync(folder, { recursive: true, force: true })
+}
+
+async function recordData() {
   const expected = await storeKeys()
   if (level >= 5) Object.assign(expected, await storeDefinedLaw(), await storeCharter())
   if (level >= 6) Object.assign(expected, await storeChangedLaw())
   if (level >= 7) Object.assign(expected, await storeMigratedLaw())
   if (level >= 9) Object.assign(expected, await storeAccounts())
   writeFileSync(join(data, 'expected.json'), JSON.stringify(expected, null, 2))
-  pack(packages, `${release}-packages.tar.gz`)
-  if (level >= 8) pack(join(clone, 'dist/types'), `${release}-types.tar.gz`)
   // Tests draw an authority of their own, since one that was stored would expire.
   pack(data, `${release}-data.tar.gz`, 'lock', 'blank', 'ca.key', 'ca.crt')
-} finally {
-  rmSync(folder, { recursive: true, force: true })
 }
 
 function pack(from, name, ...without) {

@@ -28,6 +28,9 @@ export const clientFileOf = (release = THIS_BUILD) => fileOf(release, 'dist/entr
 /** Its client library. Jest cannot load it. @returns {Promise<typeof import('paxon/client')>} */
 export const libraryOf = (release = THIS_BUILD) => import(pathToFileURL(clientFileOf(release)).href)
 
+/** @param {string} release @param {'packages' | 'data' | 'types'} kind */
+export const isArchived = (release, kind) => existsSync(join(STORED, `${release}-${kind}.tar.gz`))
+
 /** Unpacks one of the archives in chaos/released. @param {string} archive @param {string} to */
 export function unpack(archive, to) {
   mkdirSync(to, { recursive: true })
@@ -41,8 +44,7 @@ export function unpack(archive, to) {
  * @param {string} inPackages
  */
 function fileOf(release, bundle, inPackages) {
-  const archive = `${release}-packages.tar.gz`
-  if (existsSync(join(STORED, archive))) return join(packagesOf(archive), inPackages)
+  if (isArchived(release, 'packages')) return join(packagesOf(`${release}-packages.tar.gz`), inPackages)
   return resolve(release, existsSync(join(release, 'dist/parliament.js')) ? bundle : join('packages', inPackages))
 }
 

@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { ACCOUNTS_LEVEL, LATEST_LEVEL } from '@paxon/law'
 import { NodeDisk, readLedger } from '@paxon/ledger'
@@ -6,7 +6,7 @@ import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { freePort } from '../../../../testing/processes/machine.js'
 import { unpack } from '../../../../testing/processes/releases.js'
-import { RELEASES, SINCE_BACKUPS } from './released.js'
+import { SINCE_BACKUPS, WITH_DATA } from './released.js'
 
 /** What releases have stored opens whole: ledgers of the formats from 2 on, snapshots, backups, and a charter. */
 
@@ -56,11 +56,6 @@ async function expectWhole(name: string, ...flags: string[]): Promise<void> {
   }
 }
 
-test('each release whose data are recorded has its row', () => {
-  const recorded = readdirSync(STORED).flatMap((file) => /^(.*)-data\.tar\.gz$/.exec(file)?.[1] ?? [])
-  expect(recorded.sort()).toEqual(SINCE_BACKUPS.map(({ release }) => release).sort())
-})
-
 test.each([{ release: '1718b970', level: 2 }, ...SINCE_BACKUPS])(
   'an island of level $level that $release has stored is audited, and goes on',
   async ({ release, level }) => {
@@ -91,7 +86,7 @@ interface StoredAccounts {
 }
 
 // `test.each` refuses an empty list.
-for (const { release } of RELEASES.filter(({ level }) => level >= ACCOUNTS_LEVEL))
+for (const { release } of WITH_DATA.filter(({ level }) => level >= ACCOUNTS_LEVEL))
   test.each(['accounts', 'accounts.backup'])(`%s of ${release} has its limits, secrets and updates`, async (stored) => {
     unpack(`${release}-data.tar.gz`, folder)
     const secretFile = join(folder, 'accounts.secret')
@@ -116,7 +111,7 @@ for (const { release } of RELEASES.filter(({ level }) => level >= ACCOUNTS_LEVEL
       await expect(island.citizen(undefined, { secret }).get('a')).rejects.toMatchObject({ code: 'WRONG_SECRET' })
   })
 
-const SINCE_LEVEL_5 = RELEASES.map(({ release }) => release)
+const SINCE_LEVEL_5 = WITH_DATA.map(({ release }) => release)
 const lawIn = (file: string) => ['--law', join(STORED, file)]
 
 test.each(SINCE_LEVEL_5)('an island of %s with a law of defineLaw has its state', async (release) => {

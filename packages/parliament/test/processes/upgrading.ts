@@ -6,7 +6,7 @@ import { eventually } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
 import { THIS_BUILD, unpack } from '../../../../testing/processes/releases.js'
-import { CitizenProcess, type Release, releasedService } from './released.js'
+import { CitizenProcess, dataOf, type Release, releasedService } from './released.js'
 
 export const NAMES = ['alpha', 'beta', 'gamma'] as const
 /** How many rounds of calls the citizens of each release must manage before the upgrade goes on. */
@@ -166,7 +166,7 @@ class Service {
 /** Starts one of the islands that the release of this cluster has stored. The others are in its folder `stored`. */
 export async function startStored(island: Cluster, stored: string, ...flags: string[]): Promise<void> {
   const unpacked = join(island.folder, 'stored')
-  unpack(`${island.release}-${island.release === '2527c30' ? 'islands' : 'data'}.tar.gz`, unpacked)
+  unpack(dataOf(island.release), unpacked)
   if (island.mode === 'up') renameSync(join(unpacked, stored), island.dir)
   else for (const name of NAMES) cpSync(join(unpacked, stored, name), island.folderOf(name), { recursive: true })
   await island.start(...flags)
