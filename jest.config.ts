@@ -1,14 +1,78 @@
 /** @jest-config-loader esbuild-register */
 import type { Config } from 'jest'
 
-const project = (displayName: string, files: string, testPathIgnorePatterns: string[] = []) => ({
+/**
+ * The files that each suite of the gate takes from the slow folders. The other files there belong to `long`, so the
+ * gate grows only by a line here. A file earns its line by what it catches in its time. It needs one if it is the only
+ * test of a way to lose data or to give a wrong answer.
+ */
+export const CHOSEN = {
+  heavy: [
+    'packages/ledger/test/seeds/bad-sectors',
+    'packages/ledger/test/seeds/damage',
+    'packages/ledger/test/seeds/decree-index',
+    'packages/ledger/test/seeds/histories',
+    'packages/ledger/test/seeds/read-ledger',
+    'packages/ledger/test/seeds/snapshot-lives',
+    'packages/parliament/test/load/laws',
+    'packages/priest/test/load/gray-failures',
+    'packages/simulator/test/seeds/gate',
+    'packages/synod/test/seeds/founding-races',
+    'packages/wire/test/seeds/hostile',
+  ],
+  processes: [
+    'packages/chamber/test/browser/console',
+    'packages/http/test/processes/streams',
+    'packages/parliament/test/processes/adopt',
+    'packages/parliament/test/processes/backup',
+    'packages/parliament/test/processes/commands-that-run',
+    'packages/parliament/test/processes/for-scripts',
+    'packages/parliament/test/processes/founding',
+    'packages/parliament/test/processes/lock',
+    'packages/parliament/test/processes/readme',
+    'packages/parliament/test/processes/serve',
+    'packages/parliament/test/processes/stopped',
+    'packages/parliament/test/processes/stored-data',
+    'packages/parliament/test/processes/sync-and-undo',
+    'packages/parliament/test/processes/upgrade',
+  ],
+}
+
+const ANYWHERE = '{packages/*/test,checks}/**'
+const SLOW_FOLDERS = 'packages/*/test/{load,seeds,processes,browser,upgrades}/**/*'
+
+/** Each suite has the files that match its patterns, and those of no suite above it. */
+const SUITES = {
+  // Tight bounds on real time and on processor time, which a busy machine can miss.
+  timing: [`${ANYWHERE}/timing/**/*`],
+  // Tests that need a registry: the package, other Nodes and frameworks, and the ways to deploy.
+  installs: [
+    'checks/@(tarball|installed|openapi|packed|workflows|oldest-nodes|newest-nodes|guides|deployment|kubernetes|systemd)',
+  ],
+  // Real processes, which the command line starts and kills, and the console in Chromium.
+  processes: CHOSEN.processes,
+  // Tests in memory that take more than about a second for each file, or need openssl or git.
+  heavy: [`${ANYWHERE}/*.heavy`, ...CHOSEN.heavy],
+  // All that is too slow for the gate, in memory or with processes.
+  long: [`${ANYWHERE}/*.long`, SLOW_FOLDERS],
+  quick: [`${ANYWHERE}/*`],
+}
+/** Their tests wait for several things in turn, so they get more than the usual time. */
+const PATIENT = ['timing', 'processes', 'long']
+
+const projects = Object.entries(SUITES).map(([displayName, patterns], at, suites) => ({
   displayName,
-  testMatch: [`<rootDir>/${files}`],
-  testPathIgnorePatterns,
+  testMatch: [
+    ...patterns.map((pattern) => `<rootDir>/${pattern}.test.ts`),
+    ...suites.slice(0, at).flatMap(([, taken]) => taken.map((pattern) => `!**/${pattern}.test.ts`)),
+  ],
   testEnvironment: '<rootDir>/testing/jest-environment.cjs',
   runtime: '<rootDir>/testing/jest-runtime.cjs',
   setupFiles: ['<rootDir>/testing/property-tests.ts'],
-  setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts'],
+  setupFilesAfterEnv: [
+    '<rootDir>/testing/warnings.ts',
+    ...(PATIENT.includes(displayName) ? ['<rootDir>/testing/processes/jest-timeout.ts'] : []),
+  ],
   transform: {
     '^.+\\.ts$|/(?:examples|testing)/.+\\.js$': [
       '@swc/jest',
@@ -22,23 +86,7 @@ const project = (displayName: string, files: string, testPathIgnorePatterns: str
     '^(\\.{1,2}/.*)\\.js$': '$1',
   },
   modulePathIgnorePatterns: ['<rootDir>/dist/', '<rootDir>/packages/[a-z]+/dist/'],
-})
-
-const patient = { setupFilesAfterEnv: ['<rootDir>/testing/warnings.ts', '<rootDir>/testing/processes/jest-timeout.ts'] }
-
-/** The files of checks/ that install packages or programs, by their suites. */
-const INSTALLING = {
-  // The package as npm installs it, and a client that a tool from npm generates.
-  packed: ['installed', 'openapi'],
-  // The oldest and the newest Nodes, and the newest frameworks.
-  versions: ['oldest-nodes', 'newest-nodes', 'guides'],
-  // The scoped packages as npm would publish them, and the workflows.
-  publishing: ['packed', 'workflows'],
-  kubernetes: ['kubernetes'],
-  deployments: ['deployment'],
-  systemd: ['systemd'],
-}
-const checks = (names: readonly string[]) => `checks/@(${names.join('|')}).test.ts`
+}))
 
 const config: Config = {
   // Most tests wait for processes, disks and sockets now and then: one worker for each processor keeps them all busy.
@@ -50,32 +98,8 @@ const config: Config = {
   workerGracefulExitTimeout: 10_000,
   // No test waits by the clock: this is for one that hangs. Property tests are work, which a busy machine does slowly.
   testTimeout: 30_000,
-  // `./scripts/test` runs the first, `./scripts/test-suite NAME` one of the others. `npx jest PATH`
-  // finds a test in any of them.
-  projects: [
-    project('quick', '{packages/*/test,checks}/**/*.test.ts', [
-      '\\.heavy\\.test\\.ts$',
-      '/(?:test|checks)/(?:processes|seeds|load|browser|upgrades|timing)/',
-      `/checks/(?:${Object.values(INSTALLING).flat().join('|')})\\.test`,
-    ]),
-    // Tests in memory that take more than about a second for each file, or need openssl or git.
-    { ...project('heavy', '{packages/*/test,checks}/**/*.heavy.test.ts'), ...patient },
-    // Real processes, started and killed by the command line.
-    { ...project('processes', 'packages/*/test/processes/**/*.test.ts', ['\\.long\\.test\\.ts$']), ...patient },
-    // The same for long stories, with many restarts, old releases or much data.
-    { ...project('long', 'packages/*/test/processes/**/*.long.test.ts'), ...patient },
-    // Many seeds of the simulator, bugs planted for it to find, and other tests that draw very many cases.
-    project('seeds', 'packages/*/test/seeds/**/*.test.ts'),
-    // Priests and laws in memory, with hundreds of MiB or many thousands of decrees.
-    project('load', 'packages/*/test/load/**/*.test.ts'),
-    // The chamber page in Chromium.
-    { ...project('browser', 'packages/*/test/browser/**/*.test.ts'), ...patient },
-    // Live upgrades from the releases before the last one, and their clients.
-    { ...project('upgrades', 'packages/*/test/upgrades/**/*.test.ts'), ...patient },
-    // Tight bounds on real time and on processor time, which a busy machine can miss.
-    { ...project('timing', '{packages/*/test,checks}/timing/**/*.test.ts'), ...patient },
-    ...Object.entries(INSTALLING).map(([name, files]) => project(name, checks(files))),
-  ],
+  // `./scripts/test` runs `quick`, and `./scripts/test-suite NAME` another suite. `npx jest PATH` finds a test in any.
+  projects,
 }
 
 export default config

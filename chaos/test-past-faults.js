@@ -14,7 +14,7 @@ import { PAST_FAULTS } from './past-faults.js'
  * test must fail. If the fault loses data or gives a wrong answer, that test must also belong to the gate.
  */
 const ROOT = fileURLToPath(new URL('..', import.meta.url))
-/** The parts of the gate. Each suite of jest has a part of the same name. */
+/** The parts of the gate. Each suite of jest runs in the part of its name. */
 const GATE = /^gate='(.*)'$/m.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8'))[1].split(' ')
 /** These tests run the bundles. The others read the sources. */
 const NEEDS_BUILD = /^packages\/(?:parliament|chamber)\/test\/(?:processes|browser|upgrades)\//

@@ -8,7 +8,7 @@ import { Sandbox } from './packed/sandbox.js'
 
 /**
  * Installs the package `paxon` from a git URL and from a tarball, as docs/programs/INSTALL.md says, and uses it in
- * every kind of project that the page names.
+ * every kind of project that the page names. tarball.test.ts follows the README with a tarball.
  */
 const ROOT = join(__dirname, '..')
 const tool = (path: string) => join(ROOT, 'node_modules', path)
@@ -110,27 +110,7 @@ export const client = (parliament: TestParliament): Promise<Client> => parliamen
 main(process.argv[2] ?? '').then((value: string | null) => console.log(value, typeof Priest))
 `
 
-describe.each([
-  ['a git URL', fromGit],
-  ['a tarball', fromTarball],
-])('installed from %s,', (_, folder) => {
-  test('paxon can be imported and required, and has its commands', async () => {
-    sandbox.write(folder, { 'use.mjs': IMPORT + PRINT, 'use.cjs': REQUIRE + PRINT })
-    for (const file of ['use.mjs', 'use.cjs'])
-      expect((await sandbox.run(folder, NODE, file, parliament.url)).stdout).toBe(PRINTED)
-    for (const command of ['paxon', 'parliament']) {
-      const args = [join('node_modules/.bin', command), 'inquire', 'colour', '--at', parliament.url]
-      expect((await sandbox.run(folder, NODE, ...args)).stdout).toMatch(/^blue\s/)
-    }
-  })
-
-  followReadme(sandbox, folder)
-
-  test('paxon has the manual that its docstrings point to', () => {
-    for (const page of ['docs/programs/CLIENT.md', 'docs/reference/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
-      expect(readFileSync(join(folder, 'node_modules/paxon', page), 'utf8')).toBe(read(page))
-  })
-})
+describe('installed from a git URL,', () => followReadme(sandbox, fromGit))
 
 test('the package is built without a warning', () => {
   expect(packing).not.toContain('[WARNING]')

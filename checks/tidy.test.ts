@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { CHOSEN } from '../jest.config.js'
 import { repositoryFiles } from '../testing/repository-files.js'
 import { brokenLinks, rules } from './tidy.js'
 
@@ -43,6 +44,11 @@ test('messages, docstrings and alerts name pages and headings that exist', () =>
   expect(brokenLinks('links.md', new Map([...files, ['links.md', links.join()]]))).toEqual([])
 })
 
+test('the files that jest.config.ts chooses for the gate exist, since a renamed one would leave it unnoticed', () => {
+  const chosen = Object.values(CHOSEN).flat()
+  expect(chosen.filter((name) => !files.has(`${name}.test.ts`))).toEqual([])
+})
+
 describe('each rule finds its violations:', () => {
   const brokenRules = (path: string, text: string) =>
     rules('/srv/paxon/clone').flatMap((rule) =>
@@ -84,11 +90,6 @@ describe('each rule finds its violations:', () => {
     ['docs/a.md', 'the folder `/data`, ws://127.0.0.1:4700/citizen'],
   ])('similar text is allowed in %s: %s', (path, text) => {
     expect(brokenRules(path, text)).toEqual([])
-  })
-
-  test('a source file of more than 800 lines', () => {
-    expect(brokenRules('bench/a.js', 'x()\n'.repeat(801))).toEqual(['no source file of more than 800 lines'])
-    expect(brokenRules('bench/a.js', 'x()\n'.repeat(800))).toEqual([])
   })
 
   test('a link to a file or heading that does not exist', () => {

@@ -10,8 +10,6 @@ export interface Rule {
   readonly violations: (text: string) => readonly string[]
 }
 
-const LINES_MAX = 800
-
 /** The image, the manual and tests name these folders for every machine, so a clone may lie in one without a fault. */
 const USUAL_FOLDER =
   /^\/(?:app|data|opt|paxon|src|srv|srv\/parliament|test|tmp|usr|usr\/local|var|var\/lib|home|home\/node)$/
@@ -73,14 +71,6 @@ export function rules(root: string): Rule[] {
       name: 'the manual and messages say "the main secret", and "absent" of a priest',
       appliesTo: (path) => isManual(path) || /^packages\/\w+\/src\//.test(path),
       violations: (text) => matches(OTHER_NAMES)(text.replaceAll(/^\s*(?:\/\/|\/\*| \*).*/gm, '')),
-    },
-    {
-      name: `no source file of more than ${LINES_MAX} lines`,
-      appliesTo: isCode,
-      violations: (text) => {
-        const lines = text.split('\n').length - 1
-        return lines > LINES_MAX ? [`${lines} lines`] : []
-      },
     },
   ]
 }

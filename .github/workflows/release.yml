@@ -1,4 +1,4 @@
-# Publishes the package and the image when a tag such as v1.2.3 is pushed. docs/internals/HACKING.md says what the
+# Publishes the package and the image when a tag such as v1.2.3 is pushed. docs/internals/RELEASING.md says what the
 # owner of the repository has to set up first.
 name: Release
 

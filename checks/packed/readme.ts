@@ -2,26 +2,53 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { freePort } from '../../testing/processes/machine.js'
 import { Process } from '../../testing/processes/process.js'
-import { startParliament } from './parliament.js'
+import { type Parliament, startParliament } from './parliament.js'
 import type { Sandbox } from './sandbox.js'
 
-const README = readFileSync(join(__dirname, '../../README.md'), 'utf8')
+const read = (path: string) => readFileSync(join(__dirname, '../..', path), 'utf8')
+const README = read('README.md')
+const USE = `Citizen.connect({ at: process.argv[2] }).then(async (citizen) => {
+  await citizen.put('colour', 'blue')
+  console.log((await citizen.get('colour')).value, typeof Priest)
+  citizen.close()
+})`
 
 /** Does what the README says, in a folder in which `paxon` is installed. */
 export function followReadme(sandbox: Sandbox, folder: string): void {
   const node = process.execPath
   const parliament = join(folder, 'node_modules/.bin/parliament')
 
-  test('up runs, and no run of the program in the README is lost', async () => {
-    const [, program = ''] = /^```js\n([\s\S]*?)^```$/m.exec(README) ?? []
-    const up = await startParliament(sandbox, folder, join(folder, 'readme-island'), [node, parliament])
-    try {
+  describe('beside up,', () => {
+    let up: Parliament
+    beforeAll(async () => {
+      up = await startParliament(sandbox, folder, join(folder, 'readme-island'), [node, parliament])
+    })
+    afterAll(() => up?.end())
+
+    test('no run of the program in the README is lost', async () => {
+      const [, program = ''] = /^```js\n([\s\S]*?)^```$/m.exec(README) ?? []
       sandbox.write(folder, { 'first.mjs': up.withAddress(program) })
       const runs = await Promise.all([1, 2, 3].map(() => sandbox.run(folder, node, 'first.mjs')))
       expect(runs.map(({ stdout }) => stdout).sort()).toEqual([1, 2, 3].map((run) => `this is run ${run}\n`))
-    } finally {
-      await up.end()
-    }
+    })
+
+    test('paxon can be imported and required, and has its commands', async () => {
+      sandbox.write(folder, {
+        'use.mjs': `import { Citizen, Priest } from 'paxon'\n${USE}`,
+        'use.cjs': `const { Citizen, Priest } = require('paxon')\n${USE}`,
+      })
+      for (const file of ['use.mjs', 'use.cjs'])
+        expect((await sandbox.run(folder, node, file, up.url)).stdout).toBe('blue function\n')
+      for (const command of ['paxon', 'parliament']) {
+        const args = [join('node_modules/.bin', command), 'inquire', 'colour', '--at', up.url]
+        expect((await sandbox.run(folder, node, ...args)).stdout).toMatch(/^blue\s/)
+      }
+    })
+  })
+
+  test('paxon has the manual that its docstrings point to', () => {
+    for (const page of ['docs/programs/CLIENT.md', 'docs/reference/LIMITS.md', 'examples/README.md', 'CHANGELOG.md'])
+      expect(readFileSync(join(folder, 'node_modules/paxon', page), 'utf8')).toBe(read(page))
   })
 
   // deployment.test.ts runs the same commands on three hosts.

@@ -87,7 +87,8 @@ test('each test file is in a suite, and --all runs each suite and each script of
 
   const suites = (config.projects as { displayName: string }[]).map(({ displayName }) => displayName)
   const commands = commandsIn(all)
-  for (const name of suites) expect(commands).toContain(`./scripts/test${name === 'quick' ? '' : `-suite ${name}`}`)
+  const whole = commands.map((command) => command.replace(' --maxWorkers=1', ''))
+  for (const name of suites) expect(whole).toContain(`./scripts/test${name === 'quick' ? '' : `-suite ${name}`}`)
   const scripts = commands.map((command) => /test-system (\S+)/.exec(command)?.[1])
   for (const path of files)
     for (const name of path.match(/(?<=^chaos\/test-).*(?=\.js$)/) ?? []) expect(scripts).toContain(name)
@@ -105,45 +106,48 @@ test('the table of HACKING has each part with its run, and the gate names those 
 
 test('the gate has the same seeds in each run and wide bounds, and --all has fresh seeds and tight bounds', () => {
   expect(commandsIn(runCi())).toEqual(commandsIn(gate))
-  for (const name of ['kills', 'pauses', 'power', 'roll', 'http', 'containers'])
-    for (const command of commandsIn(gate).filter((each) => each.includes(`test-system ${name}`)))
-      expect(command).toMatch(/ --seed 1\b/)
+  for (const command of commandsIn(gate).filter((each) => each.includes('test-system')))
+    expect(command).toMatch(/ --seed 1\b/)
   expect(gate.stdout).not.toContain('TIMED=1')
   expect(all.stdout).not.toMatch(/ --seed 1\b|TIMED=\n/)
-  expect(commandsIn(all)).not.toContain(commandsIn(runCi({ flags: ['simulate'] }))[0])
+  const simulation = commandsIn(runCi({ flags: ['long'] })).find((command) => command.includes('simulate --seed'))
+  expect([typeof simulation, commandsIn(all).includes(`${simulation}`)]).toEqual(['string', false])
 })
 
-test('the quick tests take the installed Node, the short pass the oldest, and all others that of the image', () => {
+test('the quick tests take the installed Node, and all others that of the image', () => {
   const [, image] = /^FROM node:(\d+)/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? []
-  const { stdout } = runCi({ flags: ['quick', 'processes', 'oldest', 'packed'] })
-  expect(stdout.match(/(?<=^on v)\d+/gm)).toEqual(['22', image, '20', image])
+  const { stdout } = runCi({ flags: ['quick', 'heavy'] })
+  expect(stdout.match(/(?<=^on v)\d+/gm)).toEqual(['22', image])
 })
 
 test('a Node that cannot be installed makes the run fail', () => {
-  expect(runCi({ failing: 'micromamba', flags: ['load'] }).status).toBe(1)
+  expect(runCi({ failing: 'micromamba', flags: ['heavy'] }).status).toBe(1)
 })
 
 test('with names of parts it runs only those, and refuses an unknown name', () => {
   const commandsOf = (...flags: string[]) => commandsIn(runCi({ flags }))
-  expect(commandsOf('load', 'quick')).toEqual(['./scripts/test', './scripts/test-suite load'])
-  expect(commandsOf('simulate', 'containers')).toEqual([
+  expect(commandsOf('heavy', 'quick')).toEqual([
+    expect.stringContaining('biome check'),
+    './scripts/test',
+    './scripts/test-suite heavy',
+  ])
+  expect(commandsOf('outages').slice(-2)).toEqual([
     'result_of_image',
     expect.stringContaining('./scripts/test-system containers --built'),
-    expect.stringContaining('simulate --seed'),
   ])
-  expect(commandsOf('--all', 'bench')).toEqual(['./scripts/test-system bench'])
+  expect(commandsOf('--all', 'heavy')).toEqual(['./scripts/test-suite heavy'])
   expect(runCi({ flags: ['quick', 'lod'] })).toMatchObject({ status: 2, stdout: '' })
 })
 
 test('a part that fails makes the run fail, and the later parts still run', () => {
-  const { status, stdout } = runCi({ failing: 'test-suite packed' })
+  const { status, stdout } = runCi({ failing: 'test-suite heavy' })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/containers.* 1 failed\n$/s)])
 })
 
 test.each([
-  ['simulate', 'simulate'],
-  ['lint', 'biome'],
-])('the part %s makes the run fail, and says why', (part, failing) => {
+  ['long', 'simulate'],
+  ['quick', 'biome'],
+])('in the part %s, %s makes the run fail, and says why', (part, failing) => {
   const { status, stdout } = runCi({ failing, flags: [part] })
   expect([status, stdout]).toEqual([1, expect.stringMatching(/\nits reason\n.* 1 failed\n$/s)])
 })
@@ -157,10 +161,10 @@ test('an image that cannot be built in the background makes the run fail, and no
 test.each([
   { lacking: '', user: 1000, verdict: 'skipped' },
   { lacking: 'mmdebstrap', user: 0, verdict: 'failed' },
-])('the part systemd is named as $verdict if user $user cannot run it', ({ lacking, user, verdict }) => {
-  const { stdout } = runCi({ lacking, user, flags: ['systemd'] })
+])('the tests under systemd are named as $verdict if user $user cannot run them', ({ lacking, user, verdict }) => {
+  const { stdout } = runCi({ lacking, user, flags: ['installs'] })
   expect(stdout).toContain(`${verdict}  the tests under systemd`)
-  expect(stdout).not.toContain('test-suite')
+  expect(stdout).toContain('--testPathIgnorePatterns=/systemd.test')
 })
 
 test('a script that cannot run here is named as skipped', () => {
@@ -176,7 +180,7 @@ test.each([
   { lacking: 'micromamba', user: 0, verdict: 'skipped' },
   { lacking: 'docker', user: 0, verdict: 'skipped' },
 ])('without $lacking, as user $user, its tests are named as $verdict', ({ lacking, user, verdict }) => {
-  const { status, stdout } = runCi({ lacking, user })
+  const { status, stdout } = runCi({ lacking, user, flags: ['--all'] })
   expect(stdout).toMatch(new RegExp(`${verdict}  the .*, for lack of ${lacking}\n`))
   expect(status).toBe(verdict === 'failed' ? 1 : 0)
 })

@@ -1,0 +1,14 @@
+import { followReadme } from './packed/readme.js'
+import { Sandbox } from './packed/sandbox.js'
+
+/** The shortest test of the package as users get it. installed.test.ts has the git URL and the kinds of projects. */
+
+jest.setTimeout(300_000)
+
+const sandbox = new Sandbox()
+const folder = sandbox.folder('from a tarball')
+
+beforeAll(async () => sandbox.install(folder, await sandbox.pack()))
+afterAll(() => sandbox.remove())
+
+describe('installed from a tarball,', () => followReadme(sandbox, folder))
