@@ -15,6 +15,23 @@ test('a promise is told only once no crash can take it back', () => {
   expect(ballotText(told())).toBe('1:alpha')
 })
 
+test('a promise is not told when the sync of the records before it ends', () => {
+  const chamber = new Chamber()
+  const beta = chamber.core('beta')
+  chamber.install('alpha', ['beta'])
+  chamber.petition('alpha', 'olive tax')
+  chamber.deliver('alpha', 'beta', 'BeginBallot')
+  const withVote = beta.position
+  chamber.elect('gamma', ['beta'])
+  chamber.settle('gamma')
+  chamber.deliver('gamma', 'beta', 'NextBallot')
+  expect(beta.position).toBe(withVote + 1)
+  chamber.step('beta', { type: 'Synced', position: withVote, batch: chamber.batches('beta') })
+  expect(ballotText(beta.syncedNextBal)).toBe('1:alpha')
+  chamber.sync('beta')
+  expect(ballotText(beta.syncedNextBal)).toMatch(/:gamma$/)
+})
+
 test('a president tells whose LastVotes and whose votes it has counted, which need not be the same priests', () => {
   const chamber = new Chamber()
   chamber.install('alpha', ['beta'])

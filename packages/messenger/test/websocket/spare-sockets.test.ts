@@ -22,3 +22,11 @@ test('the socket that is taken is always the oldest of a host that has most', ()
     expect(spare.size).toBe(hosts.size)
   }
 })
+
+test('nothing is kept of a host whose sockets are all closed or taken', () => {
+  const spare = new SpareSockets<number>()
+  for (let socket = 0; socket < 6; socket++) spare.add(socket, `127.0.0.${socket % 3}`)
+  for (const socket of [0, 3, 1]) spare.delete(socket)
+  while (spare.size > 0) spare.takeOne()
+  expect(spare).toEqual(new SpareSockets())
+})
