@@ -1,5 +1,5 @@
 /// <reference lib="esnext.disposable" preserve="true" />
-import type { DefinedLaw, KeyChange } from '@paxon/law'
+import type { DefinedLaw, KeyChange, StepName } from '@paxon/law'
 import { checkOptionsOf, type TlsTrust } from '@paxon/messenger'
 import type { ClientsQuestion, ParliamentError, PriestStatus } from '@paxon/wire'
 import { accountLimitsOf, accountsOf } from './accounts/account-calls.js'
@@ -108,7 +108,7 @@ import { yielding, yieldingItems } from './yielding.js'
  * console.log((await citizen.get('colour')).value) // → green
  * citizen.close()
  */
-export class Citizen {
+export class Citizen implements Record<StepName, unknown> {
   readonly #parts: Parts
   /** For new calls of the program. It is replaced by a closed one when an orderly end begins. */
   #calls: Caller

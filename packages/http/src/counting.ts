@@ -3,11 +3,6 @@ import type { Caller } from './callers.js'
 
 // Tells the priest's list of clients what the callers of the door do.
 
-/** The ids of the routes that become decrees. */
-export const WRITES: ReadonlySet<string> = new Set(
-  'putValue deleteValue put delete cas increment transact lock lease end unlock'.split(' '),
-)
-
 /** Gives a caller its record. A proxy sends the requests of many programs over one connection, so that may change. */
 export function identify(caller: Caller, agent: string | undefined, { entry, secret }: Bearer, host: HttpHost): void {
   const { record } = caller
@@ -18,8 +13,8 @@ export function identify(caller: Caller, agent: string | undefined, { entry, sec
 }
 
 /** @param bytes of its key and its body */
-export function countRequest({ record }: Caller, routeId: string, bytes: number, now: number): void {
-  record?.asked(now, WRITES.has(routeId) ? bytes : null)
+export function countRequest({ record }: Caller, writes: boolean, bytes: number, now: number): void {
+  record?.asked(now, writes ? bytes : null)
 }
 
 /** Notes the key, prefix or lock among the arguments of a request. A transaction has its first one in the body. */

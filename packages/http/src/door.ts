@@ -3,7 +3,7 @@ import type { HttpExchange } from '@paxon/messenger'
 import { type Bearer, type HttpCounts, type HttpDoor, type HttpHost, LIMITED_PART } from '@paxon/priest'
 import { ParliamentError, stretched } from '@paxon/wire'
 import { Callers } from './callers.js'
-import { countRequest, identify, WRITES } from './counting.js'
+import { countRequest, identify } from './counting.js'
 import { DoorFull, ERROR_STATUSES, HttpError } from './error-statuses.js'
 import { AccountWrites, LimitedWrites } from './limited-writes.js'
 import { HTTP_LIMITS, type HttpLimits, LASTING_RESERVE, LASTING_SHARES } from './limits.js'
@@ -161,7 +161,7 @@ export class Door implements HttpDoor {
     const condition = preconditionOf(exchange, route.path === KEY_PATH)
     const body = await request.body(bodyBytesMax(route))
     const { record } = request.caller
-    countRequest(request.caller, route.id, key.length + body.length, this.host.clock.now())
+    countRequest(request.caller, route.writes, key.length + body.length, this.host.clock.now())
     await this.endOfTurn()
     if (this.onFinished !== null) throw this.leavingError()
     const share = LASTING_SHARES[route.path]
@@ -170,7 +170,7 @@ export class Door implements HttpDoor {
     const { citizen, writes } = this.clientOf(bearer)
     request.writes = writes
     await route.serve({ citizen, request, streams: this.streams, condition, key, query, body })
-    if (WRITES.has(route.id)) record?.passed(key.length + body.length, request.wasHeld)
+    if (route.writes) record?.passed(key.length + body.length, request.wasHeld)
   }
 
   private admitLasting(request: OpenRequest, share: number): void {

@@ -2,7 +2,7 @@ import type { Citizen } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { badRequest } from '@paxon/wire'
 import type * as z from 'zod'
-import { noteKey, WRITES } from './counting.js'
+import { noteKey } from './counting.js'
 import { bodyJson, bodyText, checked, queryFields, unescaped } from './input.js'
 import type { WriteCall } from './limited-writes.js'
 import { JSON_BYTES_MAX } from './limits.js'
@@ -19,6 +19,8 @@ export interface Route {
   /** The name of the call in generated clients. */
   readonly id: string
   readonly summary: string
+  /** Whether it becomes a decree, and so counts as a write of its client and towards the limit of its account. */
+  readonly writes: boolean
   /** In the body of a POST, and otherwise in the query. */
   readonly takes: z.ZodObject
   /** The type of the body, if it has one. */
@@ -53,7 +55,12 @@ export const bodyBytesMax = ({ bodyType }: Route): number =>
  */
 export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>(
   id: string,
-  { summary, takes, gives }: { readonly summary: string; readonly takes: Takes; readonly gives: Gives },
+  {
+    summary,
+    writes,
+    takes,
+    gives,
+  }: Pick<Route, 'summary' | 'writes'> & { readonly takes: Takes; readonly gives: Gives },
   run: (citizen: Citizen, given: z.output<Takes> & Withdrawable, request: OpenRequest) => Promise<z.output<Gives>>,
   kind: 'page' | 'call' | null = 'call',
 ): Route {
@@ -63,10 +70,10 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
     noteKey(request.caller, given, body)
     const answer = async (options: typeof given) => request.json(await run(citizen, options, request))
     const call = (options: typeof given) => (kind === null ? answer(options) : request.inTurn(kind, options, answer))
-    await withinLimit(id, request, given, given, call)
+    await withinLimit({ id, writes }, request, given, given, call)
   }
   const path = `/v1/${id}`
-  return { method: 'POST', path, id, summary, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
+  return { method: 'POST', path, id, summary, writes, takes, bodyType: JSON_TYPE, gives, answerType: JSON_TYPE, serve }
 }
 
 /**
@@ -74,39 +81,42 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
  * gets no options, for which the library has a faster way.
  */
 export function byUrl<Takes extends z.ZodObject>(
-  route: Omit<Route, 'serve' | 'bodyType'> & { readonly takes: Takes },
+  route: Omit<Route, 'serve' | 'bodyType' | 'writes'> & { readonly takes: Takes },
   run: (
     call: RouteCall,
     given: (z.output<Takes> & Withdrawable) | undefined,
     texts: { key: string; value: string },
   ) => Promise<void>,
 ): Route {
-  const { takes, method } = route
+  const { id, takes, method } = route
+  const writes = method !== 'GET'
   const serve = (call: RouteCall) => {
     const texts = { key: unescaped('The key', call.key), value: bodyText(call.body) }
     const given = call.query === '' ? undefined : checked('The query', takes, queryFields(call.query, takes))
     noteKey(call.request.caller, route.path === KEY_PATH ? texts : (given ?? {}), call.body)
     if (route.answerType === LINES_TYPE) return run(call, given, texts)
     const answer = (options: typeof given) => run(call, options, texts)
-    return withinLimit(route.id, call.request, texts, given, (options) => call.request.inTurn('call', options, answer))
+    return withinLimit({ id, writes }, call.request, texts, given, (options) =>
+      call.request.inTurn('call', options, answer),
+    )
   }
-  return { ...route, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
+  return { ...route, writes, bodyType: method === 'PUT' ? TEXT_TYPE : null, serve }
 }
 
 const KINDS: Readonly<Record<string, WriteCall['kind']>> = { lease: 'lock', unlock: 'lock', end: 'release' }
 
 /** Makes a call, and adds a signal to its options if it counts towards the limit of an account. */
 function withinLimit<Options extends Record<string, unknown> | undefined>(
-  id: string,
+  { id, writes }: Pick<Route, 'id' | 'writes'>,
   request: OpenRequest,
   texts: object,
   options: Options,
   call: (options: Options) => Promise<void>,
 ): Promise<void> {
   // A lock tells its writes itself, since it also waits for other holders.
-  const counts = (WRITES.has(id) && id !== 'lock') || options?.level === 'decree'
+  const counts = (writes && id !== 'lock') || options?.level === 'decree'
   if (!counts || request.writes === null) return call(options)
-  const kind = KINDS[id] ?? (WRITES.has(id) ? 'write' : 'read')
+  const kind = KINDS[id] ?? (writes ? 'write' : 'read')
   const { deadlineMs }: { deadlineMs?: number } = options ?? {}
   return request.asWrite({ kind, texts, deadlineMs }, (signal) => call({ ...options, signal }))
 }

@@ -1,4 +1,4 @@
-import { type CasChange, Citizen, type Watched } from '@paxon/citizen'
+import { type CasChange, Citizen, type StepResult, type Watched } from '@paxon/citizen'
 import { badRequest, definedOf, quoted } from '@paxon/wire'
 import * as z from 'zod'
 import { HttpError } from './error-statuses.js'
@@ -34,6 +34,13 @@ function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | und
 function whileOpen<T extends { atLeast?: number | undefined } | undefined>(request: OpenRequest, options: T): T {
   return options?.atLeast === undefined ? options : { ...options, signal: request.signal }
 }
+
+/** The steps that the types of `transact` name. It also carries out later ones, which have a method of their own. */
+type TypedStep<Step = z.output<typeof s.step>> = Step extends unknown
+  ? StepResult<Step> extends never
+    ? never
+    : Step
+  : never
 
 const OF_KEYS: readonly Route[] = [
   byUrl(
@@ -97,6 +104,7 @@ const OF_KEYS: readonly Route[] = [
     'get',
     {
       summary: 'Reads a value. Value and version are null if the key does not exist.',
+      writes: false,
       takes: z.strictObject({ key, ...ofRead }),
       gives: z.object({ decree, ...s.stored, lease: lease.optional(), by: s.by }),
     },
@@ -104,18 +112,24 @@ const OF_KEYS: readonly Route[] = [
   ),
   post(
     'put',
-    { summary: 'Writes a value.', takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }), gives: written },
+    {
+      summary: 'Writes a value.',
+      writes: true,
+      takes: z.strictObject({ key, value, ...ofWrite, ...ofCall }),
+      gives: written,
+    },
     (citizen, { key, value, ...options }) => citizen.put(key, value, withOneEnd(options)),
   ),
   post(
     'delete',
-    { summary: 'Deletes a key.', takes: z.strictObject({ key, ...ofCall }), gives: deleted },
+    { summary: 'Deletes a key.', writes: true, takes: z.strictObject({ key, ...ofCall }), gives: deleted },
     (citizen, { key, ...options }) => citizen.delete(key, options),
   ),
   post(
     'cas',
     {
       summary: 'Writes "to" if a condition holds, which is one of "if", "ifVersion" and "ifAbsent".',
+      writes: true,
       takes: z.strictObject({
         key,
         to: value,
@@ -134,6 +148,7 @@ const OF_KEYS: readonly Route[] = [
     'increment',
     {
       summary: 'Adds to a whole number. A key that does not exist counts as 0.',
+      writes: true,
       takes: z.strictObject({ key, ...s.ofIncrement, ...ofCall }),
       gives: z.object({ decree, ...s.incremented }),
     },
@@ -143,6 +158,7 @@ const OF_KEYS: readonly Route[] = [
     'transact',
     {
       summary: 'Carries out "then" if all conditions in "if" hold, and otherwise "else", in one decree.',
+      writes: true,
       takes: z.strictObject({
         if: z.array(s.condition).optional(),
         then: z.array(s.step),
@@ -151,12 +167,17 @@ const OF_KEYS: readonly Route[] = [
       }),
       gives: z.object({ ok: z.boolean(), decree, results: s.listOf(s.stepResult) }),
     },
-    (citizen, { deadlineMs, signal, ...transaction }) => citizen.transact(transaction, { deadlineMs, signal }),
+    (citizen, { deadlineMs, signal, ...transaction }) =>
+      citizen.transact(transaction as typeof transaction & { then: TypedStep[]; else?: TypedStep[] }, {
+        deadlineMs,
+        signal,
+      }),
   ),
   post(
     'list',
     {
       summary: 'Reads one page of keys. All pages show the state as of the decree of the first.',
+      writes: false,
       takes: z.strictObject({
         prefix: z.string().optional(),
         from: key.optional(),
@@ -252,6 +273,7 @@ const OF_LOCKS: readonly Route[] = [
     'lock',
     {
       summary: 'Takes a lock with a lease of its own. Renew that lease to keep the lock, and end it to give it back.',
+      writes: true,
       takes: z.strictObject({
         name: s.lockName,
         ttlMs: s.leaseTtlMs,
@@ -276,6 +298,7 @@ const OF_LOCKS: readonly Route[] = [
     'lease',
     {
       summary: 'Begins a lease. Keys that are written with it are deleted when it ends.',
+      writes: true,
       takes: z.strictObject({ ttlMs: s.leaseTtlMs, ...ofCall }),
       gives: z.object({ lease, validMs: s.validMs }),
     },
@@ -289,6 +312,7 @@ const OF_LOCKS: readonly Route[] = [
     'renew',
     {
       summary: 'Renews a lease. The caller may rely on it for four fifths of its TTL from when it sent this request.',
+      writes: false,
       takes: z.strictObject({
         lease,
         token: token.optional().describe('The answer is 410 unless the lease holds a lock with this token.'),
@@ -306,6 +330,7 @@ const OF_LOCKS: readonly Route[] = [
     'end',
     {
       summary: 'Ends a lease, which frees its lock and deletes its keys.',
+      writes: true,
       takes: z.strictObject({ lease, ...ofCall }),
       gives: z.object({ decree, ended: z.boolean().describe('False if it had ended before.') }),
     },
@@ -316,6 +341,7 @@ const OF_LOCKS: readonly Route[] = [
     'lockStatus',
     {
       summary: 'Tells who holds a lock, and who waits for it.',
+      writes: false,
       takes: z.strictObject({ name: s.lockName, ...ofRead }),
       gives: z.object({
         decree,
@@ -349,6 +375,7 @@ const OF_LOCKS: readonly Route[] = [
     'unlock',
     {
       summary: 'Takes a lock from a holder that is gone. One that still runs gets no time to stop.',
+      writes: true,
       takes: z.strictObject({
         name: s.lockName,
         token,

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { Citizen, RELAYED, type TransactStep } from '@paxon/citizen'
-import { STEP_NAMES, STEPS, type StepName, VALUE_BYTES_MAX } from '@paxon/law'
+import { Citizen, RELAYED } from '@paxon/citizen'
+import { STEP_NAMES, STEPS, type StepName, type TransactOperation, VALUE_BYTES_MAX } from '@paxon/law'
 import { eventually } from '../../../testing/eventually.js'
 import { HttpIsland, head, refused } from '../../../testing/http/http-island.js'
 import { ERROR_STATUSES } from '../src/error-statuses.js'
@@ -142,7 +142,7 @@ test('calls have the arguments and results of the library', async () => {
 })
 
 /** Each step on a key that has the value 1, with its result. */
-const EXAMPLES: { [Name in StepName]: [Extract<TransactStep, Record<Name, string>>, object] } = {
+const EXAMPLES: { [Name in StepName]: [Extract<TransactOperation, Record<Name, string>>, object] } = {
   put: [{ put: 'step', value: '2' }, { version: expect.any(Number) }],
   increment: [
     { increment: 'step', by: 2 },

@@ -98,7 +98,7 @@ export { ChangedKeys, type SavedKey } from './key-value/changed-keys.js'
 export { ENTRY_BYTES, memoryOf } from './key-value/entries.js'
 export { isBefore } from './key-value/key-order.js'
 export * from './key-value/key-value-law.js'
-export { type Effect, effectOf, type Life } from './key-value/lifetimes.js'
+export { type Effect, effectsOf, type Life } from './key-value/lifetimes.js'
 export { OLD_NAMED_MAX, type OldLeases } from './key-value/old-leases.js'
 export { PAGE_BYTES_MAX } from './key-value/pages.js'
 export type { Law, Restoring } from './law.js'
@@ -185,6 +185,7 @@ export {
   rowOfStep,
   STEP_NAMES,
   STEPS,
+  type StepAnswers,
   type StepName,
   type Transact,
   type TransactAnswer,
@@ -192,6 +193,7 @@ export {
   type TransactOperation,
   type TransactPut,
   type TransactResult,
+  writesOfStep,
 } from './operations/transactions.js'
 export type { Pieces } from './piece-reader.js'
 export { PUT_JSON_HEAD_BYTES_MAX, PutJsonWriter } from './put-json-writer.js'

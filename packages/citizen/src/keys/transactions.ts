@@ -5,8 +5,9 @@ import {
   readTransactAnswer,
   STEP_NAMES,
   STEPS,
-  type StepName,
+  type Transaction,
   type TransactOperation,
+  writesOfStep,
 } from '@paxon/law'
 import { badRequest, nameValue, refuseCondition } from '@paxon/wire'
 import { decode, encode, keyTtlFrom, type LawCalls, type Stored, stepFrom } from '../calls/law-calls.js'
@@ -37,6 +38,8 @@ export type TransactStep =
   /** Reads a key. */
   | { readonly get: string }
 
+// The steps of `TransactStep`. That union cannot grow, since wrappers and test doubles of `transact` spell it out, so a
+// later step has a method of its own.
 interface ResultsByStep {
   put: { /** The new version of the key. */ readonly version: number }
   increment: IncrementResult
@@ -47,8 +50,8 @@ interface ResultsByStep {
 
 /** What a step results in. */
 export type StepResult<Step> = {
-  [Name in StepName]: Step extends Readonly<Record<Name, string>> ? ResultsByStep[Name] : never
-}[StepName]
+  [Name in keyof ResultsByStep]: Step extends Readonly<Record<Name, string>> ? ResultsByStep[Name] : never
+}[keyof ResultsByStep]
 
 /** The results of a list of steps, in the same order. */
 export type StepResults<Steps extends readonly TransactStep[]> = {
@@ -128,10 +131,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   const passing = calls.petition(
     () => {
       fence = termsOf('transact', options).fence
-      const body = bodyOf(given, fence)
-      given.then.forEach(noteStep)
-      given.else?.forEach(noteStep)
-      return body
+      return bodyOf(given, fence)
     },
     options,
     ({ decree, body }) => {
@@ -149,13 +149,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   })
 }
 
-function noteStep(step: Partial<Record<StepName, string>>): void {
-  const key = step.put ?? step.increment ?? step.delete
-  if (key !== undefined) noteWrite(key)
-  if (step.deletePrefix !== undefined) noteWrite(step.deletePrefix, 'prefix')
-}
-
-/** @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+/** Checks and encodes a transaction, and notes what it writes. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
 function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>, fence: Fence): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
@@ -170,13 +164,15 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
       checkedItem(`${list}[${at}]`, item, FIELDS[list === 'if' ? 'if' : 'then'], texts),
     )
   }
-  const [conditions, then, otherwise] = [[...listOf('if'), ...fence.conditions], listOf('then'), listOf('else')]
-  if (fence !== NO_FENCE && otherwise.some((step) => !('get' in step)))
+  const lists = { if: [...listOf('if'), ...fence.conditions], then: listOf('then'), else: listOf('else') }
+  // Encoding checks that each item is a condition or a step.
+  const transaction = lists as Required<Transaction>
+  const body = encode(() => attachedTransaction(transaction), texts)
+  const writtenOtherwise = transaction.else.flatMap(writesOfStep)
+  if (fence !== NO_FENCE && writtenOtherwise.length > 0)
     throw badRequest('With a lock, "else" may only read, since it is also carried out if the lock is lost.')
-  return encode(
-    () => attachedTransaction({ if: conditions, then, else: otherwise } as Parameters<typeof attachedTransaction>[0]),
-    texts,
-  )
+  for (const { name, kind } of [...transaction.then.flatMap(writesOfStep), ...writtenOtherwise]) noteWrite(name, kind)
+  return body
 }
 
 /**

@@ -5,11 +5,11 @@ import {
   type CasCondition,
   chainedTransaction,
   deleteBody,
-  type IncrementResult,
   readCasAnswer,
   readDeleteAnswer,
   readPutAnswer,
   readTransactAnswer,
+  type StepAnswers,
   type Transaction,
   type TransactOperation,
 } from '@paxon/law'
@@ -64,8 +64,7 @@ export type Operation =
 
 /**
  * Chooses the simplest operation that does all that a write asks for. That works at the lowest feature level, and has
- * the most room for its value. Only a transaction can check a lock, or give a key a time to live. It is
- * encoded as `transact2` if its step is an increment or has `ttlMs` or `keepTtl`, and otherwise as `transact`.
+ * the most room for its value. Only a transaction can check a lock, or give a key a time to live.
  * @param id of its petition, without which a chained write cannot name its predecessor
  */
 export function operationOf({ key, value, lifetime, condition, fence }: Write, id?: PetitionId): Operation {
@@ -109,15 +108,9 @@ export const unchanged = (version: number | null, tellsValue: boolean): Conditio
   tellsValue,
 })
 
-interface Results {
-  put: { readonly version: number }
-  delete: { readonly deleted: boolean }
-  increment: IncrementResult
-}
-
 /** What has become of a write whose lock was held. Only one with a condition can fail. */
 export type Written<Value extends NewValue = NewValue> =
-  | { readonly decree: number; readonly ok: true; readonly result: Results[Value['kind']] }
+  | { readonly decree: number; readonly ok: true; readonly result: StepAnswers[Value['kind']] }
   /** What the key has, if the condition tells that. */
   | { readonly decree: number; readonly ok: false; readonly found: Stored }
 
@@ -129,7 +122,7 @@ export function passWrite<Value extends NewValue, T>(
   calls: LawCalls,
   describe: () => Write<Value> & { readonly condition: null },
   limits: CallOptions | undefined,
-  resultOf: (decree: number, result: Results[Value['kind']]) => T,
+  resultOf: (decree: number, result: StepAnswers[Value['kind']]) => T,
 ): Promise<T> {
   let [op, fence]: [Operation['op'], Fence] = ['put', NO_FENCE]
   const body = () => {
@@ -203,7 +196,7 @@ function textsOf({ key, value, condition }: Write): Readonly<Record<string, stri
 
 /** @throws ParliamentError if the law has refused the write */
 function writtenIn<Value extends NewValue>(op: Operation['op'], decree: number, answer: Uint8Array): Written<Value> {
-  const passed = (result: unknown) => ({ decree, ok: true, result: result as Results[Value['kind']] }) as const
+  const passed = (result: unknown) => ({ decree, ok: true, result: result as StepAnswers[Value['kind']] }) as const
   if (op === 'put') return passed(decode(readPutAnswer, answer, 'unknown'))
   if (op === 'delete') return passed(decode(readDeleteAnswer, answer, 'unknown'))
   if (op === 'cas') {

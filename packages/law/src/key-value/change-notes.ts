@@ -36,6 +36,8 @@ export function changesByNote(note: Uint8Array, decree: Uint8Array, version: num
   if (note.length === AS_WRITTEN.length) {
     const operation = operationIn(decree)
     if (operation === null || !('key' in operation)) return null
+    // A new operation with a `key` stops the compiler here, since the history would take it for a delete.
+    operation.op satisfies 'put' | 'cas' | 'delete'
     const value = operation.op === 'put' ? operation.value : operation.op === 'cas' ? operation.to : null
     return [{ key: operation.key, value, version }]
   }

@@ -141,7 +141,7 @@ export class KeyValueLaw implements Law {
     const read = readOperation(decree, this.level)
     if (typeof read === 'string') return encodeJson({ refused: read })
     if (read.op === 'put' && !('lease' in read)) return this.applyPut(read, number)
-    const operation = read.op === 'transact3' ? withVersions(read, earlier) : read
+    const operation = 'then' in read ? withVersions(read, earlier) : read
     const attaches = isAttachedForm(decree)
     const answer = this.telling(number, () => this.carryOut(operation, { number, time }, asker, attaches), operation)
     if (typeof answer === 'string') return encodeJson({ refused: answer })

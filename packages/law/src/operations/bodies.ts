@@ -1,5 +1,5 @@
 import { encodeAsking, encodeAttached } from '../attached-texts.js'
-import { LATEST_LEVEL } from '../feature-level.js'
+import { CHAINS_LEVEL, LATEST_LEVEL } from '../feature-level.js'
 import { encodeChecked, type Fields, isKey, isValue } from './fields.js'
 import type { LockRequest, ShareRequest } from './lease-operations.js'
 import { type CasCondition, OPERATIONS, type Operation } from './operations.js'
@@ -55,7 +55,7 @@ export const attachedTransaction = (transaction: Transaction): Uint8Array =>
 
 /** A transaction whose conditions may name earlier petitions of its session. It needs feature level 9. */
 export const chainedTransaction = (transaction: Omit<Transact, 'op'>): Uint8Array =>
-  bodyOf({ ...transaction, op: 'transact3' }, encodeAsking)
+  bodyOf({ ...transaction, op: opFor(transaction, CHAINS_LEVEL) }, encodeAsking)
 
 /** @throws RangeError if the time to live is out of range */
 export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })

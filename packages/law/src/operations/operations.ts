@@ -24,7 +24,7 @@ import {
 } from './fields.js'
 import { type LeaseOperation, leaseOperationOf } from './lease-operations.js'
 import { namesOf, type Row, type Shown, writes } from './row.js'
-import { accessesOfTransaction, TRANSACT_LEVELS, type Transact, transactionOf } from './transactions.js'
+import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.js'
 
 /** The table of the operations of the key-value law: all that a decree can ask of it. */
 
@@ -113,9 +113,7 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     shown: { bytes: 'number' },
     text: ({ bytes }) => `limit ${bytes}`,
   },
-  transact: transactionRow('transact'),
-  transact2: transactionRow('transact2'),
-  transact3: transactionRow('transact3'),
+  ...transactionRows(),
   lease: {
     level: LEASES_LEVEL,
     read: (fields) => leaseOperationOf('lease', fields),
@@ -150,6 +148,11 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     shown: { prefix: 'string' },
     text: ({ prefix, bytes }) => `limitPrefix ${prefix} ${JSON.stringify(bytes)}`,
   },
+}
+
+function transactionRows() {
+  const rows = Object.fromEntries(TRANSACT_OPS.map((op) => [op, transactionRow(op)]))
+  return rows as Record<Transact['op'], OperationRow<Transact>>
 }
 
 function transactionRow(op: Transact['op']): OperationRow<Transact> {

@@ -18,7 +18,7 @@ import { type Access, namesOf, type Row, reads, writes } from './row.js'
 
 /**
  * Each feature level that adds a condition, a step or a field needs an operation of its own. Within a known operation
- * an older priest would ignore the new field, and tell of success.
+ * an older priest would ignore the new field, and tell of success. They stand in the order of their levels.
  */
 export const TRANSACT_LEVELS = {
   transact: TRANSACTIONS_LEVEL,
@@ -35,7 +35,7 @@ export type Condition =
 
 /**
  * That the key has the value which an earlier petition of the same session wrote. `after` is the `seq` of that one. The
- * condition does not hold unless the session still keeps its answer. Only `transact3` has it.
+ * condition does not hold unless the session still keeps its answer. It needs {@link CHAINS_LEVEL}.
  */
 export interface ChainCondition {
   readonly key: string
@@ -87,14 +87,16 @@ export interface Transact extends Required<Omit<Transaction, 'if'>> {
   readonly if: readonly (Condition | ChainCondition)[]
 }
 
-/** The answer to each operation, in the same form as if it stood alone. */
-export type TransactResult =
-  | { readonly version: number }
-  | { readonly deleted: boolean }
-  /** How many keys a `deletePrefix` has deleted, and whether more are left. */
-  | { readonly deleted: number; readonly more: boolean }
-  | { readonly value: string | null; readonly version: number | null; readonly ttlMs?: number }
-  | IncrementResult
+/** The answer to each step, in the same form as if it stood alone. */
+export interface StepAnswers {
+  put: { readonly version: number }
+  increment: IncrementResult
+  delete: { readonly deleted: boolean }
+  /** How many keys it has deleted, and whether more are left. */
+  deletePrefix: { readonly deleted: number; readonly more: boolean }
+  get: { readonly value: string | null; readonly version: number | null; readonly ttlMs?: number }
+}
+export type TransactResult = StepAnswers[StepName]
 
 export interface IncrementResult {
   /** The sum. */
@@ -118,6 +120,8 @@ export interface StepRow<T, Name = keyof T> extends Row<T> {
   read(key: string, fields: Fields<T>, level: number): T | Reason
   /** For a line on the chamber page. */
   text(step: T): string
+  /** Whether a client can take this for its result. */
+  isResult(result: Fields<TransactResult>): boolean
 }
 
 export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } = {
@@ -127,6 +131,7 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
     read: putOf,
     accesses: (step) => writes('the key', step.put),
     text: (step) => `put ${step.put} ${step.value}`,
+    isResult: ({ value, version }) => value === undefined && isVersion(version),
   },
   increment: {
     level: EXPIRY_LEVEL,
@@ -137,6 +142,7 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
     },
     accesses: (step) => writes('the key', step.increment),
     text: (step) => `increment ${step.increment}`,
+    isResult: ({ value, version }) => Number.isSafeInteger(value) && isVersion(version),
   },
   delete: {
     level: TRANSACTIONS_LEVEL,
@@ -144,6 +150,7 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
     read: (key) => ({ delete: key }),
     accesses: (step) => writes('the key', step.delete),
     text: (step) => `delete ${step.delete}`,
+    isResult: ({ deleted }) => typeof deleted === 'boolean',
   },
   deletePrefix: {
     level: TRANSACTIONS_LEVEL,
@@ -151,6 +158,7 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
     read: (deletePrefix) => ({ deletePrefix }),
     accesses: (step) => writes('the keys with the prefix', step.deletePrefix),
     text: (step) => `delete prefix ${step.deletePrefix}`,
+    isResult: ({ deleted, more }) => isWhole(deleted) && typeof more === 'boolean',
   },
   get: {
     level: TRANSACTIONS_LEVEL,
@@ -158,6 +166,7 @@ export const STEPS: { readonly [Name in StepName]: StepRow<Steps[Name], Name> } 
     read: (get) => ({ get }),
     accesses: (step) => reads('the key', step.get),
     text: (step) => `get ${step.get}`,
+    isResult: ({ value, version }) => (value === null ? version === null : isValue(value) && isVersion(version)),
   },
 }
 
@@ -191,6 +200,19 @@ export const STEP_NAMES = namesOf(STEPS)
 export const rowOfStep = (step: TransactOperation): StepRow<TransactOperation> =>
   STEPS[STEP_NAMES.find((name) => name in step) as StepName]
 
+/** A key that a step may change, or the prefix of such keys. */
+export interface StepWrite {
+  readonly kind: 'key' | 'prefix'
+  readonly name: string
+}
+
+/** What a step may change, by the accesses in its row. */
+export const writesOfStep = (step: TransactOperation): StepWrite[] =>
+  rowOfStep(step)
+    .accesses(step)
+    .filter((access): access is Extract<Access, { name: string }> => access.kind === 'write')
+    .map(({ subject, name }) => ({ kind: subject === 'the key' ? 'key' : 'prefix', name }))
+
 /** Both branches count, and all conditions, since the branch that is taken tells the value of a key. */
 export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }: Transact): Access[] => [
   ...conditions.flatMap((one) => ('held' in one ? reads('the lock', one.held) : reads('the key', one.key))),
@@ -203,16 +225,22 @@ const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
   const later = Object.entries<number>(fields).filter(([, since]) => since > level)
   return level > TRANSACTIONS_LEVEL ? [[name, level] as const, ...later] : later
 })
-const OPS = namesOf(TRANSACT_LEVELS)
+export const TRANSACT_OPS = namesOf(TRANSACT_LEVELS)
 
-/** The oldest operation that can carry out a transaction, so that priests of older releases still do where they can. */
-export function opFor({ then, else: otherwise }: Transaction): Transact['op'] {
-  let level = TRANSACTIONS_LEVEL
+/**
+ * The oldest operation that can carry out a transaction, so that priests of older releases still do where they can.
+ * @param least the level that its conditions need
+ */
+export function opFor(
+  { then, else: otherwise }: Omit<Transaction, 'if'>,
+  least: TransactLevel = TRANSACTIONS_LEVEL,
+): Transact['op'] {
+  let level: number = least
   for (const steps of [then, otherwise])
     for (const step of Array.isArray(steps) ? steps : [])
       for (const [field, since] of LATER_FIELDS)
         if (since > level && fieldsOf<Record<string, unknown>>(step)?.[field] !== undefined) level = since
-  return OPS.find((op) => TRANSACT_LEVELS[op] === level) ?? 'transact'
+  return TRANSACT_OPS.reduce((oldest, op) => (TRANSACT_LEVELS[oldest] < level ? op : oldest))
 }
 
 export function transactionOf(
@@ -286,6 +314,7 @@ export interface EarlierPetitions {
 
 /** Turns each `after` into the version that it stands for. One whose decree is not known stays, and does not hold. */
 export function withVersions(transact: Transact, earlier: EarlierPetitions | undefined): Transact {
+  if (!transact.if.some((condition) => 'after' in condition)) return transact
   const conditions = transact.if.map((condition) => {
     if (!('after' in condition)) return condition
     const version = earlier?.decreeOf(condition.after)
@@ -298,8 +327,6 @@ export const isTransactAnswer = (fields: Fields<TransactAnswer>): boolean =>
   typeof fields.ok === 'boolean' && Array.isArray(fields.results) && fields.results.every(isResult)
 
 function isResult(result: unknown): boolean {
-  const { version, deleted, more, value } = fieldsOf<TransactResult>(result) ?? {}
-  if (deleted !== undefined) return typeof deleted === 'boolean' || (isWhole(deleted) && typeof more === 'boolean')
-  if (!isVersion(version)) return version === null && value === null
-  return value === undefined || isValue(value) || Number.isSafeInteger(value)
+  const fields = fieldsOf<TransactResult>(result) ?? NO_FIELDS
+  return STEP_NAMES.some((name) => STEPS[name].isResult(fields))
 }

@@ -12,6 +12,7 @@ import {
   putBody,
   transactBody,
 } from '../../src/index.js'
+import { TRANSACT_LEVELS, TRANSACT_OPS } from '../../src/operations/transactions.js'
 
 const chained = (after: number, value: string) =>
   chainedTransaction({ if: [{ key: 'k', after }], then: [{ put: 'k', value }], else: [] })
@@ -49,6 +50,13 @@ test('each write of a chain passes with its own version, also across a snapshot'
   executor.restore(executor.snapshot())
   petition(3, putBody('other', ''))
   expect(petition(4, chained(2, 'c'))).toEqual({ ok: true, results: [{ version: 6 }] })
+})
+
+test.each(TRANSACT_OPS.filter((op) => TRANSACT_LEVELS[op] >= 9))('%s has chained conditions', (op) => {
+  const { petition } = setUp(TRANSACT_LEVELS[op])
+  petition(1, putBody('k', 'a'))
+  const body = bytesOf(JSON.stringify({ op, if: [{ key: 'k', after: 1 }], then: [] }))
+  expect(petition(2, body)).toEqual({ ok: true, results: [] })
 })
 
 test('it fails if a rival has written the same value, before or after its predecessor', () => {

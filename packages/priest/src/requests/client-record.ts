@@ -1,4 +1,4 @@
-import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, startsWith } from '@paxon/law'
+import { BAD_KEY, isRenewal, nameOfOperation, readLeaseAnswer, readQuestion, STEP_NAMES, startsWith } from '@paxon/law'
 import type { MainSecret, ProvedSecret } from '@paxon/messenger'
 import {
   type CitizenReply,
@@ -26,8 +26,9 @@ export interface RecordKeeper {
 /** So much of a request is kept, to find its key when somebody asks. To parse each request would cost too much. */
 const HEAD_BYTES = 160
 const KEY_CHARS_MAX = 128
+const KEY_FIELDS = ['key', 'prefix', 'from', 'lock', 'held', ...STEP_NAMES]
 /** Within a string of JSON a quotation mark is escaped, so this finds no part of a value. */
-const KEY_FIELD = /"(?:key|prefix|from|lock|held|put|get|increment|delete|deletePrefix)"\s*:\s*"((?:[^"\\]|\\.)*)("?)/
+const KEY_FIELD = new RegExp(`"(?:${KEY_FIELDS.join('|')})"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)("?)`)
 /** The bodies that begin and end a lease are shorter. */
 const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')

@@ -1,7 +1,7 @@
 import {
   attachedQuestion,
   type Change,
-  effectOf,
+  effectsOf,
   encodeAttached,
   getQuestion,
   type KeyChange,
@@ -46,10 +46,10 @@ export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Arra
 
 /** The same in a reading of the past: `[key, value, effect]` for each key. */
 export function encodeWithEffects(changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array {
-  const operation = operationIn(decree)
+  const effectOf = effectsOf(operationIn(decree))
   return encodeIn(
     attached,
-    changes.map(({ key, value }) => [key, value, value === null ? '-' : effectOf(operation, key, value)]),
+    changes.map(({ key, value }) => [key, value, value === null ? '-' : effectOf(key, value)]),
   )
 }
 
