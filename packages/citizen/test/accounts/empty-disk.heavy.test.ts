@@ -1,3 +1,4 @@
+import { LATEST_LEVEL } from '@paxon/law'
 import { citizenOf, failure, said, settled } from '../../../../testing/citizen/citizen.js'
 import { RightsIsland, SECRET, secretOf } from '../../../../testing/citizen/rights-island.js'
 import type { HostOptions } from '../../../../testing/priest/host.js'
@@ -16,7 +17,7 @@ async function withAccount(options: HostOptions = {}) {
     await settled(island, island.as('shared').put('early', ''))
     for (const name of island.names) island.host(name).kill()
     for (const name of island.names) void island.host(name).start({ secret: SECRET })
-    await island.until(() => island.names.every((name) => island.host(name).status.level === 9))
+    await island.until(() => island.names.every((name) => island.host(name).status.level === LATEST_LEVEL))
   }
   const { secret } = await settled(island, island.as('shared').accounts.add('shop', { write: ['shop/'] }))
   // All ledgers note that this has passed.
