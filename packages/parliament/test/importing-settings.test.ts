@@ -225,3 +225,70 @@ test.each<[RegExp, string, string?]>([
   expect(error).toMatchObject({ code: 'USAGE', message: expect.stringMatching(message) })
   expect(error.message).not.toContain('hush')
 })
+
+describe('JSON with comments', () => {
+  const BODY = `{ /* "a": "no", // nor this */
+  "url": "https://example.org/*a*/", // it's a "link
+  "quote": "\\"//\\\\", /** 🏛
+# // */ "db": { "port": /**/ 5432 }
+}// end`
+  const KEYS = { url: 'https://example.org/*a*/', quote: '"//\\', 'db/port': '5432' }
+
+  test.each(['', '/*\n * Say "a=b".\n// */\n', '// a=b\n', '# a "title\n'])('is read after %j', async (head) => {
+    const windows = `\uFEFF${(head + BODY).replaceAll('\n', '\r\n')}`
+    for (const saved of [head + BODY, windows, Buffer.from(windows, 'utf16le'), (head + BODY).replaceAll('\n', '\r')])
+      expect((await read(saved, 'settings.json', { separator: '/' })).keys).toEqual(KEYS)
+  })
+
+  test('is guessed, in each format', async () => {
+    expect(await read('/* why */\n{"a":"1"} // so', 'a.jsonc')).toEqual({
+      keys: { a: '1' },
+      notes: ['guessed --format object'],
+    })
+    expect((await read('/* why */ [{"key":"a", /* so */ "flags":0,"value":"MQ=="}]', 'a')).keys).toEqual({ a: '1' })
+  })
+
+  test.each([
+    ['/* why\n */ {"a": /* so */ {"b":"1"}}', /object for "a" in line 2, column 20.*--separator/],
+    ['/* why */\n{"a":"1",\n// "b":"2"\n}', /trailing comma in line 2, column 9/],
+    ['{"a":"1"}\n/* why', /comment without an end in line 2, column 1/],
+    ['/* why\n{"a":"1"}', /comment without an end in line 1, column 1/],
+    ['//host/:_auth=x\nbroken /* line', /NAME=value in line 2/],
+  ])('%j is refused with the place of its mistake', async (text, message) => {
+    await expect(read(text, 'a.json')).rejects.toThrow(message)
+  })
+
+  test.each([
+    ['//host/:_auth=x', '.npmrc', { '//host/:_auth': 'x' }],
+    ['/*a=1*/{"b":"2"}', 'a.json', { '/*a': '1*/{"b":"2"}' }],
+    ['{"a": "1", //b: "2",\n "c": "3"}', 'a.yaml', { a: '1', '//b': '2', c: '3' }],
+  ])('%j in %s has no comment', async (text, name, keys) => {
+    expect((await read(text, name)).keys).toEqual(keys)
+  })
+})
+
+describe('a reference in an env file', () => {
+  const REFERENCE = ['$', '{HUSH}'].join('')
+  const notesOn = async (text: string) => (await read(text.replaceAll('REF', REFERENCE), '.env')).notes
+
+  test.each(['A=x://REF@REF', 'A="a\nREF"', 'A=`REF`', 'A="\\\\REF"', 'A=\\REF/REF', `A=${'$'}{HUSH:-x}`])(
+    '%j is named once, without its value',
+    async (line) => {
+      const notes = await notesOn(`B=1\n${line}`)
+      expect(notes).toEqual([expect.stringMatching(/^warning: .*"A"/)])
+      expect(notes[0]).not.toContain('HUSH')
+    },
+  )
+
+  test.each(["A='REF'", 'A=‘REF’', 'A="\\REF"', 'A=\\REF', 'A=$REF', 'A=5$ # REF', '# A=REF\nA="" # REF', 'A=$B{c}'])(
+    '%j is none',
+    async (line) => expect(await notesOn(line)).toEqual([]),
+  )
+
+  test('several cause one warning, and are stored as they are', async () => {
+    expect(await read(`A=${REFERENCE}\nB="${REFERENCE}"\nC=${REFERENCE}`, '.env')).toEqual({
+      keys: { A: REFERENCE, B: REFERENCE, C: REFERENCE },
+      notes: [expect.stringMatching(/"A" and of 2 other keys/)],
+    })
+  })
+})

@@ -23,6 +23,8 @@ export class ImportEntries {
   expiring = 0
   /** The nested settings without a value: `null`, `{}` and `[]`. */
   skipped: { readonly first: string; count: number } | null = null
+  /** The values of an env file that refer to a variable. */
+  referring: { readonly first: string; count: number } | null = null
   private readonly prefix: string
   private readonly stripped: string
   /** Where each key of `all` stands in the text, in the same order. */

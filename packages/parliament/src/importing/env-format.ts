@@ -16,6 +16,8 @@ const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '`': '`'
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
 /** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */
 const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
+/** The beginning of `${NAME}` or `${NAME:-default}`, and the escapes of dotenv-expand and Compose, which hide one. */
+const REFERENCE_OR_ESCAPE = /(\$\{[A-Za-z_])|\\[\\$]|\$\$/g
 
 /** @throws RangeError as {@link ImportEntries} does */
 export function readEnv(entries: ImportEntries): void {
@@ -38,7 +40,9 @@ function readEntry(entries: ImportEntries, at: number): number {
   const mark = CLOSING[text.charAt(opening)]
   if (mark === undefined) {
     const comment = rest.search(/\s#/)
-    entries.add(name, (comment < 0 ? rest : rest.slice(0, comment)).trim(), at)
+    const value = (comment < 0 ? rest : rest.slice(0, comment)).trim()
+    entries.add(name, value, at)
+    noteReference(entries, name, value)
     return end
   }
   const closing = closingAfter(text, opening, mark)
@@ -54,5 +58,17 @@ function readEntry(entries: ImportEntries, at: number): number {
     throw entries.fault(opening, 'has a path in which \\n, \\r or \\t is an escape', 'put it in single quotation marks')
   const lines = inner.replace(/\r\n?/g, '\n')
   entries.add(name, mark === '"' ? lines.replace(/\\(.)/g, (both, letter) => ESCAPES[letter] ?? both) : lines, at)
+  if (mark !== "'" && mark !== '’') noteReference(entries, name, inner)
   return lastEnd
+}
+
+/** Compose and dotenv-expand fill in such a reference, so the author of the file may expect that here too. */
+function noteReference(entries: ImportEntries, name: string, written: string): void {
+  if (!written.includes('${')) return
+  for (const [, reference] of written.matchAll(REFERENCE_OR_ESCAPE)) {
+    if (reference === undefined) continue
+    entries.referring ??= { first: name, count: 0 }
+    entries.referring.count += 1
+    return
+  }
 }

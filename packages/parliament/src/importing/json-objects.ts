@@ -20,8 +20,12 @@ export interface FlatObject {
 
 const BLANKS = /[\s\u200B]*/y
 
-/** How a dump of etcd begins, also after `jq --sort-keys`. */
-const DUMP = /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{\s*"cluster_id"|"kvs"\s*:\s*\[)/y
+/** How a dump of etcd begins, also after `jq --sort-keys`, or with a shortened header. */
+const DUMP =
+  /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{(?:\s*"cluster_id"|[^{}]{0,300}\}\s*,\s*"kvs")|"kvs"\s*:\s*\[)/y
+
+/** A list whose first object has a key, as cloud services export settings. */
+const RECORDS = /\[\s*\{[^{}]{0,1000}"key"\s*:/iy
 
 /** Reads JSON as objects without anything nested. It throws as {@link ImportEntries} does. */
 export class JsonObjects extends JsonReader {
@@ -108,7 +112,10 @@ export class JsonObjects extends JsonReader {
     const { text, at: from } = this
     const first = text[from]
     if (first === '{' || first === '[') {
-      const advice = 'write a text in quotation marks, or give --separator / to read what is nested as keys'
+      const advice =
+        after(RECORDS, text, from) > from
+          ? 'if each of its objects is a key with its value, import that list alone with --format list; --separator / makes a key of each field'
+          : 'write a text in quotation marks, or give --separator / to read what is nested as keys'
       throw this.entries.fault(from, `has ${first === '{' ? 'an object' : 'a list'} for ${quoted(name)}`, advice)
     }
     const { value, to } = this.literal()

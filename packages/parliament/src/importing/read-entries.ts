@@ -4,6 +4,7 @@ import { counted } from '../output/print-and-exit-codes.js'
 import { statOf } from '../stat-of.js'
 import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
+import { withoutComments } from './json-comments.js'
 import { readJson } from './json-formats.js'
 import { propertiesText, readProperties } from './properties-format.js'
 
@@ -40,7 +41,7 @@ export async function readEntries(file: string | null, reading: Reading): Promis
   try {
     const bytes = await bytesOf(file)
     if (format === 'yaml') return await yamlEntriesIn(bytes, reading)
-    if (format !== null || !/^ya?ml$/.test(extension)) return entriesIn(bytes, { ...reading, format }, extension)
+    if (format !== null || !YAML_EXTENSION.test(extension)) return entriesIn(bytes, { ...reading, format }, extension)
     const line = firstLineOf(fileText(bytes))
     try {
       if (NOT_YAML.test(line)) return entriesIn(bytes, { ...reading, format }, extension)
@@ -67,16 +68,27 @@ async function yamlEntriesIn(bytes: Uint8Array, reading: Reading): Promise<Reado
   return withNotes(entries, reading)
 }
 
+type ReadingWithoutYaml = Reading & { readonly format: Exclude<Format, 'yaml'> | null }
+
 /** Reads all formats but YAML. @throws RangeError which ends a sentence that begins with the name of the file */
-export function entriesIn(
-  bytes: Uint8Array,
-  reading: Reading & { readonly format: Exclude<Format, 'yaml'> | null },
-  extension = '',
-): ReadonlyMap<string, string> {
-  const { format, prefix, stripPrefix, separator = null, documents = null } = reading
+export function entriesIn(bytes: Uint8Array, reading: ReadingWithoutYaml, extension = ''): ReadonlyMap<string, string> {
+  const { format, separator = null, documents = null } = reading
   if (documents !== null && (format !== 'properties' || separator !== null))
     throw new RangeError('is read as a format without documents: leave --document out, or give --format yaml')
   const text = format === 'properties' ? propertiesText(bytes) : fileText(bytes)
+  try {
+    return entriesInText(text, reading, extension)
+  } catch (error) {
+    // Comments are looked for only now, since `//host/:_auth=x` is a line of an env file, and `// x` can be YAML.
+    const mayBeJson = format === null ? !YAML_EXTENSION.test(extension) : format !== 'env' && format !== 'properties'
+    const json = error instanceof RangeError && mayBeJson ? withoutComments(text) : null
+    if (json === null) throw error
+    return entriesInText(json, reading, extension)
+  }
+}
+
+function entriesInText(text: string, reading: ReadingWithoutYaml, extension: string): ReadonlyMap<string, string> {
+  const { format, prefix, stripPrefix, separator = null } = reading
   const entries = new ImportEntries(
     format === 'env' || format === 'properties' ? text : bareJson(text),
     prefix,
@@ -100,15 +112,24 @@ export function entriesIn(
   return withNotes(entries, reading)
 }
 
-function withNotes({ all, expiring, skipped }: ImportEntries, { onNote }: Reading): ReadonlyMap<string, string> {
+function withNotes(entries: ImportEntries, { onNote }: Reading): ReadonlyMap<string, string> {
+  const { all, expiring, skipped, referring } = entries
   if (expiring > 0)
     onNote?.(
       `warning: import drops the TTL or lease of ${counted(expiring, 'key')}, since what it writes never expires`,
     )
   if (skipped !== null)
     onNote?.(`skipped ${counted(skipped.count, 'setting')} with null, {} or [], such as ${quoted(skipped.first)}`)
+  if (referring !== null) {
+    const others = referring.count === 1 ? '' : ` and of ${counted(referring.count - 1, 'other key')}`
+    onNote?.(
+      `warning: import does not fill in \${…} in the value of ${quoted(referring.first)}${others}, and stores it as it is: write the value out, or put it in single quotation marks if you mean that text`,
+    )
+  }
   return all
 }
+
+const YAML_EXTENSION = /^ya?ml$/
 
 /** JSON and env files are read as such under any name. */
 const NOT_YAML = /^(?:\{\s*(?:"|$)|\[|(?:export\s+)?[^\s:=]+\s*=)/
