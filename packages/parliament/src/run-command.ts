@@ -32,6 +32,7 @@ export async function runCommand(
     throw new ParliamentError('USAGE', `--${unused} has no effect with these arguments: leave it out`)
   const settings = Object.entries(command.settings).filter(([name]) => !(name in needless))
   const resolved = resolveSettings(Object.fromEntries(settings), sources)
+  for (const warning of reader?.flagOnlyWarnings(command.settings, resolved, sources) ?? []) warn(warning)
   for (const [name, { check, supply }] of settings) {
     const value = resolved.values[name] ?? null
     if (value === null) continue

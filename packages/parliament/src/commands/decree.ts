@@ -50,7 +50,7 @@ const put = writing({
   describe: 'write a value',
   settings: {
     ...citizenSettings,
-    ttl,
+    ttl: { ...ttl, isFlagOnly: 'silently' },
     'keep-lease': {
       ...flag('keep the lease or TTL that the key has, so that a registered key still ends with its program'),
       isFlagOnly: true,
@@ -115,7 +115,10 @@ const remove = writing({
   usage: 'delete <key>',
   describe: 'delete a key, or all keys with a prefix',
   // A config file may have a `prefix` for `watch`, which must not delete more keys.
-  settings: { ...citizenSettings, prefix: { ...flag('delete all keys that begin with <key>'), isFlagOnly: true } },
+  settings: {
+    ...citizenSettings,
+    prefix: { ...flag('delete all keys that begin with <key>'), isFlagOnly: 'silently' },
+  },
   args: { key: KEY },
   examples: [
     ['delete x', 'delete x'],

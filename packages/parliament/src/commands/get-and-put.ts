@@ -16,7 +16,7 @@ const getSettings = {
   // In a config file, `wait` is the duration for `lock`.
   wait: {
     ...flag('wait until the key exists: as long as it takes, or until --deadline if that is given'),
-    isFlagOnly: true,
+    isFlagOnly: 'silently',
   },
 } satisfies Settings
 

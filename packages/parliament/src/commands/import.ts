@@ -60,7 +60,7 @@ export const importKeys = command({
   describe: 'write all keys of a file, after it has checked all of them. It can be repeated after an interruption',
   settings,
   args: {
-    file: 'what list --json prints, a JSON object, a YAML, env or .properties file, or an export of Consul or etcd; by default stdin',
+    file: 'what list --json prints, a JSON object (also with comments), a YAML, env or .properties file, or an export of Consul or etcd; by default stdin',
   },
   examples: [
     ['import .env --prefix app/', 'PORT=80 becomes the key app/PORT'],

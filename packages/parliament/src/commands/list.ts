@@ -1,4 +1,4 @@
-import { HELD_VIEW } from '@paxon/citizen'
+import { type Citizen, type Entry, HELD_VIEW } from '@paxon/citizen'
 import { jsonLine, withoutControls } from '@paxon/law'
 import { ParliamentError } from '@paxon/wire'
 import { command } from '../define-command.js'
@@ -11,6 +11,9 @@ import { keyArgument, utf8Argument, wholeNumber } from '../settings/value-parser
 const settings = {
   ...citizenSettings,
   keys: flag('print the keys alone'),
+  folders: flag(
+    'show one level: each deeper part is one line that ends in /. Such a list is not as of one decree, since it skips over each folder',
+  ),
   after: value<string | null>('only the keys after this one', keyArgument, {
     default: null,
     defaultText: 'all',
@@ -27,11 +30,13 @@ const line = (...parts: readonly string[]): string => parts.map((part) => withou
 
 export const list = command({
   usage: 'list [prefix]',
-  describe: 'print keys and their values, in the order of the bytes of the keys, all as of one decree',
+  describe:
+    'print keys and their values, in the order of the bytes of the keys; without --folders, all as of one decree',
   settings,
   args: { prefix: 'only keys that begin with this text, UTF-8' },
   examples: [
     ['list nodes/', 'a line for each key: the key, a tab, the value'],
+    ['list app/ --folders', 'the keys directly in app/, and a line such as app/db/ for each folder'],
     ['list --keys --limit 100', 'the first hundred keys'],
     ['list nodes/ --json', 'with versions, and with texts as they are'],
   ],
@@ -39,12 +44,21 @@ export const list = command({
     const prefix = utf8Argument('the prefix', args.prefix ?? '', 'leave its last character out')
     const { keys } = values
     let { after, limit } = values
+    const lineOf = (entry: Entry | Folder) => {
+      if (json) return jsonLine(entry)
+      return 'folder' in entry ? line(entry.folder) : keys ? line(entry.key) : line(entry.key, entry.value)
+    }
     await asCitizen(values, async (citizen, signal) => {
+      if (values.folders) {
+        for await (const entries of oneLevel(citizen, { prefix, after, limit, keys }, signal))
+          await printLines(entries.map(lineOf))
+        return
+      }
       const what = { prefix, from: after === null ? undefined : `${after}\0` }
       const options = { values: !keys, limit: limit ?? undefined, signal, [HELD_VIEW]: true }
       try {
         for await (const entry of citizen.list(what, options)) {
-          await printLines([json ? jsonLine(entry) : keys ? line(entry.key) : line(entry.key, entry.value)])
+          await printLines([lineOf(entry)])
           after = entry.key
           if (limit !== null) limit -= 1
         }
@@ -58,3 +72,51 @@ export const list = command({
     return EXIT.DONE
   },
 })
+
+/** All keys that begin with this text, which ends in a slash. */
+interface Folder {
+  readonly folder: string
+}
+
+interface Level {
+  readonly prefix: string
+  readonly after: string | null
+  readonly limit: number | null
+  /** Whether the values are left out. */
+  readonly keys: boolean
+}
+
+/**
+ * Yields the keys and folders directly under a prefix, page by page from the present state. A page that ends in a
+ * folder is followed by one that begins behind it. Each asks for twice as many keys as the last one gave lines, so the
+ * keys that are read in vain grow only with the lines, however large the folders are.
+ */
+export async function* oneLevel(
+  citizen: Pick<Citizen, 'page'>,
+  { prefix, after, limit, keys }: Level,
+  signal?: AbortSignal,
+): AsyncGenerator<readonly (Entry | Folder)[]> {
+  const folderOf = (key: string) => {
+    const slash = key.startsWith(prefix) ? key.indexOf('/', prefix.length) : -1
+    return slash < 0 ? null : key.slice(0, slash + 1)
+  }
+  // A zero follows the slash among the characters.
+  const behind = (key: string) => folderOf(key)?.replace(/\/$/, '0') ?? `${key}\0`
+  let from = after === null ? undefined : behind(after)
+  let left = limit ?? Number.POSITIVE_INFINITY
+  for (let size = 16; left > 0; ) {
+    const options = { values: !keys, limit: Math.min(size, left), signal }
+    const { entries, next } = await citizen.page({ prefix, from }, options)
+    const lines = new Map<string, Entry | Folder>()
+    for (const entry of entries) {
+      const folder = folderOf(entry.key)
+      lines.set(folder ?? entry.key, folder === null ? entry : { folder })
+    }
+    yield [...lines.values()]
+    const last = entries.at(-1)
+    if (next === null || last === undefined) return
+    from = behind(last.key)
+    left -= lines.size
+    size = 2 * lines.size
+  }
+}

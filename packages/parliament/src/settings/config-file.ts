@@ -43,6 +43,13 @@ export function overrideWarnings({ values, origins }: Resolved<Settings>, { conf
     .map((name) => `${variable} is used in place of ${name} in ${config.path}: unset it if it is of another parliament`)
 }
 
+/** Warns of the keys that the command takes only as flags, since it would otherwise do something else in silence. */
+export function flagOnlyWarnings(own: Settings, { origins }: Resolved<Settings>, { config }: Sources): string[] {
+  return Object.keys(own)
+    .filter((name) => own[name]?.isFlagOnly === true && origins[name] === 'default' && config?.json[name] != null)
+    .map((name) => `"${name}" in ${config?.path} has no effect, since this command takes it only as the flag --${name}`)
+}
+
 function objectIn(path: string): Readonly<Record<string, unknown>> {
   let json: unknown
   try {

@@ -24,8 +24,11 @@ export interface Setting<T> {
   readonly isPath?: boolean
   /** No message shows its value. In a config file it must be a text, since a long number would be rounded. */
   readonly isSecret?: boolean
-  /** A config file does not set it: there the name is meant for another command, and would do harm in this one. */
-  readonly isFlagOnly?: boolean
+  /**
+   * A config file does not set it: there the name may be meant for another command, and would do harm in this one. The
+   * command warns of such a key, except with `silently`, which is for those that the manual lets commands share.
+   */
+  readonly isFlagOnly?: true | 'silently'
   /** @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
   /** The text that `read` takes for a value, where that is not the value itself: `300ms` for 300. */

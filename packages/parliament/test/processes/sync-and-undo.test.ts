@@ -141,7 +141,9 @@ test('a plain import deletes nothing, and tells of other keys and of a prefix th
   expect((await run('plain/')).stderr).toMatch(/1 key .*--sync/)
   expect(await keysUnder('plain/')).toEqual({ a: '3', b: '2' })
   expect((await run('config')).stderr).toContain('"configa"')
-  expect((await run('APP_')).stderr).toMatch(/^parliament: to undo it: .*\n$/)
+  expect((await run('APP_')).stderr).toMatch(
+    /^parliament: warning: "sync" in sync\.json .*\nparliament: to undo it: .*\n$/,
+  )
 })
 
 test('a sync that would stop at a quota writes nothing, and names a limit under which it passes', async () => {
