@@ -11,6 +11,7 @@ import type { StandardSchema } from './json/json-codec.js'
 import { JsonKeys, type JsonOptions } from './json/json-keys.js'
 import { type AtomicallyOptions, atomically } from './keys/atomically.js'
 import type { Tx } from './keys/attempt.js'
+import { type ExpireOptions, expire } from './keys/expire.js'
 import type { WriteOptions } from './keys/fence.js'
 import { deleteKey, get } from './keys/get-and-delete.js'
 import {
@@ -91,6 +92,7 @@ import { settleable } from './signals.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
+import { waitFor } from './watches/wait-for.js'
 import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
 import { yielding, yieldingItems } from './yielding.js'
@@ -279,6 +281,19 @@ export class Citizen implements Record<StepName, unknown> {
    */
   update(key: string, change: Change, options?: UpdateOptions): Promise<Updated> {
     return this.#parts.end.admit(() => update(this.#parts, key, change, options))
+  }
+
+  /**
+   * Gives a key a new time to live, and keeps its value. It reads the key and writes it on that version, again after a
+   * conflict, so it never brings back a key that is gone and never undoes another write. It counts as a write of the
+   * key, which gets a new version and appears in watches and in the history.
+   * @returns what the key has now, such as whose claim it is. The value is null if the key does not exist.
+   * @throws ParliamentError `BAD_REQUEST` without `ttlMs`, and for a key that has a lease; others as {@link update}
+   * @example const { value } = await citizen.expire('claims/17', { ttlMs: 30_000 })
+   * if (value !== 'ada') console.log('The claim is lost.')
+   */
+  expire(key: string, options: ExpireOptions): Promise<Updated> {
+    return this.#parts.end.admit(() => expire(this.#parts, key, options))
   }
 
   /**
@@ -578,6 +593,27 @@ export class Citizen implements Record<StepName, unknown> {
    */
   mirror(what: Watched, options?: MirrorOptions): Mirror {
     return this.#parts.watches.mirror(what, options)
+  }
+
+  /**
+   * Waits until a key, or the keys with a prefix, satisfy a condition. It follows them with a {@link mirror} of its own,
+   * which it always closes. Once that is ready, the wait outlasts any outage.
+   * @param condition gets the present keys, and again those after each change. It must not be asynchronous. After an
+   * interruption several decrees may come as one change, so it can miss a state that has lasted only briefly.
+   * @param options `signal` ends the wait, as with `AbortSignal.timeout(ms)`; `deadlineMs` limits only the first read
+   * @returns the closed mirror, which keeps the state that satisfied the condition
+   * @throws ParliamentError `ABORTED` after `signal`; `CLOSED`; others as `ready` and `done` of a mirror. It also
+   * rejects with what `condition` throws.
+   * @example const nodes = await citizen.waitFor({ prefix: 'nodes/' }, (keys) => keys.size >= 3)
+   * console.log([...nodes.values()])
+   */
+  waitFor(
+    what: Watched,
+    condition: (keys: ReadonlyMap<string, string>) => boolean,
+    options?: CallOptions,
+  ): Promise<Mirror> {
+    const open = (limits: CallOptions) => this.#parts.watches.mirror(what, limits)
+    return yielding(this.#parts.clock, waitFor(open, condition, options))
   }
 
   /**

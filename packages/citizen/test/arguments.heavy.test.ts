@@ -105,6 +105,19 @@ const CALLS: readonly (readonly [call: CallName, args: readonly unknown[], named
   ['update', [], /^change .*undefined/],
   ['update', ['k', 'v'], /^change .*"v".*function/],
   ['update', [5, nothing], /^key .*5/],
+  ['expire', ['k', 30], /30.*ttlMs.*seconds/],
+  ['expire', ['k'], /no ttlMs/],
+  ['expire', ['k', {}], /no ttlMs/],
+  ['expire', ['k', { ttlMs: undefined }], /no ttlMs/],
+  ['expire', ['k', { ttl: 30 }], /"ttl".*ttlMs/],
+  ['expire', ['k', { ttlMs: 0 }], /^ttlMs .*0/],
+  ['expire', ['k', { ttlMs: '5000' }], /^ttlMs .*"5000"/],
+  ['expire', ['k', { ttlMs: 5_000, if: 'ada' }], /"if".*cas/],
+  ['expire', [5, { ttlMs: 5_000 }], /^key .*5/],
+  ['put', ['k', 'v', { ttlMs: null }], /^ttlMs .*null/],
+  ['waitFor', ['k', nothing], /"k".*key.*prefix/],
+  ['waitFor', [{ key: 'k' }], /^condition .*undefined/],
+  ['waitFor', [{ key: 'k' }, nothing, { waitMs: 5 }], /"waitMs".*AbortSignal/],
   ['transact', [], /transaction .*undefined/],
   ['transact', [[put]], /transaction .*list/],
   ['transact', [{}], /^then .*undefined.*list/],
@@ -228,6 +241,8 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   page: [{}],
   status: [],
   update: ['k', nothing],
+  expire: ['k'],
+  waitFor: [{ key: 'k' }, nothing],
   atomically: [nothing],
   transact: [{ then: [put] }],
   lease: [],
@@ -243,8 +258,12 @@ const RIGHT: Readonly<Record<CallName, readonly unknown[]>> = {
   freeLock: ['l', { token: 1 }],
 }
 
+/** Only `expire` has an option that must be given. */
+const withNeeded = (call: string, options: unknown) =>
+  call === 'expire' && options?.constructor === Object ? { ttlMs: 5_000, ...options } : options
+
 const withOptions = Object.entries(RIGHT).flatMap(([call, args]) =>
-  OPTIONS.map(([options, named]) => [call as keyof typeof RIGHT, [...args, options], named] as const),
+  OPTIONS.map(([options, named]) => [call as keyof typeof RIGHT, [...args, withNeeded(call, options)], named] as const),
 )
 
 test.each([...CALLS, ...withOptions])(

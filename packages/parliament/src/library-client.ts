@@ -24,6 +24,7 @@ export {
   type Entry,
   type ErrorCode,
   type ErrorReason,
+  type ExpireOptions,
   type FinishRotationOptions,
   type Freed,
   type Got,

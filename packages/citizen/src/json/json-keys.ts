@@ -4,6 +4,7 @@ import type { Caller } from '../calls/caller.js'
 import { checkKeys, checkText, type Stored } from '../calls/law-calls.js'
 import { type AtomicallyOptions, atomically } from '../keys/atomically.js'
 import { Attempt, type Tx } from '../keys/attempt.js'
+import { type ExpireOptions, expire } from '../keys/expire.js'
 import type { WriteOptions } from '../keys/fence.js'
 import { deleteKey, get } from '../keys/get-and-delete.js'
 import {
@@ -35,6 +36,7 @@ import { type RegisterParts, type Registration, register, signalIn } from '../la
 import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.js'
 import type { Mirror, MirrorOptions } from '../watches/mirror.js'
+import { waitFor } from '../watches/wait-for.js'
 import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { yielding, yieldingItems } from '../yielding.js'
@@ -195,6 +197,21 @@ export class JsonKeys<Input, Output = Input> {
     return this.#inOrder(() => this.#whole(key), options, send)
   }
 
+  /**
+   * {@link Citizen.expire} for a typed value. The stored text stays exactly as it is.
+   * @throws InvalidValue if the stored value does not fit, and then nothing is written
+   */
+  expire(key: string, options: ExpireOptions): Promise<Updated<Output>> {
+    const send = async (whole: string, rest = options): Promise<Updated<Output>> => {
+      let typed: Output | null = null
+      const updated = await expire(this.#parts, whole, rest, async (stored, budget) => {
+        typed = (await this.#typed(whole, stored, budget)).value
+      })
+      return updated.value === null ? updated : { ...updated, value: typed as Output }
+    }
+    return this.#inOrder(() => this.#whole(key), options, send)
+  }
+
   /** {@link Citizen.register} with a typed value. */
   async register(key: string, value: Input, options?: LastingOptions): Promise<Registration<Input>> {
     const write = <T>(typed: Input, send: (text: string) => Promise<T>, signal?: AbortSignal) =>
@@ -261,6 +278,16 @@ export class JsonKeys<Input, Output = Input> {
   /** A read-only map that follows the keys, by default all. If a value does not fit, its key keeps the last good one. */
   mirror(what?: Watched, options?: MirrorOptions): Mirror<Output> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
+  }
+
+  /** {@link Citizen.waitFor} with a {@link mirror} of these keys. `{ prefix: '' }` means all of them. */
+  waitFor(
+    what: Watched,
+    condition: (keys: ReadonlyMap<string, Output>) => boolean,
+    options?: CallOptions,
+  ): Promise<Mirror<Output>> {
+    const open = (limits: CallOptions) => this.mirror(what, limits)
+    return yielding(this.#parts.clock, waitFor(open, condition, options))
   }
 
   readonly #list: ListInquiry = (...call) => this.#parts.end.admit(() => this.#parts.calls.list(...call))

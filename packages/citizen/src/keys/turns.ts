@@ -56,8 +56,8 @@ interface Queue {
 }
 
 /**
- * Lets a citizen's calls of `update` and `atomically` take turns. Of those that begin with the same version of a key
- * only one can succeed, and each of the others would waste a decree.
+ * Lets a citizen's calls of `update`, `expire` and `atomically` take turns. Of those that begin with the same version
+ * of a key only one can succeed, and each of the others would waste a decree.
  */
 export class Turns {
   readonly backlog = new Backlog()

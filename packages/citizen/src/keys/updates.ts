@@ -17,7 +17,7 @@ import { type PutOptions, termsOf } from './write-options.js'
 /** Gets the value of a key and returns the new one. Null stands for a key that does not exist. */
 export type Change = (old: string | null) => string | null | Promise<string | null>
 
-/** The result of `update`: what the key has now. */
+/** The result of `update` and `expire`: what the key has now. */
 export type Updated<Value = string> = Stored<Value> & {
   /** The number of the decree that wrote the value. If nothing had to be changed, that of a decree which had passed. */
   readonly decree: number

@@ -27,7 +27,8 @@ export interface KeyTtl {
  */
 interface Row {
   readonly lease: 'takes' | 'drops'
-  readonly ttlMs: 'takes' | 'takes without a lease' | 'drops'
+  /** A call that needs it also takes null, for a permanent key. */
+  readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'drops'
   /** A part of a call refuses a lock, and has no deadline or signal either. */
   readonly lock: 'takes' | { readonly refusesFor: string }
   /** What only this call has, and where it differs in refusing a misspelling. */
@@ -55,6 +56,7 @@ export const WRITE_OPTIONS = {
     own: { keepLease: true },
     instead: 'tx.put(key, value, { ? }) within atomically',
   },
+  expire: { lease: 'drops', ttlMs: 'needs', lock: 'takes', instead: 'put(key, value, { ? })', refusesLease: true },
   increment: {
     lease: 'drops',
     ttlMs: 'takes',
@@ -97,6 +99,8 @@ export interface Terms {
   readonly fence: Fence
 }
 
+type GivenOptions = PutOptions & { readonly ttlMs?: number | null | undefined }
+
 const NO_TERMS: Terms = { lifetime: PERMANENT, fence: NO_FENCE }
 /** What this store and others call the time after which a key ends. */
 const TTL_NAMES = ['ttlMs', 'ttl', 'EX', 'expiresIn']
@@ -108,7 +112,7 @@ const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode
  * @param otherLease one that the write has from another argument
  * @throws ParliamentError BAD_REQUEST
  */
-export function termsOf(call: WriteCall, options: (PutOptions & KeyTtl) | undefined, otherLease?: number): Terms {
+export function termsOf(call: WriteCall, options: GivenOptions | undefined, otherLease?: number): Terms {
   if (options === undefined) return NO_TERMS
   const row: Row = WRITE_OPTIONS[call]
   const given = optionsMeant(call, options)
@@ -117,7 +121,8 @@ export function termsOf(call: WriteCall, options: (PutOptions & KeyTtl) | undefi
   if (otherLease !== undefined && lease !== otherLease)
     throw badRequest(`cas has the lease ${lease} beside "to" and the lease ${otherLease} in its options: give one.`)
   if (lease !== undefined) return { lifetime: { kind: 'lease', lease }, fence }
-  if (!takesTtl || given.ttlMs === undefined) return { lifetime: PERMANENT, fence }
+  const isPermanent = given.ttlMs === undefined || (given.ttlMs === null && row.ttlMs === 'needs')
+  if (!takesTtl || isPermanent) return { lifetime: PERMANENT, fence }
   return { lifetime: { kind: 'ttl', ttlMs: keyTtlFrom('ttlMs', given.ttlMs) }, fence }
 }
 
@@ -125,7 +130,7 @@ export function termsOf(call: WriteCall, options: (PutOptions & KeyTtl) | undefi
  * A lease in the place of the options stands for `{ lease }`, since its own `ttlMs` would end the key while it lives.
  * @throws ParliamentError BAD_REQUEST for what the call would pass over, although the write is meant to depend on it
  */
-export function optionsMeant<Options extends PutOptions & KeyTtl>(call: WriteCall, given: Options): Options {
+export function optionsMeant<Options extends GivenOptions>(call: WriteCall, given: Options): Options {
   if (typeof Object(given).put === 'function')
     throw badRequest(`${call} cannot take a transaction or a client as its options: write with its own put or delete.`)
   if (!isLease(given)) return given
@@ -137,10 +142,10 @@ export function optionsMeant<Options extends PutOptions & KeyTtl>(call: WriteCal
 }
 
 /** Only the check of their names. @throws ParliamentError BAD_REQUEST */
-export function checkWriteOptions(call: WriteCall, given: PutOptions & KeyTtl, hasOtherLease = false) {
+export function checkWriteOptions(call: WriteCall, given: GivenOptions, hasOtherLease = false) {
   const row: Row = WRITE_OPTIONS[call]
   const isLeased = hasOtherLease || given?.lease !== undefined
-  const takesTtl = row.ttlMs === 'takes' || (row.ttlMs === 'takes without a lease' && !isLeased)
+  const takesTtl = row.ttlMs === 'takes without a lease' ? !isLeased : row.ttlMs !== 'drops'
   if (call === 'put' && takesTtl && given?.ttlMs === undefined) refuseOtherTtl(given)
   const { names, advice } = rulesOf(call, takesTtl)
   if (row.lock !== 'takes') {
@@ -173,7 +178,7 @@ function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
   const { lease, ttlMs, lock, own, instead }: Row = WRITE_OPTIONS[call]
   const names: OptionNames = {
     ...(lease === 'takes' && { lease: true }),
-    ...(takesTtl && { ttlMs: ttlMs === 'takes' || 'rare' }),
+    ...(takesTtl && { ttlMs: ttlMs !== 'takes without a lease' || 'rare' }),
     ...(lock === 'takes' && { ...OF_EVERY_CALL, lock: 'rare' }),
     ...own,
   }

@@ -67,6 +67,8 @@ const LIBRARY: Readonly<
   ],
   cas: [['with a condition that fails', 'to write', (c) => c.cas('a/k', { if: 'never', to: '1' })]],
   update: [['a key', 'to write', (c) => c.update('a/k', () => '2')]],
+  expire: [['a key', 'to write', (c) => shared.put('a/e', '1').then(() => c.expire('a/e', { ttlMs: 60_000 }))]],
+  waitFor: [['a prefix', 'to read', (c) => c.waitFor({ prefix: 'a/' }, () => true)]],
   atomically: [
     ['a read', 'to read', (c) => c.atomically((tx) => tx.get('a/k'))],
     ['a write', 'to write', (c) => c.atomically((tx) => tx.put('a/k', '2'))],

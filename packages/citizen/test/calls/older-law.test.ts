@@ -25,6 +25,8 @@ test.each<[string, (citizen: Citizen) => Promise<unknown>]>([
   ['a steal', (citizen) => citizen.locks.request('jobs', { steal: true }, () => {})],
   ['freeLock', (citizen) => citizen.freeLock('jobs', { token: 2, lease: 1 })],
   ['listLocks', (citizen) => citizen.listLocks().next()],
+  // Such a law does not tell whether a key has a lease.
+  ['expire', (citizen) => citizen.put('a', '').then(() => citizen.expire('a', { ttlMs: null }))],
 ])('%s is a BAD_REQUEST where a law of feature level 3 refuses it', async (_name, call) => {
   const world = new World()
   const { url } = new FakePriest(world, 'alpha', new FakeParliament(undefined, 3))

@@ -17,6 +17,8 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   ['update', (c, o) => c.update('k/a', () => '2', o), '2'],
   ['update that deletes', (c, o) => c.update('k/a', () => null, o), null],
   ['update that changes nothing', (c, o) => c.update('k/a', (old) => old, o), '1'],
+  ['expire', (c, o) => c.expire('k/a', { ...o, ttlMs: 9_000 }), '1'],
+  ['expire of a key that is gone', (c, o) => c.expire('k/gone', { ...o, ttlMs: null }), '1'],
   ['putAll', (c, o) => c.putAll([['k/a', '2']], o), '2'],
   ['deletePrefix', (c, o) => c.deletePrefix('k/', o), null],
   ['transact', (c, o) => c.transact({ then: [{ delete: 'k/a' }], else: [{ get: 'k/a' }] }, o), null],
@@ -25,6 +27,7 @@ test.each<[string, (citizen: Citizen, options: WriteOptions) => Promise<unknown>
   ['typed putAll', (c, o) => c.json('k/').putAll([['a', 2]], o), '2'],
   ['typed cas', (c, o) => c.json('k/').cas('a', { if: 1, to: 2 }, o), '2'],
   ['typed update', (c, o) => c.json('k/').update('a', () => 2, o), '2'],
+  ['typed expire', (c, o) => c.json('k/').expire('a', { ...o, ttlMs: null }), '1'],
   ['typed delete', (c, o) => c.json('k/').delete('a', o), null],
   ['typed deletePrefix', (c, o) => c.json('k/').deletePrefix('a', o), null],
 ])('%s passes only with a lock that is held', async (what, write, written) => {

@@ -1,0 +1,71 @@
+import { badRequest, nameValue, quoted } from '@paxon/wire'
+import { type Stored, storedIn } from '../calls/law-calls.js'
+import { checkHeld, type WriteOptions } from './fence.js'
+import { get } from './get-and-delete.js'
+import { TimeBudget } from './time-budget.js'
+import type { Updated, UpdateParts } from './updates.js'
+import { type Lifetime, tryWrite, unchanged } from './write.js'
+import { termsOf } from './write-options.js'
+
+/** Options of `expire`. */
+export interface ExpireOptions extends WriteOptions {
+  /** The key's new time to live, counted from this write: from 1 ms to a year. Null makes the key permanent. */
+  readonly ttlMs: number | null
+}
+
+const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { ttlMs: null } for a permanent key'
+
+/** A read below feature level 4 tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed. */
+const STILL_PERMANENT: Lifetime = { kind: 'kept ttl', lease: undefined }
+
+/**
+ * Reads a key, and writes its value again with a new time to live if nobody else has written it in between.
+ * @param check may refuse the value before it is written
+ */
+export async function expire(
+  parts: UpdateParts,
+  key: string,
+  options: ExpireOptions,
+  check?: (stored: Stored, budget: TimeBudget) => Promise<void>,
+): Promise<Updated> {
+  if (typeof options === 'number') throw badRequest(`The options of expire are ${nameValue(options)}: ${FORM}.`)
+  const { lifetime: wanted, fence } = termsOf('expire', options)
+  if (options?.ttlMs === undefined) throw badRequest(`expire has no ttlMs: ${FORM}.`)
+  const budget = new TimeBudget(parts, options)
+  const read = () => get(parts.calls, key, budget.rest())
+  const turn = parts.turns.enter([key])
+  try {
+    if (!turn.hasBegun()) {
+      // Where the parliament is down, this read fails with the real cause, and the wait would blame the queue.
+      await read()
+      await budget.awaitTurn(turn.begun, key)
+    }
+    for (;;) {
+      // Only a read tells the lease, so each attempt begins with one.
+      const got = await read()
+      const { decree, value, version, ttlMs, lease } = got
+      if (value === null) {
+        await checkHeld(parts.calls, fence, budget.rest())
+        return { decree, value, version: null }
+      }
+      if (lease !== undefined)
+        throw badRequest(
+          `${quoted(key)} has the lease ${lease} and ends with that, so expire has not changed it. To take the lease away, write the key with put.`,
+        )
+      await check?.(got, budget)
+      budget.checkRetry()
+      const lifetime = wanted.kind === 'permanent' && ttlMs === undefined ? STILL_PERMANENT : wanted
+      const write = { key, value: { kind: 'put', text: value }, lifetime, fence } as const
+      const written = await tryWrite(parts.calls, { ...write, condition: unchanged(version, false) }, budget.rest())
+      if (written.ok) {
+        const ttl = wanted.kind === 'ttl' && { ttlMs: wanted.ttlMs }
+        const state = { decree: written.decree, ...storedIn({ value, version: written.decree, ...ttl }) }
+        turn.saw(key, state)
+        return state
+      }
+      await budget.collided(key)
+    }
+  } finally {
+    turn.leave()
+  }
+}

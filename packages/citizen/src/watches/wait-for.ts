@@ -1,0 +1,44 @@
+import { badRequest, isThenable, ParliamentError } from '@paxon/wire'
+import { abortedError } from '../errors.js'
+import { type CallOptions, checkCall, checkFunction } from '../options.js'
+import type { Mirror } from './mirror.js'
+
+/** Names under which a program may try to limit the wait. Ignored, they would let it wait for ever. */
+const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
+
+/**
+ * Waits until the keys of a new mirror satisfy a condition. A mirror of the program would not do: a condition that
+ * throws would end it, and listening to its `done` would hide its failure from the program.
+ * @returns that mirror, closed in the state that satisfies the condition
+ */
+export async function waitFor<Value>(
+  open: (options: CallOptions) => Mirror<Value>,
+  condition: (keys: ReadonlyMap<string, Value>) => boolean,
+  options?: CallOptions,
+): Promise<Mirror<Value>> {
+  checkFunction('condition', condition)
+  const limit = LIMITS.find((name) => Object(options)[name] !== undefined)
+  if (limit !== undefined)
+    throw badRequest(
+      `waitFor has no option "${limit}": limit the wait with signal: AbortSignal.timeout(ms), since deadlineMs limits only the first read.`,
+    )
+  checkCall('waitFor', options)
+  const { signal, deadlineMs } = options ?? {}
+  const mirror = open({ signal, deadlineMs })
+  let holds = false
+  mirror.onChange(() => {
+    const verdict: unknown = condition(mirror)
+    if (isThenable(verdict)) {
+      Promise.resolve(verdict).catch(() => {})
+      throw badRequest('condition has returned a promise: it must return true or false at once, so leave out async.')
+    }
+    holds = Boolean(verdict)
+    if (holds) mirror.close()
+  })
+  // `done` has the same error.
+  mirror.ready.catch(() => {})
+  await mirror.done
+  if (holds) return mirror
+  if (signal?.aborted) throw abortedError(signal, 'none')
+  throw new ParliamentError('CLOSED', 'The citizen was closed before the condition of waitFor held.', 'none')
+}
