@@ -9,6 +9,9 @@ import { Callers } from '../src/callers.js'
 import { LimitedWrites } from '../src/limited-writes.js'
 import type { HttpLimits } from '../src/limits.js'
 
+// Some cases need about 10 s of a processor.
+jest.setTimeout(120_000)
+
 const MIB = 1024 * 1024
 const LIMITED = { status: 503, json: { error: { code: 'OVERLOADED', outcome: 'none', reason: 'account-limit' } } }
 /** With this deadline a write could pass behind megabytes, so only the room decides whether it may wait. */

@@ -15,6 +15,9 @@ import {
   SESSION_ID_MIN,
 } from '../src/index.js'
 
+// Some cases need about 10 s of a processor.
+jest.setTimeout(120_000)
+
 const raise = (level: number) => encodeEnvelope({ kind: 'raise', level })
 const openingWithId = (uniqueId: number) => encodeEnvelope({ kind: 'session', time: 0, uniqueId })
 

@@ -10,6 +10,9 @@ import { storeOf } from '../../../../testing/priest/past-store.js'
 
 /** Earlier states from real priests in memory. */
 
+// Some cases need about 10 s of a processor.
+jest.setTimeout(120_000)
+
 const ALL = ['alpha', 'beta', 'gamma']
 
 const snapshotsOf = ({ disk, name }: Host): string[] =>

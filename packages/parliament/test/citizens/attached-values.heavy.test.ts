@@ -10,6 +10,9 @@ import { putAbsent } from '../../src/importing/put-absent.js'
 
 /** Values that travel beside their JSON, and priests that cannot take them so. */
 
+// Some cases need about 10 s of a processor.
+jest.setTimeout(120_000)
+
 const ALL = ['alpha', 'beta', 'gamma']
 const HELD = { holdLevel: ATTACHED_LEVEL - 1 }
 const held = () => HELD
