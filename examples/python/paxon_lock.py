@@ -36,10 +36,22 @@ class LockLost(Exception):
     """Somebody else may have the lock."""
 
 
+class _Grant:
+    """One acquisition. Its renewals change only this, since one may be answered after the next thread has entered."""
+
+    def __init__(self, lease, token, valid_until):
+        self.lease, self.token, self.valid_until = lease, token, valid_until
+        self.done = threading.Event()
+
+
 class Lock:
-    """with Lock(["http://127.0.0.1:4701"], "nightly") as lock: ...
+    """with Lock("http://127.0.0.1:4701", "nightly") as lock: ...
 
     Call lock.check() before each step of the work, and send lock.token along with what you write elsewhere.
+    Threads may share a Lock, and then take turns. It is not reentrant.
+
+    urls is one address or a list of them. Requests carry the bearer token, so they go through the proxies of the
+    environment (http_proxy, https_proxy) only with use_proxy=True.
     """
 
     # Proxies give up a silent request after a minute. A longer wait asks again, and so goes to the end of the queue.
@@ -53,23 +65,27 @@ class Lock:
     # For so long a release is repeated, since without it others would wait for the TTL.
     release_timeout = 10.0
 
-    def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None):
-        self.urls, self.name, self.ttl, self.wait = list(urls), name, ttl, wait
+    def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None, use_proxy=False):
+        self.urls = [urls] if isinstance(urls, str) else list(urls)
+        self.name, self.ttl, self.wait = name, ttl, wait
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
         self.headers["User-Agent"] = urllib.parse.quote(os.fsencode(os.path.basename(sys.argv[0]))) or "python"
+        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        self._open = urllib.request.urlopen if use_proxy else direct.open
+        # A thread has the turn from __enter__ to __exit__, and only that thread asks the parliament for the lock.
+        self._turn, self._owner = threading.Lock(), None
+        self._grant = None
 
     def __enter__(self):
         end = time.monotonic() + self.wait
-        self._failed_mark = None
-        while True:
-            try:
-                self._until(end, lambda: self._at_any(lambda url: self._acquire(url, end)))
-                break
-            except Refused as refusal:
-                if refusal.code not in ("LOCKED", "LEASE_ENDED") or time.monotonic() >= end:
-                    raise
-        self._done = threading.Event()
-        threading.Thread(target=self._keep, args=[self._done], daemon=True).start()
+        self._take_turn()
+        try:
+            grant = self._wait_for_grant(end)
+            threading.Thread(target=self._keep, args=[grant], daemon=True).start()
+        except BaseException:
+            self._leave_turn()
+            raise
+        self._grant, self.token = grant, grant.token
         return self
 
     def __exit__(self, kind, error, trace):
@@ -77,15 +93,45 @@ class Lock:
             if error is None:
                 self.check()
         finally:
-            self._done.set()
-            end = time.monotonic() + min(self.ttl, self.release_timeout)
-            with contextlib.suppress(Unavailable):  # The lease ends by itself.
-                self._until(end, lambda: self._call("end", {"lease": self._lease}, self.ttl / 4))
+            try:
+                self._release(self._grant)
+            finally:
+                self._leave_turn()
 
     def check(self):
-        if time.monotonic() >= self._valid_until:
-            self._done.set()
+        grant = self._grant
+        if grant is None or grant.done.is_set():
             raise LockLost(self.name)
+        if time.monotonic() >= grant.valid_until:
+            grant.done.set()
+            raise LockLost(self.name)
+
+    def _take_turn(self):
+        if self._owner is threading.current_thread():
+            raise RuntimeError(f"This thread has already entered the lock {self.name!r}, which is not reentrant.")
+        if not self._turn.acquire(timeout=max(0, min(self.wait, threading.TIMEOUT_MAX))):
+            message = f"Another thread still holds or awaits the lock {self.name!r} after {self.wait} s."
+            raise Refused({"code": "LOCKED", "message": message})
+        self._owner = threading.current_thread()
+
+    def _leave_turn(self):
+        self._owner = None
+        self._turn.release()
+
+    def _wait_for_grant(self, end):
+        self._failed_mark = None
+        while True:
+            try:
+                return self._until(end, lambda: self._at_any(lambda url: self._acquire(url, end)))
+            except Refused as refusal:
+                if refusal.code not in ("LOCKED", "LEASE_ENDED") or time.monotonic() >= end:
+                    raise
+
+    def _release(self, grant):
+        grant.done.set()
+        end = time.monotonic() + min(self.ttl, self.release_timeout)
+        with contextlib.suppress(Unavailable):  # The lease ends by itself.
+            self._until(end, lambda: self._call("end", {"lease": grant.lease}, self.ttl / 4))
 
     def _acquire(self, url, end):
         self._probe(url)
@@ -102,11 +148,11 @@ class Lock:
         except Refused:
             self._failed_mark = None
             raise
-        self.token, self._lease = held["token"], held["lease"]
-        self._valid_until = sent_at + held["validMs"] / 1000
+        grant = _Grant(held["lease"], held["token"], sent_at + held["validMs"] / 1000)
         # After a long wait little of that time may be left.
-        if self._valid_until - time.monotonic() < self.ttl / 2:
-            self._renew()
+        if grant.valid_until - time.monotonic() < self.ttl / 2:
+            self._renew(grant)
+        return grant
 
     def _end_marked(self, url, mark):
         """Ends the lease of a failed request, which would otherwise keep its place or the lock for a TTL."""
@@ -123,22 +169,20 @@ class Lock:
         with contextlib.suppress(Unavailable, Refused):
             self._until(time.monotonic() + self.ttl, lambda: self._at_any(lambda url: self._end_marked(url, mark)))
 
-    def _keep(self, done):
+    def _keep(self, grant):
         pause = self.ttl / 4
-        while not done.wait(pause):
+        while not grant.done.wait(pause):
             try:
-                self._renew()
+                self._renew(grant)
                 pause = self.ttl / 4
             except Unavailable:
                 pause = min(self.pause, self.ttl / 4)  # The next renewal may still come in time.
             except Refused:
-                if not done.is_set():
-                    self._valid_until = float("-inf")
-                return
+                grant.done.set()
 
-    def _renew(self):
-        sent_at, _ = self._call("renew", {"lease": self._lease, "token": self.token}, self.ttl / 4)
-        self._valid_until = sent_at + 0.8 * self.ttl
+    def _renew(self, grant):
+        sent_at, _ = self._call("renew", {"lease": grant.lease, "token": grant.token}, self.ttl / 4)
+        grant.valid_until = sent_at + 0.8 * self.ttl
 
     def _until(self, end, attempt):
         """Repeats an attempt while no priest answers. Waiting does not help against wrong certificates."""
@@ -183,7 +227,7 @@ class Lock:
         """Returns the lines of JSON in the answer."""
         request = urllib.request.Request(f"{url}/v1/{path}", body, self.headers, method=method)
         try:
-            with urllib.request.urlopen(request, timeout=timeout) as answer:
+            with self._open(request, timeout=timeout) as answer:
                 return [json.loads(line) for line in answer.read().splitlines()]
         except urllib.error.HTTPError as answer:
             if method == "HEAD":

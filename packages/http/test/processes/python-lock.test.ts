@@ -15,7 +15,10 @@ import sys, time
 from paxon_lock import Lock
 sys.argv[0] = "/jobs/nächtlich.py"
 Lock.pause = 0.02
-def lock(ttl=600): return Lock([sys.argv[1]], sys.argv[2], ttl=ttl, wait=float(sys.argv[3]))
+def lock(ttl=600, **more): return Lock(sys.argv[1], sys.argv[2], ttl=ttl, wait=float(sys.argv[3]), **more)
+def error_of(call):
+    try: call()
+    except Exception as error: return error
 `
 
 type Fault = (response: ServerResponse, body: string) => unknown
@@ -38,7 +41,9 @@ afterAll(() => island.stop())
 async function runJob(faults: Record<string, Fault[]>, waitSeconds = 15, job = 'with lock(): pass'): Promise<void> {
   proxy = createServer(async (request, response) => {
     const { url = '', method = '', headers } = request
-    const [route, body] = [url.replace(/^\/v1\/|\?.*/g, ''), await text(request)]
+    // A request to a forward proxy has a whole URL in place of a path.
+    const route = url.startsWith('http:') ? 'proxied' : url.replace(/^\/v1\/|\?.*/g, '')
+    const body = await text(request)
     asked.push({ route, agent: headers['user-agent'], at: performance.now() })
     const fault = faults[route]?.shift()
     if (fault) return void fault(response, body)
@@ -129,6 +134,61 @@ assert coins == [1], coins`
     proxy?.close()
     await runJob({}, 15, jobs)
     expect(await status()).toMatchObject({ holders: [], waiting: [] })
+  })
+
+  test('threads that share a Lock take turns, each with a token of its own', async () => {
+    const job = `
+from concurrent.futures import ThreadPoolExecutor
+shared, coins, tokens = lock(), [12], []
+shared.wait = float("inf")
+def take(_):
+    with shared:
+        left = coins[0]
+        time.sleep(0.01)
+        shared.check()
+        coins[0] = left - 1
+        tokens.append(shared.token)
+with ThreadPoolExecutor(4) as threads: list(threads.map(take, range(12)))
+assert coins == [0] and tokens == sorted(set(tokens)), (coins, tokens)`
+    await runJob({}, 15, job)
+    expect([requestsOf('lock').length, requestsOf('end').length]).toEqual([12, 12])
+  })
+
+  test('a second entry fails, in the same thread at once and in another after its wait, and the lock stays held', async () => {
+    const job = `
+from concurrent.futures import ThreadPoolExecutor
+with lock() as shared, ThreadPoolExecutor(1) as other:
+    again = error_of(shared.__enter__)
+    assert isinstance(again, RuntimeError) and "reentrant" in str(again), again
+    shared.wait, begun = 0.1, time.monotonic()
+    assert other.submit(error_of, shared.__enter__).result().code == "LOCKED"
+    assert time.monotonic() - begun >= 0.1
+    other.submit(shared.check).result()
+assert type(error_of(shared.check)).__name__ == "LockLost"`
+    await runJob({}, 15, job)
+    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock', 'end'])
+  })
+
+  test('a Lock can be entered again after a refused request and after a refused release', async () => {
+    const refuse: Fault = (response) => response.writeHead(403).end()
+    const job = `
+shared = lock()
+def use():
+    with shared: pass
+assert [type(error_of(use)).__name__ for _ in range(3)] == ["Refused", "Refused", "NoneType"]`
+    const endAndRefuse: Fault = (response, body) =>
+      island.call('end', JSON.parse(body)).then(() => refuse(response, body))
+    await runJob({ lock: [refuse], end: [endAndRefuse] }, 15, job)
+  })
+
+  test('the proxy of the environment gets a request only if the job asks for that', async () => {
+    const job = `
+import os
+os.environ.update(http_proxy=sys.argv[1], no_proxy="")
+with lock(): pass
+assert type(error_of(lock(use_proxy=True).__enter__)).__name__ == "Refused"`
+    await runJob({ proxied: Array(2).fill((response: ServerResponse) => response.writeHead(403).end()) }, 15, job)
+    expect(asked.map(({ route }) => route)).toEqual(['openapi.json', 'lock', 'end', 'proxied', 'proxied'])
   })
 
   test('a job whose renewals find no majority learns that its lock is lost', async () => {

@@ -77,11 +77,12 @@ import os, sys, time
 from paxon_lock import Lock, LockLost
 try:
     with Lock(sys.argv[1:], "lost", ttl=4, bearer=os.environ["TOKEN"]) as lock:
-        first = lock._valid_until
-        while lock._valid_until == first: time.sleep(0.01)
-        print("renewed" if lock._valid_until > first else "not renewed")
-        lock._call("end", {"lease": lock._lease}, 20)
-        while lock._valid_until > 0: time.sleep(0.01)
+        grant = lock._grant
+        first = grant.valid_until
+        while grant.valid_until == first: time.sleep(0.01)
+        print("renewed" if grant.valid_until > first else "not renewed")
+        lock._call("end", {"lease": grant.lease}, 20)
+        grant.done.wait()
 except LockLost:
     print("lost")
 `
