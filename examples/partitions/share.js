@@ -1,5 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
 
+/** The pause before work is repeated doubles from `first` to `max`. Work that has lasted for `max` resets it. */
+const PAUSE_MS = { first: 1_000, max: 60_000 }
+
 /**
  * Works on this worker's share of the partitions, until `signal` aborts. All workers compute the shares from the same
  * list. While they see different lists, the lock of a partition still keeps two from working on it.
@@ -13,13 +16,17 @@ export async function share(citizen, { me, count, work, signal, ttlMs }) {
 
   /** If an error ended this worker, one bad partition would end each worker that takes it over. */
   async function keepWorking(partition, lock) {
+    let pauseMs = PAUSE_MS.first
     while (!lock.signal.aborted) {
+      const begunAt = performance.now()
       try {
         await work(partition, lock)
       } catch (error) {
         if (!lock.signal.aborted) console.error(`partition ${partition}:`, error)
       }
-      if (!lock.signal.aborted) await pause(1_000)
+      if (performance.now() - begunAt >= PAUSE_MS.max) pauseMs = PAUSE_MS.first
+      await pause(pauseMs, null, { signal: lock.signal }).catch(() => {})
+      pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)
     }
   }
 

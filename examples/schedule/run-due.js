@@ -1,4 +1,22 @@
-/** Does each run of a job that is due and not yet done, oldest first. Call it regularly on every instance. */
+import { setTimeout as pause } from 'node:timers/promises'
+
+/** Checks for due runs until `signal` aborts. Call it on every instance. */
+export async function keepSchedule(citizen, job, work, { checkMs, signal }) {
+  let pauseMs = checkMs
+  while (!signal?.aborted) {
+    try {
+      await runDue(citizen, job, work)
+      pauseMs = checkMs
+    } catch (error) {
+      // The next check finds the same run due. It comes later each time, to spare whatever has failed.
+      console.error(`job ${job.name}:`, error)
+      pauseMs = Math.min(2 * pauseMs, 16 * checkMs)
+    }
+    await pause(pauseMs, null, { signal }).catch(() => {})
+  }
+}
+
+/** Does each run of a job that is due and not yet done, oldest first. */
 export async function runDue(citizen, { name, everyMs, offsetMs = 0 }, work, now = Date.now()) {
   const key = `jobs/${name}`
   const held = await citizen.acquire(key, { waitMs: 0 })

@@ -12,10 +12,24 @@ export async function badDay(
   of: Partial<CitizenOptions> = {},
 ) {
   const island = await founding
-  const connect = (options?: Partial<CitizenOptions>) => citizenOf(island, NAMES, { ...of, ...options })
+  const connect = (options?: Partial<CitizenOptions>) => citizenOf(island, island.names, { ...of, ...options })
   const shop = connect()
   const soon = <T>(call: Promise<T>) => settled(island, call, 120_000)
   const setTimeout = (call: () => void, ms: number) => ({ unref() {}, stop: island.clock.after(ms, call) })
+
+  const performance = { now: () => island.clock.now() }
+
+  /** As `setTimeout` of `node:timers/promises`. */
+  const pause = (ms: number, _value?: null, { signal }: { signal?: AbortSignal } = {}) =>
+    new Promise<void>((done, fail) => {
+      const abort = () => fail(signal?.reason)
+      if (signal?.aborted) return abort()
+      signal?.addEventListener('abort', abort)
+      island.clock.after(ms, () => {
+        signal?.removeEventListener('abort', abort)
+        done()
+      })
+    })
 
   /** Long times pass in larger steps than those of the island. */
   async function pass(ms: number) {
@@ -31,13 +45,13 @@ export async function badDay(
     shop,
     soon,
     pass,
-    pause: (ms: number) => new Promise<void>((done) => island.clock.after(ms, done)),
+    pause,
     values: async (prefix: string) => (await soon(shop.page({ prefix }))).entries.map(({ value }) => value),
 
     /** Starts an instance of a service. */
     start(code: string, names: object = {}, citizen = connect()) {
       const [stopping, console] = [new AbortController(), { log: jest.fn(), error: jest.fn() }]
-      const done = run(code, { citizen, shutdown: stopping.signal, console, setTimeout, ...names })
+      const done = run(code, { citizen, shutdown: stopping.signal, console, setTimeout, pause, performance, ...names })
       done.catch(() => {})
       const stop = async () => {
         stopping.abort()
@@ -67,3 +81,6 @@ export async function badDay(
     },
   }
 }
+
+/** The same with one priest, for a program whose troubles lie elsewhere. */
+export const calmDay = () => badDay(Island.founded('alpha'))

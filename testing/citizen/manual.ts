@@ -5,6 +5,9 @@ import { join } from 'node:path'
 
 export const textOf = (path: string): string => readFileSync(join(__dirname, '../..', path), 'utf8')
 
+/** A module of examples/ as lines that can stand before those that import it. */
+export const moduleOf = (path: string): string => textOf(`examples/${path}.js`).replace(/^export /gm, '')
+
 /** A block of code below a heading of a page in docs/programs. */
 export function blockOf(page: string, heading: string, at = 0): string {
   const [, below = ''] = textOf(`docs/programs/${page}.md`).split(`## ${heading}\n`)

@@ -6,9 +6,8 @@ import { transformSync } from '@swc/core'
 import { rateLimit } from 'express-rate-limit'
 import { order } from '../../../../examples/inventory/order.js'
 import { FencedPurse } from '../../../../examples/lock/purse.js'
-import { runDue } from '../../../../examples/schedule/run-due.js'
 import { settled } from '../../../../testing/citizen/citizen.js'
-import { blockOf, run, textOf } from '../../../../testing/citizen/manual.js'
+import { blockOf, moduleOf, run } from '../../../../testing/citizen/manual.js'
 import { aborted } from '../../../../testing/citizen/two-programs.js'
 import { eventually } from '../../../../testing/eventually.js'
 import { PaxonStore } from '../../src/entries/express-rate-limit.js'
@@ -23,7 +22,11 @@ import { type Day, sharedDay } from './shared-day.js'
 
 const story = sharedDay('PAXON_RETRYING', 'PAXON_INVALID_VALUE')
 const times = <T>(length: number, call: (at: number) => T) => Array.from({ length }, (_, at) => call(at))
-const example = (path: string) => textOf(`examples/${path}.js`)
+/** The moments of the day do not wait for pauses that have grown. Those are tested in citizen/test/examples. */
+const hurried =
+  ({ pause }: Day) =>
+  (ms: number) =>
+    pause(Math.min(ms, 1_000))
 
 story('leader election: one instance plans after each trouble', async function* ({ start, outside, values }) {
   const planners = new Set<number>()
@@ -91,7 +94,7 @@ story('service discovery: the list has the services that live', async function* 
 story('configuration and flags: a service has the valid values, or knows that it may not', async function* (day) {
   const { start, connect, soon, shop } = day
   // The test plays the operator in place of the example.
-  const service = example('configuration/main')
+  const service = moduleOf('configuration/main')
     .replace(/^ *await (citizen.deletePrefix|settings.put).*/gm, '')
     .replace('CHANGES.shift()', '() => {}')
   function serve() {
@@ -122,7 +125,7 @@ story('configuration and flags: a service has the valid values, or knows that it
 
 for (const [name, code] of Object.entries({
   'running once': blockOf('TASKS', 'Running once'),
-  'idempotency keys': /.*runOnce.*/.exec(example('idempotency/main')),
+  'idempotency keys': /.*runOnce.*/.exec(moduleOf('idempotency/main')),
 }))
   story(`${name}: the next caller repeats unfinished work, and then nobody does`, async function* (day) {
     const { start, soon, outside, island } = day
@@ -168,7 +171,7 @@ for (const [month, file] of ['nightly/main', 'nightly/nest'].entries())
         return work().then(() => void written.push(night))
       }
       // The schedulers follow the real clock, so these take their place. The clocks of the machines differ.
-      const { citizen } = start(example(file), {
+      const { citizen } = start(moduleOf(file), {
         console: { log },
         cron: { schedule: (_: string, job: Job) => jobs.push(job) },
         Cron:
@@ -228,11 +231,6 @@ story('schedule: each run is made up for in order, unless an operator skips it',
   const now = () => clock.now() - began
   let onRun = () => {}
   function serve() {
-    const setInterval = (check: () => void, ms: number) =>
-      clock.after(ms, () => {
-        check()
-        setInterval(check, ms)
-      })
     async function log(line: string) {
       const run = Date.parse(line.replace(/.* /, '')) / 5_000
       onRun()
@@ -240,8 +238,8 @@ story('schedule: each run is made up for in order, unless an operator skips it',
       if (run === 3) throw new Error('this report always fails')
       done.add(run)
     }
-    const runDueNow: typeof runDue = (citizen, job, work) => runDue(citizen, job, work, now())
-    return start(example('schedule/main'), { setInterval, runDue: runDueNow, console: { log, error() {} } })
+    const code = moduleOf('schedule/run-due').replace('Date.now()', 'ownNow()') + moduleOf('schedule/main')
+    return start(code, { ownNow: now, pause: hurried(day), console: { log, error() {} } })
   }
   function check() {
     const due = times(Math.floor(now() / 5_000) - 1, (i) => i + 1).filter((run) => run !== 3)
@@ -285,7 +283,7 @@ story('lock: the purse refuses each former holder', async function* ({ connect, 
 })
 
 story('partitions: each that can be worked on has one worker, and never two', async function* (day) {
-  const { start, connect, pause, outside } = day
+  const { start, connect, outside } = day
   const [owners, shared] = [new Map<number, string>(), [] as number[]]
   function startWorker(me: string, citizen = connect()) {
     async function work(partition: number, lock: HeldLock) {
@@ -296,9 +294,9 @@ story('partitions: each that can be worked on has one worker, and never two', as
       await aborted(lock)
       owners.delete(partition)
     }
-    const code = `${example('partitions/share').replace('export ', '')}
+    const code = `${moduleOf('partitions/share')}
       await share(citizen, { me, count: 120, work, signal: shutdown, ttlMs: 10_000 })`
-    return start(code, { citizen, me, work, pause, console: { error() {} } })
+    return start(code, { citizen, me, work, pause: hurried(day), console: { error() {} } })
   }
   const check = (...names: string[]) =>
     expect([owners, shared]).toEqual([new Map(times(119, (i) => [i + 1, names[(i + 1) % names.length]] as const)), []])
@@ -400,7 +398,7 @@ story('rate limit: all servers together allow an address three requests a minute
     PaxonStore,
     process: { argv: [], env: { PORT: 0 } },
   }
-  const serve = (code = example('rate-limit/main')) => listening(() => start(code, names))
+  const serve = (code = moduleOf('rate-limit/main')) => listening(() => start(code, names))
   const from = (caller: number, server: Server) =>
     statusOf(server, { headers: { 'x-forwarded-for': `192.0.2.${caller}` } })
   const answers = async (requests: Status[]) => (await (await arrived(calls, requests))(day)).sort()
@@ -415,7 +413,7 @@ story('rate limit: all servers together allow an address three requests a minute
   ])
   yield 'the majority is lost'
   const [next, { done }] = await serve(
-    example('rate-limit/main').replace('limit: 3', '$&, passOnStoreError: true, logger: { warn() {}, error() {} }'),
+    moduleOf('rate-limit/main').replace('limit: 3', '$&, passOnStoreError: true, logger: { warn() {}, error() {} }'),
   )
   const unanswered = await arrived(calls, [from(2, old), from(2, next)])
   yield 'the majority has been lost for 15 s'
