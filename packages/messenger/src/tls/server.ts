@@ -96,12 +96,9 @@ export function acceptTls(
       socket.allowHalfOpen = false
       // The wait for its turn is not the client's fault.
       clearTimeout(late)
-      const limitHello = () => {
-        if (socket.readableLength > HELLO_BYTES_MAX) arrival.fail(`its hello has more than ${HELLO_BYTES_MAX} bytes`)
-      }
-      socket.on('readable', limitHello)
+      const putHelloBack = holdHello(socket, arrival)
       leaveQueue = handshakes.add(socket.remoteAddress ?? '', () => {
-        socket.off('readable', limitHello)
+        putHelloBack()
         late = limit()
         beginHandshake(socket)
       })
@@ -132,6 +129,26 @@ export function acceptTls(
       socket.destroy()
     }
   }
+}
+
+/**
+ * Reads what a client sends while it waits for its turn. A socket tells of its end only once all of that is read, so
+ * the queue would otherwise spend handshakes on clients that have hung up.
+ * @returns puts the bytes back for the handshake
+ */
+function holdHello(socket: Socket, arrival: Arrival): () => void {
+  let hello = Buffer.alloc(0)
+  const read = () => {
+    for (let piece: Buffer | null = socket.read(); piece !== null; piece = socket.read())
+      hello = Buffer.concat([hello, piece])
+    if (hello.length > HELLO_BYTES_MAX) arrival.fail(`its hello has more than ${HELLO_BYTES_MAX} bytes`)
+  }
+  const leave = () => {
+    arrival.end()
+    socket.destroy()
+  }
+  socket.on('readable', read).once('end', leave)
+  return () => socket.off('readable', read).off('end', leave).unshift(hello)
 }
 
 /** A connection that has sent nothing yet, or is in its handshake. */

@@ -55,6 +55,24 @@ if (process.platform === 'linux') {
     expect(answered).toBeLessThan(60)
   })
 
+  test('few handshakes are spent on clients that have hung up while they waited', async () => {
+    await open()
+    let answered = 0
+    // They close only their sending side, so that they can still count the answers.
+    const gone = crowdOf(120).map((socket) => socket.once('data', () => answered++).end(hello))
+    await soon('their ends', Promise.all(gone.map((socket) => new Promise((done) => socket.once('close', done)))))
+    expect(answered).toBeLessThan(60)
+    expect(await isAnswered(from(CROWD))).toBe(true)
+  })
+
+  test('a hello that arrives in pieces while it waits is answered', async () => {
+    await open()
+    const [crowd, last] = [crowdOf(120).map((socket) => isAnswered(socket)), from(CROWD).setNoDelay()]
+    last.write(hello.subarray(0, 10))
+    await Promise.all(crowd.slice(0, 30))
+    expect(await isAnswered(last, hello.subarray(10))).toBe(true)
+  })
+
   test('when sockets run out, the host that has most loses its oldest', async () => {
     await open({ socketsMax: 4 })
     const all = [from(NEIGHBOUR), ...crowdOf(4)]
