@@ -3,7 +3,7 @@ import { isOnPath } from '../testing/processes/machine.js'
 import { type Parliament, startParliament } from './packed/parliament.js'
 import { Sandbox } from './packed/sandbox.js'
 
-/** Uses the installed package on the oldest versions of Node that package.json allows. */
+/** Uses the installed package on the oldest versions of Node that package.json allows, and on the oldest Bun. */
 const VERSIONS = ['20.19', '22.12']
 
 jest.setTimeout(300_000)
@@ -55,6 +55,39 @@ describe.each(VERSIONS)('on Node %s', (version) => {
     for (const file of ['use.mjs', 'use.cjs']) expect(await run(file, parliament.url)).toBe('function\n')
     expect(await run(PAXON, 'get', 'version', '--at', parliament.url)).toContain(`v${version}.`)
   })
+})
+
+/** Calls follow each other, overlap and nest, within a context of the program's own. */
+const ORDERS = `import { AsyncLocalStorage } from 'node:async_hooks'
+import { Citizen } from 'paxon/client'
+const [citizen, request] = [await Citizen.connect(process.argv[2]), new AsyncLocalStorage()]
+const add = (key, by, inner) => citizen.atomically(async (tx) => {
+  const { value } = await (by ?? tx).get(key)
+  await new Promise((done) => setTimeout(done, 1))
+  await inner?.()
+  tx.put(key, String(Number(value) + 1))
+})
+for (let i = 0; i < 20; i++) await add('orders')
+const context = await request.run('kept', async () => {
+  await Promise.all([add('orders'), add('orders', citizen), add('orders', citizen)])
+  await add('orders', null, () => add('inner'))
+  return request.getStore()
+})
+console.log((await citizen.get('orders')).value, context)
+citizen.close()`
+
+test('atomically runs on Bun 1.3.14, which PLATFORMS names', async () => {
+  const tools = sandbox.folder('bun')
+  await sandbox.install(tools, 'bun@1.3.14')
+  sandbox.write(folder, { 'orders.mjs': ORDERS })
+  const parliament = await startParliament(sandbox, folder, join(folder, 'island-bun'), [process.execPath, PAXON])
+  try {
+    // A crash is not to be reported to Bun's makers.
+    const bun = ['BUN_ENABLE_CRASH_REPORTING=0', 'DO_NOT_TRACK=1', join(tools, 'node_modules/.bin/bun'), '--no-install']
+    expect((await sandbox.run(folder, 'env', ...bun, 'orders.mjs', parliament.url)).stdout).toBe('24 kept\n')
+  } finally {
+    await parliament.end()
+  }
 })
 
 test('three seeds have the same traces on each version of Node', async () => {

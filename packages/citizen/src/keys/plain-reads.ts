@@ -1,4 +1,4 @@
-import { asyncStorage, warn } from '@paxon/messenger'
+import { asyncStorage, systemClock, warn } from '@paxon/messenger'
 import { quoted } from '@paxon/wire'
 import { storedIn } from '../calls/law-calls.js'
 import { type InquiryOptions, levelFrom } from '../options.js'
@@ -9,6 +9,9 @@ import type { KeyState } from './turns.js'
 
 /** A run keeps so many characters of the values that it has got, since it may go through the whole store. */
 const KEPT_CHARS_MAX = 16 * 1024 * 1024
+
+/** Each unchecked get may have lost an update, so that warning comes again after this time. */
+const WARNING_PAUSE_MS = 60_000
 
 /** Why a get cannot be a read of the transaction. */
 const UNCHECKED = {
@@ -55,8 +58,8 @@ function within<T>(run: Run | undefined, start: () => T): T {
 
 /** What the function of one call of `atomically` reads and writes outside of `tx`. */
 export class PlainReads {
-  /** A process warns only once. */
-  static hasWarned = false
+  /** What this process has warned of. */
+  static warned = { ofChecked: false, ofUncheckedAt: Number.NEGATIVE_INFINITY }
   readonly citizen: object
   /** The run that has made this call. It is forgotten at the end, or a job that starts itself would keep all runs. */
   outer = currentRun()
@@ -98,12 +101,14 @@ export class PlainReads {
       const read = attempt.reads.get(key)
       if (read !== undefined) {
         if (typeof state !== 'string' && state.decree < read.decree && state.version !== read.version)
-          warnOf(key, 'replaced')
-      } else if (typeof state === 'string') warnOf(key, state)
-      else if (this.#hasWritten(key)) warnOf(key, 'written')
-      else if (isLate) warnOf(key, 'late')
-      else if (attempt.adopt(key, state)) this.#adopted.push(key)
-      else warnOf(key, 'full')
+          warnOfUnchecked(key, 'replaced')
+      } else if (typeof state === 'string') warnOfUnchecked(key, state)
+      else if (this.#hasWritten(key)) warnOfUnchecked(key, 'written')
+      else if (isLate) warnOfUnchecked(key, 'late')
+      else if (attempt.adopt(key, state)) {
+        this.#adopted.push(key)
+        warnOfChecked(key)
+      } else warnOfUnchecked(key, 'full')
     }
   }
 
@@ -111,7 +116,7 @@ export class PlainReads {
   withdrawOne(attempt: Attempt): boolean {
     const key = this.#adopted.pop()
     if (key === undefined) return false
-    warnOf(key, 'full')
+    warnOfUnchecked(key, 'full')
     return attempt.reads.delete(key)
   }
 
@@ -119,13 +124,8 @@ export class PlainReads {
     this.endRun(null)
     this.outer = undefined
     openCalls.delete(this)
-    if (openCalls.size > 0) return
-    try {
-      // Before Node 24, each promise of the process is slower while a storage is on.
-      storage?.disable()
-    } catch {
-      // Cloudflare's workerd cannot turn a storage off.
-    }
+    // Before Node 24, each promise of the process is slower while a storage is on.
+    if (openCalls.size === 0) storage?.disable()
   }
 
   #hasWritten(key: string): boolean {
@@ -169,11 +169,22 @@ export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
 /** Starts work whose gets are not those of the run that happens to start it. */
 export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
 
-function warnOf(key: string, why: Unchecked): void {
-  if (PlainReads.hasWarned) return
-  PlainReads.hasWarned = true
+/** The check hides this mistake from the tests of a program, since it lapses only when a call is short of time. */
+function warnOfChecked(key: string): void {
+  if (PlainReads.warned.ofChecked) return
+  PlainReads.warned.ofChecked = true
+  warn(
+    'PAXON_PLAIN_READ',
+    `The function of atomically reads ${quoted(key)} with citizen.get and writes it. That read is checked this time, but it can lose updates when the call is slow or the value comes from a cache. Read the key with tx.get, or before the call if the write does not depend on it.`,
+  )
+}
+
+function warnOfUnchecked(key: string, why: Unchecked): void {
+  const now = systemClock.now()
+  if (now - PlainReads.warned.ofUncheckedAt < WARNING_PAUSE_MS) return
+  PlainReads.warned.ofUncheckedAt = now
   warn(
     'PAXON_UNCHECKED_READ',
-    `The function of atomically reads ${quoted(key)} with citizen.get and writes it. That read is not checked, because ${UNCHECKED[why]}, so the write may overwrite the changes of others. Read and write the key only through tx.`,
+    `An update of ${quoted(key)} may have been lost. The function of atomically reads that key with citizen.get and writes it, and the read is not checked, because ${UNCHECKED[why]}. Read and write the key only through tx.`,
   )
 }

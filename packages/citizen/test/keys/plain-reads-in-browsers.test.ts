@@ -16,6 +16,7 @@ test('without a storage, a get before the first await loses no update to another
   })
   await soon(call)
   expect(await read('k')).toBe('after bob')
+  expectWarnings('PAXON_PLAIN_READ')
 })
 
 test('a function that writes the key itself after an await does not conflict with itself', async () => {

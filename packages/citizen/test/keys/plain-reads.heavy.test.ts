@@ -1,6 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Citizen, Tx } from '@paxon/citizen'
 import { attachedPut } from '@paxon/law'
+import { systemClock } from '@paxon/messenger'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 import { expectWarnings } from '../../../../testing/warnings.js'
 import { BODY_BYTES_MAX } from '../../src/defaults-and-limits.js'
@@ -9,7 +10,7 @@ import { PlainReads } from '../../src/keys/plain-reads.js'
 /** What becomes of a `citizen.get` within the function of `atomically`. */
 
 beforeEach(() => {
-  PlainReads.hasWarned = false
+  PlainReads.warned = { ofChecked: true, ofUncheckedAt: Number.NEGATIVE_INFINITY }
 })
 
 const HASTY = { deadlineMs: 1_000 }
@@ -177,7 +178,8 @@ test('calls that have ended cost later ones none of their checks', async () => {
     tx.put('k', `${Number((await ada.get('k').finally(() => pause(100))).value) + 1}`)
   }
   for (let round = 0; round < 8; round++) await soon(Promise.all(times(3, () => ada.atomically(work, HASTY))))
-  expect([PlainReads.hasWarned, await read('k')]).toEqual([false, '24'])
+  expect(await read('k')).toBe('24')
+  expectWarnings()
 })
 
 test('a function that hangs in its turn does not keep other plain gets waiting until they are unchecked', async () => {
@@ -202,6 +204,38 @@ test('a get in the function of consume repeats no batch', async () => {
   await soon(bob.put('k', ''))
   await island.pass(300)
   expect(handle).toHaveBeenCalledTimes(1)
+})
+
+test('a process warns once of a get that is checked, and not of one that the function only reads', async () => {
+  PlainReads.warned.ofChecked = false
+  const { ada, bob, soon } = await twoPrograms()
+  const copy = (by: Citizen, from: string) =>
+    soon(by.atomically(async (tx) => tx.put('k', `${(await by.get(from)).value}`)))
+  await copy(ada, 'other')
+  await soon(ada.atomically(async (tx) => tx.put('k', `${(await tx.get('k')).value}`)))
+  expectWarnings()
+  for (const by of [ada, ada, bob]) await copy(by, 'k')
+  expect(expectWarnings('PAXON_PLAIN_READ')).toEqual([expect.stringContaining('"k"')])
+})
+
+test('the warning of a get that is not checked comes again after a minute', async () => {
+  const { ada, soon } = await twoPrograms()
+  const now = jest.spyOn(systemClock, 'now')
+  for (const ms of [0, 59_999, 60_000, 119_999]) {
+    now.mockReturnValue(ms)
+    await soon(ada.atomically((tx) => ada.get(`k${ms}`, { level: 'local' }).then(() => tx.put(`k${ms}`, ''))))
+  }
+  now.mockRestore()
+  expect(expectWarnings('PAXON_UNCHECKED_READ', 'PAXON_UNCHECKED_READ')[1]).toContain('"k60000"')
+})
+
+test('two calls of 3.5 s lose an update, as CALLS says, and warn of it', async () => {
+  const { ada, bob, soon, pause, read } = await twoPrograms()
+  const add = (by: Citizen) =>
+    by.atomically(async (tx) => tx.put('k', `${Number((await by.get('k').finally(() => pause(3_500))).value) + 1}`))
+  await soon(Promise.all([add(ada), add(bob)]))
+  expect(await read('k')).toBe('1')
+  expectWarnings('PAXON_UNCHECKED_READ')
 })
 
 describe('a get that cannot be checked only warns', () => {
