@@ -11,7 +11,7 @@ import type { Process } from '../../../../testing/processes/process.js'
 import { Load } from '../processes/load.js'
 
 /**
- * Follows docs/operations/UPGRADES.md, "Change over to a charter", under load. A call that fails ends the load with its
+ * Follows CHANGELOG.md, "Change over to a charter", under load. A call that fails ends the load with its
  * error.
  */
 
