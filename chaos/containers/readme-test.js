@@ -88,7 +88,10 @@ async function checkLog(shown) {
 }
 
 async function checkWithoutMajority() {
-  await assert.rejects(inGod('put', 'colour', 'red', '--deadline', '1s'), /No answer/)
+  await assert.rejects(
+    inGod('put', 'colour', 'red', '--deadline', '3s'),
+    /No answer.* \d of 5 present, a majority needs 3/,
+  )
   assert.match(await inGod('url'), /@(?:127\.0\.0\.1:470[1-5]\/){5}/)
   assert.match(await inGod('chamber'), SHOWS['parliament chamber'])
 }

@@ -14,7 +14,7 @@ export { endProcess } from './output/print-and-exit-codes.js'
  */
 export async function run(argv: readonly string[]): Promise<number> {
   handleOutputErrors()
-  runningCommand.reach = {}
+  Object.assign(runningCommand, { reach: {}, typedReach: {}, attendance: null })
   try {
     const plain = await plainCall(argv)
     if (plain !== null) {

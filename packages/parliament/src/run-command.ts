@@ -41,8 +41,10 @@ export async function runCommand(
   }
   for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
   // For other commands, such as `serve`, the same flags mean something else.
-  if ('url' in resolved.values || ['found', 'charter'].includes(command.usage))
+  if ('url' in resolved.values || ['found', 'charter'].includes(command.usage)) {
     runningCommand.reach = reachingFlags(flags, resolved)
+    runningCommand.typedReach = reachingFlags(flags, resolved, { hasVariables: true })
+  }
   const named = Object.keys(command.args ?? {}).flatMap((name, index) => {
     const arg = args[index]
     return arg === undefined ? [] : [[name, arg] as const]

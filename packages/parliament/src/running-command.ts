@@ -6,4 +6,8 @@ export const runningCommand = {
   name: 'parliament',
   /** The flags with which another command reaches the same parliament. */
   reach: {} as ShellFlags,
+  /** The same without those that the environment gives. */
+  typedReach: {} as ShellFlags,
+  /** Who was present after a call had failed for lack of a majority, as a sentence. */
+  attendance: null as string | null,
 }

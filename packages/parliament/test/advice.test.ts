@@ -1,10 +1,12 @@
 import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { OwnWrites } from '@paxon/citizen'
+import { ParliamentError } from '@paxon/wire'
 import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { temporaryFolder } from '../../../testing/folder.js'
 import { Island } from '../../../testing/priest/island.js'
 import { forCommandLine } from '../src/output/advice.js'
+import { attendanceAfter } from '../src/output/attendance.js'
 import { undoLine } from '../src/output/undo-line.js'
 import { runningCommand } from '../src/running-command.js'
 import { noPriestFound } from '../src/settings/priests.js'
@@ -42,22 +44,56 @@ test('no flag of a line has the secret of a URL, and the lines that a library na
   const values = { url: { at: ['wss://a:1'], secret: 'hush' }, at: ['wss://a:1'], charter: null }
   const messageFor = (flags: Record<string, string[]>, url: string) => {
     runningCommand.reach = reachingFlags(flags, { values, origins: { url } })
-    return forCommandLine('see "parliament status"')
+    return forCommandLine('see "parliament roll"')
   }
-  expect(messageFor({}, 'PARLIAMENT_URL')).toBe('see "parliament status --at wss://a:1"')
-  expect(messageFor({ config: ['a.json'] }, 'url in a.json')).toBe('see "parliament status --config a.json"')
-  expect(messageFor({ url: ['paxon://:hush@a:1'] }, '--url')).toBe('see "parliament status --url URL"')
+  expect(messageFor({}, 'PARLIAMENT_URL')).toBe('see "parliament roll --at wss://a:1"')
+  expect(messageFor({ config: ['a.json'] }, 'url in a.json')).toBe('see "parliament roll --config a.json"')
+  expect(messageFor({ url: ['paxon://:hush@a:1'] }, '--url')).toBe('see "parliament roll --url URL"')
   runningCommand.reach = {}
 })
 
 test('the address of a god tells none of a priest, so the line asks for one instead of going to ./island', () => {
   const lineFor = (flags: Record<string, string[]>, values: object) => {
-    runningCommand.reach = reachingFlags({ god: ['ws://a:1'], ...flags }, { values: { ...values }, origins: {} })
+    runningCommand.typedReach = reachingFlags(
+      { god: ['ws://a:1'], ...flags },
+      { values: { ...values }, origins: {} },
+      { hasVariables: true },
+    )
     return forCommandLine('"parliament status"')
   }
   expect(lineFor({}, { charter: null, url: null })).toBe('"parliament status --at ADDRESS_OF_A_PRIEST"')
   expect(lineFor({ charter: ['c'] }, { charter: 'c', url: null })).toBe('"parliament status --charter c"')
-  runningCommand.reach = {}
+  runningCommand.typedReach = {}
+})
+
+test.each([
+  ['', { PARLIAMENT_AT: 'ws://a:1,ws://b:1', PARLIAMENT_ROUND_TRIP: '1s' }, '', ' --at ws://a:1'],
+  [' --round-trip 1s', { PARLIAMENT_URL: 'paxon://citizen:Sesame0123456789@a:1/END' }, ' --round-trip 1s', '//a:1'],
+  [' --at ws://c:1', { PARLIAMENT_AT: 'ws://a:1' }, ' --at ws://c:1', ' --at ws://c:1'],
+])(
+  'after a command with "%s" and %j, a line that only looks repeats no variable',
+  async (flags, variables, looking, changing) => {
+    // It ends before it connects.
+    expect((await parliament(`decree limit much${flags}`, variables)).stderr).toContain('cannot be the limit')
+    expect(forCommandLine('"parliament status"')).toBe(`"parliament status${looking}"`)
+    expect(forCommandLine('"parliament law resume"')).toContain(changing)
+    Object.assign(runningCommand, { reach: {}, typedReach: {} })
+  },
+)
+
+test.each([
+  ['NO_PRESIDENT', [true, true, false, false, false], /alpha .*2 of 5 present.* 3\b/],
+  ['NO_MAJORITY', [true, true, false], /2 of 3 present.* 2\b/],
+  ['OUTCOME_UNKNOWN', [true, false], /1 of 2 present.* 2\b/],
+  ['OUTCOME_UNKNOWN', [true, true, false], /^null$/],
+  ['NO_PRESIDENT', undefined, /^null$/],
+] as const)('after %s with the seats %j, the count is %s', async (code, seats, count) => {
+  const status = jest.fn().mockResolvedValue({ name: 'alpha', seats: seats?.map((present) => ({ present })) })
+  const { signal } = new AbortController()
+  expect(String(await attendanceAfter(new ParliamentError(code, ''), { status }, signal))).toMatch(count)
+  expect(status.mock.calls).toEqual([[{ deadlineMs: 1_000, signal }]])
+  status.mockRejectedValue(new ParliamentError('UNREACHABLE', ''))
+  expect(await attendanceAfter(new ParliamentError(code, ''), { status }, signal)).toBeNull()
 })
 
 test('a long list of decrees goes into a file, which a note names', () => {

@@ -36,6 +36,7 @@ jest.mock('@paxon/citizen', () => ({
       if (code === 'NO_MAJORITY') mockIsland.stop(new ParliamentError('USAGE', 'no majority is left'))
       return code ? Promise.reject(new ParliamentError(code, 'as told')) : Promise.resolve()
     }
+    status = () => Promise.reject(new ParliamentError('UNREACHABLE', 'as told'))
     close(): void {}
   },
 }))

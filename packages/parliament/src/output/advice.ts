@@ -13,8 +13,16 @@ export const advice = (
 const BARE_LINE =
   /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?|account (?:list|url [\w.-]+))"/g
 
+/** These only look, so they can rely on the environment. A line that changes something must not miss its parliament. */
+const LOOKING = ['status', 'health']
+
 /** Lets each of them go to the parliament that this command has reached. */
-export const withReach = (text: string): string => text.replace(BARE_LINE, (_, words: string) => `"${advice(words)}"`)
+export const withReach = (text: string): string =>
+  text.replace(
+    BARE_LINE,
+    (_, words: string) =>
+      `"${LOOKING.includes(words) ? commandLine(words, [], runningCommand.typedReach) : advice(words)}"`,
+  )
 
 /**
  * The errors of the libraries name their options in one notation. This gives the flag for each instead.

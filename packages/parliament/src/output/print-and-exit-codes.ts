@@ -1,8 +1,10 @@
 import { fsyncSync, writeSync } from 'node:fs'
 import { jsonLine, ownBytesJson, ownBytesText, withoutControls } from '@paxon/law'
 import { type ErrorCode, ParliamentError, showInvisible, withoutUrls } from '@paxon/wire'
+import { runningCommand } from '../running-command.js'
 import { statOf } from '../stat-of.js'
 import { forCommandLine } from './advice.js'
+import { mayLackMajority } from './attendance.js'
 import { WAITING_MAX } from './log-writer.js'
 import { ownPipeStream } from './own-pipe.js'
 
@@ -220,11 +222,12 @@ const drained = (): Promise<void> => new Promise((resolve) => process.stdout.onc
 export function printFailure(error: unknown, json: boolean, more: object = {}): number {
   const { code, message: said, outcome, reason } = asParliamentError(error)
   const message = forCommandLine(withoutUrls(said))
+  const count = mayLackMajority(error) && runningCommand.attendance !== null ? ` ${runningCommand.attendance}` : ''
   if (json) print(true, { error: { code, message, outcome, ...(reason && { reason }) }, ...more }, '')
   // What a message quotes may have come with a line end, as from a script that was saved on Windows.
   else
     process.stderr.write(
-      `parliament: ${error instanceof ParliamentError ? showInvisible(message) : forReader(process.stderr, message)}\n`,
+      `parliament: ${error instanceof ParliamentError ? showInvisible(message + count) : forReader(process.stderr, message)}\n`,
     )
   return EXIT_OF_CODE[code] ?? (outcome === 'unknown' ? EXIT.UNKNOWN : EXIT.NOT_DONE)
 }

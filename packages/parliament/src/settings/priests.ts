@@ -5,6 +5,7 @@ import { Citizen, type CitizenOptions } from '@paxon/citizen'
 import { AuthenticatedNetwork, isOfTls, platformMac, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { commandLine, ParliamentError } from '@paxon/wire'
+import { attendanceAfter, mayLackMajority } from '../output/attendance.js'
 import { printNote } from '../output/print-and-exit-codes.js'
 import { tlsFilesFrom, warningsOnStderr } from '../reloading/certificates.js'
 import { followSecret } from '../reloading/client-secret.js'
@@ -202,6 +203,8 @@ export async function asCitizen<T>(
     if (!(error instanceof ParliamentError)) throw error
     if (guessed && error.outcome === 'none' && error.code === 'UNREACHABLE' && !isOfTls(error)) throw noPriestFound()
     if (guessed) sayGuessed()
+    noMoreWaiting()
+    if (mayLackMajority(error)) runningCommand.attendance = await attendanceAfter(error, citizen, interrupt.signal)
     if (error.outcome !== 'none') throw error
     if (folder !== null && error.code === 'WRONG_PARLIAMENT') throw otherIslandFound(folder)
     throw error
