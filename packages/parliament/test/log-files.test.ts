@@ -57,8 +57,8 @@ test('a JSON log has no invisible characters, and the same values', async () => 
 
 test.each([
   ['pretty', ['absent', 'promise', 'president', 'session', 'put']],
-  ['brief', ['absent', 'president', 'put']],
-] as const)('a log in the format %s has %j', async (format, shown) => {
+  ['brief', ['president', 'put']],
+] as const)('at its start, a log in the format %s has %j', async (format, shown) => {
   const { log, flush } = await openLog({ 'log-level': 'info', 'log-format': format }, { priest: 'alpha' }, path)
   log.warn({ event: 'peer absent' }, 'absent')
   log.info({ event: 'promises' }, 'promise')
@@ -68,6 +68,48 @@ test.each([
   const words = () => readFileSync(path, 'utf8').match(/(?<=: alpha )\w+/g) ?? []
   await eventually('the lines', () => (words().length >= shown.length ? true : null))
   expect(new Set(words())).toEqual(new Set(shown))
+})
+
+describe("a priest's first 15 s in the format brief", () => {
+  const missing = { present: 1, absent: ['beta', 'gamma'] }
+  const LINES = {
+    misses: { event: 'peer absent', why: 'gone', ...missing },
+    calls: { event: 'roll call', ...missing },
+    stalls: { event: 'stalled' },
+    lacks: { event: 'cannot take part', why: 'no majority', ...missing },
+    mistrusts: { event: 'cannot take part', why: 'another secret', ...missing },
+    one: { event: 'peer present', present: 2, absent: ['gamma'] },
+    all: { event: 'peer present', present: 3, absent: [] },
+    works: { event: 'takes part' },
+    silent: { event: 'peer absent', why: 'silent', present: 2, absent: ['beta'] },
+    killed: { event: 'peer absent', why: 'gone', present: 2, absent: ['beta'] },
+  }
+  afterEach(() => jest.useRealTimers())
+
+  test.each<[(keyof typeof LINES)[], string[], string[]]>([
+    [['misses', 'calls', 'stalls', 'lacks', 'one', 'works', 'all', 'silent', 'all'], [], []],
+    [['misses', 'calls', 'lacks'], [], ['calls', 'lacks']],
+    [['misses', 'calls', 'lacks', 'one'], [], ['one']],
+    [['misses', 'calls', 'mistrusts'], ['mistrusts'], ['calls']],
+    [['calls', 'all', 'killed', 'stalls', 'all'], ['killed', 'stalls', 'all'], []],
+    [['misses', 'lacks'], [], []],
+  ])('of %j it shows %j at once, and %j at their end', async (logged, atOnce, atEnd) => {
+    jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })
+    const written = jest.spyOn(LogWriter.prototype, 'write').mockImplementation(() => {})
+    const words = () => written.mock.calls.splice(0).map(([line]) => /: alpha (\w+)/.exec(line)?.[1])
+    try {
+      const { log } = await openLog({ 'log-level': 'info', 'log-format': 'brief' }, { priest: 'alpha' }, path)
+      for (const word of logged) log.warn(LINES[word], word)
+      jest.advanceTimersByTime(14_999)
+      expect(words()).toEqual(atOnce)
+      jest.advanceTimersByTime(1)
+      expect(words()).toEqual(atEnd)
+      log.warn(LINES.stalls, 'stalls')
+      expect(words()).toEqual(['stalls'])
+    } finally {
+      written.mockRestore()
+    }
+  })
 })
 
 describe('a log writer', () => {

@@ -7,6 +7,7 @@ import { isDetail, prettyOptions } from './log-format.js'
 import { LogWriter, type Outlet, plainOutlet, RollingFile } from './log-writer.js'
 import { openOwnPipe } from './own-pipe.js'
 import { unblock, wantsColours } from './print-and-exit-codes.js'
+import { QuietStart } from './quiet-start.js'
 
 const LEVELS = ['trace', 'debug', 'info', 'warn', 'error', 'fatal', 'silent'] as const
 export type LogLevel = (typeof LEVELS)[number]
@@ -60,7 +61,7 @@ export async function openLog(
   const outlet = file === null ? stdoutOutlet() : new RollingFile(file)
   const writer = new LogWriter(outlet)
   if (file !== null) redirectOutput(writer, outlet.fd)
-  const stream = await formatInto(writer, format, file === null && wantsColours(process.stdout))
+  const stream = await formatInto(writer, format, file === null && wantsColours(process.stdout), 'priest' in base)
   return { log: pino({ level, base, hooks }, stream), flush: () => writer.flushSync() }
 }
 
@@ -95,12 +96,21 @@ export async function openStderrLog(values: LogValues<LogFormat | null>): Promis
   return pino({ level: values['log-level'], base: null, hooks }, stream)
 }
 
-async function formatInto(stream: DestinationStream, format: LogFormat, colorize: boolean): Promise<DestinationStream> {
+async function formatInto(
+  stream: DestinationStream,
+  format: LogFormat,
+  colorize: boolean,
+  isPriest = false,
+): Promise<DestinationStream> {
   if (format === 'json') return stream
   const pretty = await prettyLines(colorize)
+  const show = (line: string) => stream.write(pretty(line))
+  if (format === 'pretty') return { write: show }
+  const start = isPriest ? new QuietStart((fields) => show(JSON.stringify(fields))) : null
   return {
     write(line) {
-      if (format === 'pretty' || !isDetail(JSON.parse(line))) stream.write(pretty(line))
+      const fields = JSON.parse(line)
+      if (!isDetail(fields) && !start?.hides(fields)) show(line)
     },
   }
 }

@@ -1,0 +1,60 @@
+/** Priests that start together on a busy machine miss each other, and stall, for about this long. */
+const START_MS = 15_000
+
+/** The fields of a priest's log line that are read here. */
+export interface LogLine {
+  readonly event?: string
+  readonly why?: string
+  readonly present?: number
+  readonly absent?: readonly string[]
+  readonly time?: number
+}
+
+/** The obstacles that end by themselves once the others have started. */
+const PASSING = ['no majority', 'no president', 'too far away']
+
+/**
+ * For the format `brief`: leaves out a priest's lines of attendance and stalls while it starts. When the start ends, the
+ * last ones are shown if they still hold. The loss of a priest that had arrived ends the start early, since somebody has
+ * killed it and looks for that line.
+ */
+export class QuietStart {
+  private readonly show: (line: LogLine) => void
+  /** Null once the start has ended. */
+  private timer: NodeJS.Timeout | null
+  private hasCalledRoll = false
+  private attendance: LogLine | null = null
+  private obstacle: LogLine | null = null
+
+  constructor(show: (line: LogLine) => void) {
+    this.show = show
+    this.timer = setTimeout(() => this.end(), START_MS).unref()
+  }
+
+  hides(line: LogLine): boolean {
+    if (this.timer === null) return false
+    const { event, why = '' } = line
+    if (event === 'peer absent' && this.hasCalledRoll && (why === 'gone' || why === 'unreachable')) {
+      clearTimeout(this.timer)
+      this.timer = null
+      return false
+    }
+    if (event === 'roll call' || event === 'peer absent' || event === 'peer present') {
+      this.hasCalledRoll ||= event === 'roll call'
+      this.attendance = line
+      if (line.present !== this.obstacle?.present) this.obstacle = null
+      return true
+    }
+    if (event !== 'cannot take part' && event !== 'takes part') return event === 'stalled'
+    this.obstacle = PASSING.includes(why) ? line : null
+    return event === 'takes part' || this.obstacle !== null
+  }
+
+  private end(): void {
+    this.timer = null
+    // A log level that hides the roll call also hides the good news. An obstacle that lasts is logged again anyway.
+    if (!this.hasCalledRoll) return
+    for (const line of [this.attendance?.absent?.length ? this.attendance : null, this.obstacle])
+      if (line !== null) this.show({ ...line, time: Date.now() })
+  }
+}
