@@ -4,9 +4,13 @@ name: paxon-example
 
 services:
   paxon:
-    # In your own file, give the git URL of Paxon here.
-    build: ../..
-    image: paxon-parliament
+    build:
+      # In your own file, give the git URL of Paxon here.
+      context: ../..
+      # Set BUILD_NETWORK=host if the build cannot download packages.
+      network: ${BUILD_NETWORK:-default}
+    # Compose builds it once. After an update of the clone, add --build to `up`.
+    image: paxon-example
     pull_policy: never
     command: up --listen 0.0.0.0 --advertise paxon --insecure
     init: true
@@ -20,7 +24,7 @@ services:
 
   # This stands for your app. It borrows Paxon's image only because that has Node and the package.
   app:
-    image: paxon-parliament
+    image: paxon-example
     pull_policy: never
     entrypoint: ["node", "/app/app.js"]
     volumes: ["./app.js:/app/app.js:ro"]

@@ -35,6 +35,11 @@ export class PriestListener {
     return this.listener?.port ?? 0
   }
 
+  /** The host and port of its socket. */
+  get boundTo(): string {
+    return hostAndPort(this.options.options.listen, this.port)
+  }
+
   /** Where peers and citizens find this priest. */
   get address(): Address {
     const { peer, citizens } = advertised(this.options.options, this.port)
@@ -90,9 +95,13 @@ export class PriestListener {
 
 /** Where the options say that peers and citizens find a priest that listens at this port. */
 export function advertised({ listen, advertise, advertiseCitizens }: PriestOptions, port: number): Address {
-  const host = listen?.host ?? LOOPBACK
-  const url = `ws://${host.includes(':') ? `[${host}]` : host}:${port}`
+  const url = `ws://${hostAndPort(listen, port)}`
   return { peer: normalized(advertise ?? url), citizens: normalized(advertiseCitizens ?? url) }
+}
+
+function hostAndPort(listen: PriestOptions['listen'], port: number): string {
+  const host = listen?.host ?? LOOPBACK
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
 /** An address in the only form that citizens accept: a host in lower case, always a port, no slash at the end. */

@@ -228,6 +228,11 @@ export class Priest {
     return this.listener.port
   }
 
+  /** @internal The host and port of its socket. */
+  get boundTo(): string {
+    return this.listener.boundTo
+  }
+
   /** Where peers and citizens find this priest. */
   get address() {
     return this.listener.address

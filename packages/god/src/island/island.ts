@@ -336,6 +336,11 @@ export class Island {
     const priest = this.processOf(name)
     this.priests = [...this.priests, priest]
     priest.start()
+    if (this.options.exposure === undefined) return
+    this.options.logger.warn(
+      { event: 'priest exposed', priest: name, url: this.entry(name).url },
+      `is added, but "up --listen" starts only an island with one priest: before you stop "up", take all but one out with "${commandLine('roll remove', ['NAME'], { dir: this.dir })}"`,
+    )
   }
 
   private async removePriests(priests: readonly PriestProcess[]): Promise<void> {

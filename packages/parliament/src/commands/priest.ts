@@ -123,7 +123,9 @@ export async function runPriest(
   process.on('SIGUSR2', togglePresence)
   try {
     await enter()
-    log.info({ event: 'listening', ...priest.address, pid: process.pid }, `listens at ${priest.address.peer}`)
+    const { address, boundTo } = priest
+    const bound = address.peer.endsWith(`//${boundTo}`) ? '' : ` (bound to ${boundTo})`
+    log.info({ event: 'listening', ...address, pid: process.pid }, `listens at ${address.peer}${bound}`)
     await done
     return EXIT.DONE
   } catch (error) {

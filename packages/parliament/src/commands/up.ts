@@ -242,7 +242,12 @@ function readyText(
     `Parliament ${parliament} is ready.`,
     ...priests.map(({ name, url }) => `  ${name.padEnd(width)}  ${url}  ledger and log in ${join(dir, name)}`),
     `  ${'god'.padEnd(width)}  ${god}`,
-    ...(advertised === undefined ? [] : [`Other containers and machines reach it at ${advertised}`]),
+    ...(advertised === undefined
+      ? []
+      : [
+          `Other containers and machines reach it at ${advertised}`,
+          'The link and the commands below work only where "up" runs, such as inside its container.',
+        ]),
     ...(chamber === null ? [] : [`See it at work: ${chamber}`]),
     'Try, in another terminal, in this folder:',
     ...[...tries, 'status'].map((words) => `  npx ${commandLine(words, [], reach)}`),

@@ -96,6 +96,31 @@ describe('up --listen', () => {
     })
   })
 
+  test('says what is open, where its link works, and that it will not start again with a second priest', async () => {
+    writeFileSync(terminal.path('secret'), 'a secret that only this test knows', { mode: 0o600 })
+    const secret = ['--secret-file', 'secret']
+    const first = terminal.start(['up', '--priests', '1', '--port', '0', ...secret])
+    await first.line('Ctrl-C')
+    await first.stop()
+    expect(first.stdout + read('alpha', 'log.jsonl')).not.toMatch(/only where|bound to/)
+    expect(read('alpha', 'log.jsonl')).toContain('alpha has sent LastVote')
+
+    const exposed = ['up', '--listen', '0.0.0.0', '--advertise', '127.0.0.1', ...secret]
+    const up = terminal.start(exposed)
+    await up.line('only where "up" runs')
+    expect(read('alpha', 'log.jsonl')).toMatch(/listens at ws:..127\.0\.0\.1:(\d+) \(bound to 0\.0\.0\.0:\1\)/)
+    await terminal.json(['roll', 'add', 'beta', ...secret])
+    const { msg } = await eventually(
+      'the warning',
+      () => up.logged.find(({ event }) => event === 'priest exposed') ?? null,
+    )
+    const [, advised = ''] = /"parliament (roll remove .*)"/.exec(String(msg)) ?? []
+    await terminal.json([...advised.replace('NAME', 'beta').split(' '), ...secret])
+    await eventually('beta has ended', () => !read('island.json').includes('beta'))
+    await up.stop()
+    await terminal.start(exposed).line('is ready')
+  })
+
   test("takes the machine's name, is not stored, adopts no priest, and comes from no variable or config file", async () => {
     writeFileSync(terminal.path('secret'), 'a secret that only this test knows', { mode: 0o600 })
     writeFileSync(terminal.path('config.json'), '{ "listen": "0.0.0.0:1", "advertise": "ws://other:1" }')

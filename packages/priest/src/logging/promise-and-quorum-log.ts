@@ -104,7 +104,7 @@ export class ElectionLog {
     const seats = this.core.rollOf(from).seats.length
     this.log.info(
       { event: 'quorum', ballot: ballotText(ballot), quorum, seats },
-      `has a quorum for ballot ${ballotText(ballot)}: ${quorum.join(', ')} have sent LastVote, ${quorum.length} of ${seats}`,
+      `has a quorum for ballot ${ballotText(ballot)}: ${quorum.join(', ')} ${quorum.length === 1 ? 'has' : 'have'} sent LastVote, ${quorum.length} of ${seats}`,
     )
   }
 
