@@ -88,6 +88,17 @@ const SCENARIOS = {
     citizen.close()
     return { value, seen: seen.join(' ') }
   },
+  /** The test kills the only priest that the page knows, and `up` starts it again. */
+  async comesBack({ at, secret }) {
+    let violations = 0
+    addEventListener('securitypolicyviolation', () => violations++)
+    const citizen = await Citizen.connect({ at, secret, learn: false, deadlineMs: 30_000 })
+    await fetch('/progress', { method: 'POST' })
+    await citizen.put('back', 'yes')
+    const { value } = await citizen.get('back')
+    citizen.close()
+    return { value, repeatsViolation: violations > 1 }
+  },
   /** A connection that must be refused. */
   async refused({ at, secret }) {
     try {

@@ -97,6 +97,10 @@ async function run(parliament, pages, foreignPages) {
   for (const watcher of watchers) watcher.close()
   const seen = Array.from({ length: WRITES }, (_, index) => index + 1).join(' ')
   expectResult('writes while the president is killed', writes, { value: `${WRITES}`, seen })
+  const [name] = parliament.names
+  pages.onProgress = () => parliament.stopPriest(name, 'SIGKILL')
+  const back = await show(pages, { scenario: 'comesBack', secret, at: parliament.urlOf(name) })
+  expectResult('a policy that allows only WebSockets', back, { value: 'yes', repeatsViolation: false })
   const refused = { scenario: 'refused', ...options }
   const wrong = await show(pages, { ...refused, secret: 'x'.repeat(32) })
   expectResult('a wrong secret', wrong, { code: 'WRONG_SECRET', outcome: 'none' })

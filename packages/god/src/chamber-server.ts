@@ -73,7 +73,9 @@ function fileAnswer(path: string, options: ChamberOptions): HttpAnswer | null {
 
 /** The page loads only what comes with it, and talks only to god and to the priests. */
 function headers(contentType: string, { facts }: ChamberOptions): Record<string, string> {
-  const priests = facts().priests.map(({ url }) => policySource(new URL(url)))
+  // The client asks a priest that has failed by HTTP whether it is back.
+  const urls = facts().priests.flatMap(({ url }) => [url, url.replace(/^ws/, 'http')])
+  const priests = urls.map((url) => policySource(new URL(url)))
   const own = "script-src 'self'; style-src 'self'; img-src 'self'"
   return {
     'content-type': contentType,

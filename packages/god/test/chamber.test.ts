@@ -48,14 +48,18 @@ test('the page may load what comes with it, and talk to god and the priests', ()
   const policy = headers['content-security-policy']?.split('; ') ?? []
   expect(policy).toContain("default-src 'none'")
   expect(policy).toContain("script-src 'self'")
-  expect(policy).toContain("connect-src 'self' ws://127.0.0.1:4701 wss://b.example")
+  expect(policy).toContain(
+    "connect-src 'self' ws://127.0.0.1:4701 http://127.0.0.1:4701 wss://b.example https://b.example",
+  )
   expect(policy).toContain("frame-ancestors 'none'")
 })
 
 test('the policy names a priest with an IPv6 address by its port, since browsers ignore such an address in it', () => {
   writeFileSync(join(folder, 'live.html'), '<!doctype html>')
   const facts = () => ({ priests: [{ name: 'alpha', url: 'wss://[fd00::1]:4701' }], hasSecret: false, changes: [] })
-  expect(open({ facts }).pages.onGet('/')?.headers?.['content-security-policy']).toContain("'self' wss://*:4701;")
+  expect(open({ facts }).pages.onGet('/')?.headers?.['content-security-policy']).toContain(
+    "'self' wss://*:4701 https://*:4701;",
+  )
 })
 
 test('no path leads out of the folder, or to other kinds of files', () => {

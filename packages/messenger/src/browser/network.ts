@@ -1,6 +1,6 @@
 import type { Optional } from '@paxon/wire'
 import { bytesOf, copyParts, SUBPROTOCOL } from '@paxon/wire'
-import { limitExchange, systemClock } from '../clocks.js'
+import { type Clock, limitExchange, systemClock } from '../clocks.js'
 import {
   BROKEN,
   CLOSE_TIMEOUT_MS,
@@ -23,6 +23,7 @@ import {
   INVALID_ADDRESS,
   type WebSocketSettings,
 } from '../websocket/options.js'
+import { type Knocks, knocksOfThisPage } from './knocks.js'
 
 /** The part of the platform's `WebSocket` that is used here. Browsers, workers and Node 22 have it. */
 export interface BrowserSocket {
@@ -47,52 +48,82 @@ export type BrowserSocketClass = new (url: string, protocol: string) => BrowserS
 const OPEN = 1
 
 /** A page is not told more than this. */
-const NO_CONNECTION = 'no connection: nobody listens there, or its --allow-origin does not name this page'
+const NO_CONNECTION = 'no connection'
+const POSSIBLE_CAUSES = ': nobody listens there, or its --allow-origin does not name this page'
 
 /** Connections over the platform's own `WebSocket`, for browsers. */
 export class BrowserNetwork implements Network {
   private readonly highWaterBytes: number
   private readonly socketClass: BrowserSocketClass | undefined
+  private readonly knocks: Knocks | null
+  private readonly clock: Clock
 
-  /** @param socketClass instead of the platform's, for tests */
-  constructor(settings: Optional<WebSocketSettings> = {}, socketClass?: BrowserSocketClass) {
+  /** Tests give the other parameters in place of the platform's. */
+  constructor(
+    settings: Optional<WebSocketSettings> = {},
+    socketClass?: BrowserSocketClass,
+    knocks = knocksOfThisPage(),
+    clock = systemClock,
+  ) {
     this.highWaterBytes = settings.highWaterBytes ?? DEFAULT_SETTINGS.highWaterBytes
     this.socketClass = socketClass
+    this.knocks = knocks
+    this.clock = clock
   }
 
   /** A page is never told why there is no connection, so `refused` and `rejected` are `unreachable` here. */
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
+    const { knocks, clock } = this
     const { url, requested } = dialledUrl(options)
+    const limitMs = dialLimitMs(options)
+    let socket: BrowserSocket | null = null
     let settled = false
-    let cancelTimer: () => void
-    const socket = requested === null ? INVALID_ADDRESS : this.open(requested)
-    if (typeof socket === 'string') {
-      cancelTimer = systemClock.after(0, () => fail(socket))
-      return () => {
-        settle()
+    let cancelTimer = () => {}
+    const connect = () => {
+      const made = requested === null ? INVALID_ADDRESS : this.open(requested)
+      if (typeof made === 'string') {
+        cancelTimer = clock.after(0, () => fail(made))
+        return
+      }
+      socket = made
+      limit(limitMs + (knocks?.heldBackMs(options.url) ?? 0))
+      made.onerror = () => {}
+      made.onclose = failToConnect
+      made.onopen = () => {
+        if (!settle()) return
+        knocks?.socketOpened(options.url)
+        done(new BrowserConnection(made, url, options.maxFrameBytes, this.highWaterBytes), null)
       }
     }
-    const limitMs = dialLimitMs(options)
-    cancelTimer = limitExchange(systemClock, limitMs, () => fail(`no answer in ${limitMs} ms`))
-    socket.onerror = () => {}
-    socket.onclose = () => fail(NO_CONNECTION)
-    socket.onopen = () => {
-      const { maxFrameBytes } = options
-      if (settle()) done(new BrowserConnection(socket, url, maxFrameBytes, this.highWaterBytes), null)
+    if (knocks === null || knocks.allowsSocket(options.url)) connect()
+    else {
+      limit(limitMs)
+      void knocks.knock(options.url).then(() => {
+        cancelTimer()
+        if (!settled && knocks.allowsSocket(options.url)) connect()
+        else failToConnect()
+      })
     }
     return () => {
-      if (settle()) socket.close()
+      if (settle()) socket?.close()
     }
 
+    function limit(ms: number): void {
+      cancelTimer = limitExchange(clock, ms, () => fail(`no answer in ${ms} ms`))
+    }
     function settle(): boolean {
       if (settled) return false
       settled = true
       cancelTimer()
       return true
     }
+    function failToConnect(): void {
+      fail(knocks?.mayRefuseOrigin(options.url) === false ? NO_CONNECTION : NO_CONNECTION + POSSIBLE_CAUSES)
+    }
     function fail(message: string): void {
       if (!settle()) return
-      if (typeof socket !== 'string') socket.close()
+      socket?.close()
+      if (socket !== null) knocks?.socketFailed(options.url)
       done(null, { kind: 'unreachable', message: `${url}: ${message}` })
     }
   }

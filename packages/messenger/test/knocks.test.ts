@@ -1,0 +1,187 @@
+import { Knocks, knocksOfThisPage, type Page, type Violation } from '../src/browser/knocks.js'
+import { BrowserNetwork, type BrowserSocketClass } from '../src/browser/network.js'
+import { ManualClock } from '../src/clocks.js'
+
+const urlOf = (n: number) => `ws://127.0.0.1:${4701 + n}`
+const ALPHA = urlOf(0)
+const FIVE = [0, 1, 2, 3, 4].map(urlOf)
+const DIAL_MS = 1_000
+const STEP_MS = 50
+const MINUTE = 60_000
+
+/** What is at every address. A number is the status with which a proxy answers. */
+type Far = 'up' | 'dead' | 'frozen' | 'other origin' | number
+
+/** A browser and what it reaches, on a clock that the test moves. */
+class FakeBrowser implements Page {
+  far: Far = 'up'
+  /** What stops knocks, whatever is there. */
+  obstacle: 'policy' | 'extension' | 'full pool' | null = null
+  knockMs = 1
+  openMs = 1
+  readonly knocks: string[] = []
+  sockets = 0
+  readonly clock = new ManualClock()
+  private onViolation: (event: Violation) => void = () => {}
+  private readonly network: BrowserNetwork
+
+  constructor() {
+    const browser = this
+    class Socket {
+      onopen = () => {}
+      onclose = () => {}
+      constructor() {
+        browser.sockets += 1
+        const { far, clock, openMs } = browser
+        if (far !== 'frozen') clock.after(openMs, () => (far === 'up' ? this.onopen() : this.onclose()))
+      }
+      close(): void {}
+    }
+    const knocks = new Knocks(this, this.clock)
+    this.network = new BrowserNetwork({}, Socket as unknown as BrowserSocketClass, knocks, this.clock)
+  }
+
+  addEventListener(_: string, listener: (event: Violation) => void): void {
+    this.onViolation = listener
+  }
+
+  fetch(url: string, { signal }: { readonly signal: AbortSignal }): Promise<{ status: number }> {
+    const { far, obstacle, clock } = this
+    this.knocks.push(url)
+    return new Promise((resolve, reject) => {
+      signal.addEventListener('abort', reject)
+      if (obstacle === 'policy')
+        clock.after(0, () => this.onViolation({ blockedURI: url, effectiveDirective: 'connect-src' }))
+      if (obstacle === 'policy' || obstacle === 'extension' || far === 'dead') reject(new TypeError('Failed to fetch'))
+      else if (far !== 'frozen' && obstacle === null)
+        clock.after(this.knockMs, () => resolve({ status: typeof far === 'number' ? far : 0 }))
+    })
+  }
+
+  begin(url: string, done: (outcome: string) => void): () => void {
+    const options = { url, door: 'citizen', timeoutMs: DIAL_MS, maxFrameBytes: 100 } as const
+    return this.network.dial(options, (_, failure) => done(failure?.message ?? 'open'))
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let left = ms; left > 0; left -= STEP_MS) {
+      for (let turn = 0; turn < 8; turn++) await null
+      this.clock.advance(STEP_MS)
+    }
+  }
+
+  /** @returns `open`, or why not */
+  async dial(url = ALPHA): Promise<string> {
+    const outcomes: string[] = []
+    this.begin(url, (outcome) => outcomes.push(outcome))
+    while (outcomes.length === 0) await this.pass(STEP_MS)
+    return outcomes.join()
+  }
+
+  /** Dials in rounds as a citizen does, until a socket opens or the time is over. @returns how long that took */
+  async search(msMax: number, urls = [ALPHA]): Promise<number> {
+    const begin = this.clock.now()
+    for (; this.clock.now() - begin < msMax; await this.pass(400))
+      for (const url of urls) if ((await this.dial(url)) === 'open') return this.clock.now() - begin
+    return Number.POSITIVE_INFINITY
+  }
+
+  async outage(far: Far, ms: number, urls = [ALPHA]): Promise<void> {
+    this.far = far
+    await this.search(ms, urls)
+    this.far = 'up'
+  }
+}
+
+let browser: FakeBrowser
+
+beforeEach(() => {
+  browser = new FakeBrowser()
+})
+
+test('outside of a browser nothing knocks', () => {
+  expect(knocksOfThisPage()).toBeNull()
+})
+
+test('the first dial opens its socket at once, and so does one after a success', async () => {
+  browser.begin(ALPHA, () => {})
+  expect([browser.sockets, browser.knocks]).toEqual([1, []])
+  await browser.outage('dead', 1_000)
+  await browser.dial()
+  const knocks = browser.knocks.length
+  expect([await browser.dial(), browser.knocks.length]).toEqual(['open', knocks])
+})
+
+test('a knock goes to /live behind the path of the address, with TLS if that has it', async () => {
+  await browser.outage('dead', 600, ['wss://a.example/alpha/'])
+  expect(browser.knocks).toEqual(['https://a.example/alpha/live'])
+})
+
+test.each<Far>(['dead', 'frozen', 502])('a minute in which all five are %s costs few sockets', async (far) => {
+  await browser.outage(far, MINUTE, FIVE)
+  expect(browser.sockets).toBeLessThanOrEqual(4 * FIVE.length)
+  expect(await browser.search(MINUTE, FIVE)).toBeLessThan(5_000)
+})
+
+test('after an outage the first dial succeeds, although the browser holds its socket back', async () => {
+  await browser.outage('dead', MINUTE, FIVE)
+  browser.openMs = 5_000
+  expect(await browser.dial()).toBe('open')
+})
+
+test('a page with few failures waits no longer for a socket than before', async () => {
+  await browser.outage('dead', 100)
+  browser.openMs = 5_000
+  expect(await browser.dial()).toContain(`no answer in ${DIAL_MS} ms`)
+})
+
+test('no dial waits longer than before for a frozen priest', async () => {
+  await browser.outage('dead', MINUTE, FIVE)
+  await browser.outage('frozen', 10_000, FIVE)
+  browser.far = 'frozen'
+  for (let dial = 0; dial < 200; dial++) expect(await browser.dial()).toContain(`no answer in ${DIAL_MS} ms`)
+})
+
+test('dials share a knock, and one that takes longer than a dial serves the next', async () => {
+  await browser.outage('dead', MINUTE)
+  const knocks = browser.knocks.length
+  browser.knockMs = 3 * DIAL_MS
+  expect(await browser.search(MINUTE)).toBeLessThan(4 * DIAL_MS)
+  expect(browser.knocks.length).toBe(knocks + 1)
+})
+
+test('a dial that is given up during its knock opens no socket and reports nothing', async () => {
+  await browser.outage('dead', 100)
+  const done = jest.fn()
+  browser.begin(ALPHA, done)()
+  await browser.pass(MINUTE)
+  expect([browser.sockets, browser.knocks.length, done.mock.calls, browser.clock.pending]).toEqual([1, 1, [], 0])
+})
+
+test('a policy that forbids knocks is violated once, and then each dial has its socket', async () => {
+  browser.obstacle = 'policy'
+  await browser.outage('dead', MINUTE)
+  expect([await browser.dial(), browser.knocks.length]).toEqual(['open', 1])
+})
+
+test.each(['extension', 'full pool'] as const)(
+  'a page comes back if its knocks are stopped unseen: %s',
+  async (obstacle) => {
+    browser.obstacle = obstacle
+    await browser.outage('dead', 3_000)
+    expect(await browser.search(MINUTE)).toBeLessThan(5_000)
+    await browser.outage('dead', 10 * MINUTE, FIVE)
+    expect(await browser.search(10 * MINUTE)).toBeLessThan(130_000)
+  },
+)
+
+test('a failure names --allow-origin only where that can be the cause', async () => {
+  const blames = async (far: Far, url: string) => {
+    browser.far = far
+    await browser.dial(url)
+    return (await browser.dial(url)).includes('--allow-origin')
+  }
+  expect(await browser.dial()).toBe('open')
+  expect([await blames('other origin', urlOf(1)), await blames('dead', urlOf(2))]).toEqual([true, false])
+  expect(await blames('other origin', ALPHA)).toBe(false)
+})
