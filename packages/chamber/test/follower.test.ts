@@ -1,3 +1,5 @@
+import type { PriestStatus } from '@paxon/citizen'
+import { nameOf } from '@paxon/synod'
 import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { eventually } from '../../../testing/eventually.js'
@@ -67,4 +69,58 @@ test('a priest that god has frozen is shown so in the first round that it does n
     follower.close()
     await new Promise<void>((done) => listener.close(done))
   }
+})
+
+/** Follows priests that add to their statuses what `told` gives. With null they stay silent. */
+async function following(told: (name: string) => Partial<PriestStatus> | null, check: (follower: Follower) => unknown) {
+  const [world, parliament] = [new World(), new FakeParliament()]
+  const open = async (name: string) => {
+    const priest = new FakePriest(world, name, parliament, {
+      script: (request, self) => {
+        const [reply, more] = [self.answer(request), told(name)]
+        if (more === null) return null
+        return reply?.type === 'status' ? { ...reply, status: { ...reply.status, ...more } } : reply
+      },
+    })
+    const listener = await openPort(priest)
+    return { name, url: `ws://127.0.0.1:${listener.port}`, listener }
+  }
+  const priests = await Promise.all(NAMES.map(open))
+  const nothing = async () => {}
+  const follower = new Follower({ priests, secret: null, whenSeen: nothing, onChange: nothing, onWrongSecret: nothing })
+  try {
+    await check(follower)
+  } finally {
+    follower.close()
+    await Promise.all(priests.map(({ listener }) => new Promise<void>((done) => listener.close(done))))
+  }
+}
+
+const NAMES = ['alpha', 'beta', 'gamma']
+
+test('the parliament counts as replaced when most priests name another, and not for a single stray one', async () => {
+  const [own, other] = ['a'.repeat(32), 'b'.repeat(32)]
+  const others = new Set<string>()
+  await following(
+    (name) => ({ parliament: others.has(name) ? other : own }),
+    async (follower) => {
+      await eventually('all have answered', () => follower.priests.every(({ status }) => status !== null))
+      others.add('alpha')
+      await eventually('alpha names another', () => follower.priests[0]?.status?.parliament === other)
+      expect(follower.isReplaced).toBe(false)
+      others.add('beta')
+      await eventually('the parliament counts as replaced', () => follower.isReplaced)
+    },
+  )
+})
+
+test('the first verdict does not wait to the end for a priest that the others miss', async () => {
+  const seats = NAMES.map((name) => ({ name: nameOf(name), present: name !== 'gamma' }))
+  await following(
+    (name) => (name === 'gamma' ? null : { seats }),
+    async (follower) => {
+      await eventually('there is a verdict', () => follower.verdict)
+      expect(follower.priests.at(-1)?.silence).toContain('yet')
+    },
+  )
 })

@@ -2,11 +2,13 @@ import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { legislator } from '../../../testing/wire/status.js'
+import { type Facts, isOutdated } from '../src/live/facts.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory } from '../src/live/history.js'
 import { LetterReplay, STEP_MS } from '../src/live/letter-replay.js'
 import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
 import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.js'
+import { ReachAdvice } from '../src/live/reach-advice.js'
 import { shortNumber } from '../src/scene/labels.js'
 import { wrapped } from '../src/scene/wrapping.js'
 
@@ -130,6 +132,68 @@ function presiding(round: number, decree: number, voters = ['beta', 'gamma'], si
   const own = { ...all, quorum: ['alpha', 'beta'], lastPassed: { decree, voters } }
   return wholeParliament([priest('alpha', all), priest('beta', own, silence), priest('gamma', all)])
 }
+
+test('the ledger of a priest that does not answer is marked as last seen', () => {
+  const ledger = [{ number: 7, decree: 'put a b', ballot: null, hasPassed: true }]
+  const priests = [{ ...priest('alpha', ALL), ledger }, { ...killed('beta'), ledger }, killed('gamma')]
+  expect(liveScene(priests).priests.map(({ isLastSeen }) => isLastSeen)).toEqual([false, true, false])
+})
+
+const addressesOf = (...names: string[]) => names.map((name) => ({ name, url: `ws://${name}:4701` }))
+const FACTS: Facts = { priests: addressesOf('alpha', 'beta', 'gamma'), hasSecret: false, changes: [] }
+
+describe('whether the page loads again', () => {
+  const oneDead = [priest('alpha', ALL), priest('beta', ALL), killed('gamma')]
+  const twoSeats = { seats: ALL.seats.slice(0, 2), applied: 9 }
+  const without = (gamma: LivePriest) => [priest('alpha', twoSeats), priest('beta', twoSeats), gamma]
+  const two = { priests: addressesOf('alpha', 'beta') }
+
+  test.each<[string, Partial<Facts>, LivePriest[], boolean]>([
+    ['a god that knows nobody yet', { priests: [] }, oneDead, false],
+    ['a god that has not met a dead priest', two, oneDead, false],
+    ['a god that has not met a learner yet', two, without(priest('gamma')), false],
+    ['a new god while the secret is asked for', { priests: [] }, [], false],
+    ['a priest that has left the roll', two, without(killed('gamma')), true],
+    ['a new priest', { priests: addressesOf('delta') }, oneDead, true],
+    ['a new address', { priests: [{ name: 'gamma', url: 'ws://gamma:4702' }] }, oneDead, true],
+    ['another parliament', { parliament: 'other' }, oneDead, true],
+    ['a new need of a secret', { hasSecret: true }, oneDead, true],
+  ])('for %s', (_, told, priests, isDue) => {
+    expect(isOutdated(FACTS, { ...FACTS, ...told }, priests)).toBe(isDue)
+  })
+})
+
+describe('advice on a priest that the page cannot reach', () => {
+  const stranger: LivePriest = { name: 'gamma', status: null, silence: 'no connection', ledger: [] }
+  const beside = (gamma: LivePriest, heard = ALL) =>
+    wholeParliament([priest('alpha', ALL), priest('beta', heard), gamma])
+  const after = (ms: number, priests: LivePriest[]) => {
+    const advice = new ReachAdvice(FACTS, 'http://god:4700')
+    advice.on(priests, 0)
+    return advice.on(priests, ms)
+  }
+
+  test('comes only when others have heard it for some seconds', () => {
+    expect(after(5_000, beside(stranger))).toBeNull()
+    expect(after(60_000, beside(stranger, hearing('alpha', 'beta')))).toBeNull()
+    expect(after(6_000, beside(stranger))).toMatchObject({
+      cure: expect.stringContaining('gamma with --allow-origin http://god:4700'),
+      links: ['http://gamma:4701/live'],
+    })
+  })
+
+  test('waits anew after the priest was absent', () => {
+    const advice = new ReachAdvice(FACTS, 'http://god:4700')
+    advice.on(beside(stranger), 0)
+    advice.on(beside(stranger, hearing('alpha', 'beta')), 1_000)
+    expect(advice.on(beside(stranger), 60_000)).toBeNull()
+  })
+
+  test('does not blame the origin if the priest has admitted the page before', () => {
+    const { cure } = after(6_000, beside(priest('gamma', ALL, 'no connection'))) ?? {}
+    expect([cure?.includes('firewall'), cure?.includes('--allow-origin')]).toEqual([true, false])
+  })
+})
 
 describe('the replay', () => {
   /** What is drawn at each of these looks, which are `ms` apart. */

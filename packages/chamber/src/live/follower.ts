@@ -3,7 +3,16 @@ import { type Network, systemClock } from '@paxon/messenger'
 import { type ClientList, type ClientsQuestion, type HealthReport, judgeHealth, untoldClients } from '@paxon/wire'
 import type { Absence, Line } from '../scene/scene.js'
 import { PageHistory } from './history.js'
-import { areAllAsked, isDown, type LivePriest, passedOf, sightingOf, wholeParliament } from './live-scene.js'
+import {
+  areAllAsked,
+  isDown,
+  isMissedByAll,
+  type LivePriest,
+  parliamentOfMost,
+  passedOf,
+  sightingOf,
+  wholeParliament,
+} from './live-scene.js'
 import { readsAll, type Team, teamOf } from './team.js'
 import { oneLine } from './value-texts.js'
 
@@ -78,6 +87,8 @@ export class Follower {
   roll: RollStatus | null = null
   /** What god says of the processes. */
   troubles: Readonly<Record<string, Absence>> = {}
+  /** Most priests belong to another parliament than they did at first, as after a restore or a new founding. */
+  isReplaced = false
   readonly history = new PageHistory()
   private readonly options: FollowerOptions
   private readonly known: Map<string, LivePriest>
@@ -87,6 +98,7 @@ export class Follower {
   private decrees: Passed[] = []
   /** How far a majority was in the last rounds. */
   private marks: { readonly at: number; readonly passed: number }[] = []
+  private firstParliament: string | null = null
   private isWatching = false
   private nextRollAt = 0
   private readonly end = new AbortController()
@@ -201,10 +213,16 @@ export class Follower {
       const trouble = this.troubles[priest.name]
       // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
       const askedAt = open.get(priest.name)?.askedAt
-      if (trouble === undefined || askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
-      return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
+      if (askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
+      if (trouble !== undefined) return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
+      // The first question has more time, which a priest that the others miss does not need.
+      const isMissed = systemClock.now() - askedAt > ANSWER_MS && isMissedByAll(priest.name, this.priests)
+      return isMissed ? { ...priest, askedAt, silence: 'It has not answered yet.' } : priest
     })
     this.priests = wholeParliament(asked)
+    const parliament = parliamentOfMost(asked)
+    this.firstParliament ??= parliament
+    this.isReplaced ||= parliament !== null && parliament !== this.firstParliament
     this.history.add(systemClock.now(), this.priests)
     if (areAllAsked(this.priests)) this.judge(systemClock.now())
     this.options.onChange()

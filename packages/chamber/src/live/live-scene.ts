@@ -174,6 +174,18 @@ const isPresent = ({ status, silence }: LivePriest): boolean => silence === null
 const misses = ({ status }: LivePriest, name: string): boolean =>
   status?.seats?.some((seat) => seat.name === name && !seat.present) ?? false
 
+/** Some priest answers, and none that does hears this one. */
+export function isMissedByAll(name: string, priests: readonly LivePriest[]): boolean {
+  const there = priests.filter(isPresent)
+  return there.length > 0 && there.every((priest) => misses(priest, name))
+}
+
+/** The parliament that more than half of these priests name now, or null. */
+export function parliamentOfMost(priests: readonly LivePriest[]): string | null {
+  const named = priests.flatMap(({ status, silence }) => (silence === null && status?.parliament) || [])
+  return named.find((id) => 2 * named.filter((other) => other === id).length > priests.length) ?? null
+}
+
 /** A majority does not hear this priest, whatever it has said last of itself. */
 function isDeserted(name: string, priests: readonly LivePriest[]): boolean {
   const seated = seatedOf(priests)
@@ -205,5 +217,6 @@ function priestInScene(priest: LivePriest): PriestInScene {
     promised: promised ? parseBallot(promised) : null,
     ...(promised === undefined && { follows: president }),
     ledger: priest.ledger,
+    isLastSeen: priest.silence !== null && priest.ledger.length > 0,
   }
 }

@@ -35,7 +35,12 @@ const WIDE: Form = {
   ledger: { width: 214, distance: 58, hasWords: true },
 }
 /** Real decrees are longer than those of the tours, and fewer letters need room within the ring. */
-const LIVE: Form = { ...WIDE, ring: { ...WIDE.ring, x: 162 }, ledger: { ...WIDE.ledger, width: 247, distance: 64 } }
+const LIVE: Form = {
+  ...WIDE,
+  height: 504,
+  ring: { ...WIDE.ring, x: 162 },
+  ledger: { ...WIDE.ledger, width: 247, distance: 64 },
+}
 /** For phones: ledgers show their lines without the words, which stand below the drawing. */
 const NARROW: Form = {
   width: 412,
@@ -303,11 +308,13 @@ export class Drawing {
     return { middle, width, height }
   }
 
-  private ledger({ name, ledger }: PriestInScene, disputed: ReadonlySet<number>): SVGGElement {
+  private ledger({ name, ledger, isLastSeen }: PriestInScene, disputed: ReadonlySet<number>): SVGGElement {
     const { hasWords } = this.ledgerForm
     const { middle, width, height } = this.ledgerBox(name)
     const [left, top] = [middle.x - width / 2, middle.y - height / 2]
-    const shown = ledger.slice(-this.ledgerRows)
+    const remarks = !isLastSeen ? [] : hasWords ? ['last seen; it may have more'] : ['last', 'seen']
+    const room = this.ledgerRows - remarks.length
+    const shown = ledger.slice(-room)
     // An ellipsis is nearly as wide as two digits.
     const digits = Math.max(...shown.map(({ number }) => shortNumber(number).replace('…', '00').length))
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
@@ -315,12 +322,15 @@ export class Drawing {
     const rowsMax = hasWords ? Math.floor(this.ledgerRows / 2) : 1
     const lines = shown.map((line) => ({ line, rows: wrapped(line.decree, rowsMax, fits) }))
     const rowsBefore = (index: number) => lines.slice(0, index).flatMap(({ rows }) => rows).length
-    while (rowsBefore(lines.length) > this.ledgerRows) lines.shift()
+    while (rowsBefore(lines.length) > room) lines.shift()
     return svg(
       'g',
       { class: 'ledger', transform: `translate(${left} ${top})`, 'aria-hidden': true },
       svg('rect', { class: 'page', width, height, rx: 4 }),
-      svg('path', { class: 'margin', d: `M${margin} 0V${height}` }),
+      svg('path', { class: 'margin', d: `M${margin} 0V${isLastSeen ? 6 + room * LINE_HEIGHT : height}` }),
+      ...remarks.map((text, row) =>
+        svg('text', { class: 'last-seen', x: width / 2, y: 6 + (room + row + 0.5) * LINE_HEIGHT, dy: '0.34em' }, text),
+      ),
       ...lines.map(({ line, rows }, index) => {
         const element = this.line(line, rows, margin, 6 + rowsBefore(index) * LINE_HEIGHT, disputed.has(line.number))
         element.classList.toggle('fresh', this.news.has(`${name} ${line.number}`))
@@ -558,7 +568,8 @@ function noteOf({ isPresent, absence, role, ballot, promised, follows }: PriestI
 function priestText(priest: PriestInScene): string {
   const note = noteOf(priest)
   const last = priest.ledger.findLast(({ hasPassed }) => hasPassed)
-  return `${priest.name}${note === '' ? '' : `, ${note}`}${last === undefined ? '' : `; it knows that decree ${last.number} has passed`}`
+  const knows = priest.isLastSeen ? 'when last seen, it knew' : 'it knows'
+  return `${priest.name}${note === '' ? '' : `, ${note}`}${last === undefined ? '' : `; ${knows} that decree ${last.number} has passed`}`
 }
 
 /** The numbers for which two ledgers hold different decrees as passed. */

@@ -49,11 +49,11 @@ function invariantRow(all: readonly Verdict[]): HTMLElement {
 
 /** The ledgers in words, for phones and for those who do not see the drawing. */
 export function showLedgers({ priests }: Scene): void {
-  const tables = priests.map(({ name, ledger }) =>
+  const tables = priests.map(({ name, ledger, isLastSeen }) =>
     html(
       'div',
       { class: 'ledger-words' },
-      html('h3', {}, name),
+      html('h3', {}, isLastSeen ? `${name}, as last seen` : name),
       ledger.length === 0
         ? html('p', { class: 'why' }, 'empty')
         : html(

@@ -29,6 +29,8 @@ export interface PriestInScene {
   readonly follows?: string | null
   /** In the order of their numbers. */
   readonly ledger: readonly Line[]
+  /** A living priest does not answer, so its ledger may have gone further than these lines. */
+  readonly isLastSeen?: boolean
 }
 
 /** What stands in the middle of the ring: two lines, and a dot for each priest. */

@@ -1,17 +1,19 @@
 import { systemClock } from '@paxon/messenger'
 import { bannerOf, NO_CONSOLE, slowDisks, slowedTeams, unknown } from '../../live/banner.js'
+import { type Facts, isOutdated } from '../../live/facts.js'
 import { Follower } from '../../live/follower.js'
 import { HourReading } from '../../live/hour-reading.js'
 import { type Basis, changeKey } from '../../live/keys.js'
 import { LetterReplay } from '../../live/letter-replay.js'
 import { hasOwnLaw, isBlind, liveScene } from '../../live/live-scene.js'
 import { captionOf } from '../../live/priest-rows.js'
+import { ReachAdvice } from '../../live/reach-advice.js'
 import { quotaRefusals } from '../../live/refused-writes.js'
 import { relayedNetwork } from '../../live/relayed-network.js'
 import { UseReading } from '../../live/use-reading.js'
 import type { SceneEvent } from '../../scene/events.js'
 import { asSentence, contents } from '../../scene/explain.js'
-import type { Absence, Scene } from '../../scene/scene.js'
+import type { Scene } from '../../scene/scene.js'
 import { Drawing } from '../drawing.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { showLedgers } from '../panels.js'
@@ -27,26 +29,9 @@ import { LocksView } from './locks-view.js'
 import { hrefOf, placeNow } from './place.js'
 import { about, actionsFor } from './priest-actions.js'
 import { showMachines, showPriests } from './priests.js'
-import { ReachNotice } from './reach-notice.js'
 import { showTeams } from './teams.js'
-import { showBanner, showParliament } from './verdict.js'
+import { showAdvice, showBanner, showParliament } from './verdict.js'
 import { WritesPanel } from './writes.js'
-
-/** What god or `parliament console` tells at `/parliament.json`. */
-interface Facts {
-  readonly priests: readonly { readonly name: string; readonly url: string }[]
-  readonly hasSecret: boolean
-  readonly changes: readonly string[]
-  readonly troubles?: Readonly<Record<string, Absence>>
-  /** Where the page has to be opened: priests refuse browsers that show it from elsewhere. */
-  readonly origin?: string
-  readonly parliament?: string | null
-  readonly founders?: readonly string[]
-  /** The first page shows values and housekeeping only on request. */
-  readonly isDiscreet?: boolean
-  /** The server is `parliament console`, through which the page reaches the priests. */
-  readonly isRelayed?: boolean
-}
 
 /** How often god is asked for the priests and their processes. */
 const FACTS_MS = 1_000
@@ -65,7 +50,7 @@ const HINT = 'Choose a priest to see what you can do to it. Writes pass while a 
 class LivePage {
   private readonly facts: Facts
   private readonly access: Access
-  private readonly notice: ReachNotice
+  private readonly advice: ReachAdvice
   private view = ''
   private lists: Readonly<Record<string, ClientsView | KeysView | LocksView>> = {}
   private readonly drawing = new Drawing({
@@ -95,7 +80,7 @@ class LivePage {
   constructor(facts: Facts, access: Access) {
     this.facts = facts
     this.access = access
-    this.notice = new ReachNotice(facts.priests, facts.isRelayed === true)
+    this.advice = new ReachAdvice(facts, location.origin)
   }
 
   private get consoleToken(): string | null {
@@ -154,13 +139,11 @@ class LivePage {
     }
   }
 
-  /** The page may talk only to the priests that were known when it was loaded, so it loads again for others. */
   private async followGod(): Promise<void> {
-    const { priests, parliament } = await this.askGod()
-    const isSame =
-      JSON.stringify(priests) === JSON.stringify(this.facts.priests) && parliament === this.facts.parliament
+    const told = await this.askGod()
+    const isOld = this.follower?.isReplaced || isOutdated(this.facts, told, this.follower?.priests ?? [])
     const isEditing = document.querySelector('dialog') !== null
-    if (!isSame && !isEditing) return location.reload()
+    if (isOld && !isEditing) return location.reload()
     setTimeout(() => whenSeen().then(() => this.followGod()), FACTS_MS)
   }
 
@@ -272,7 +255,7 @@ class LivePage {
     showParliament(follower, this.facts.priests)
     byId('views').classList.toggle('blind', isBlind(priests))
     if (isOverview) showTeams(follower, teams, refused)
-    this.notice.show(follower.priests, systemClock.now())
+    showAdvice(this.advice.on(priests, systemClock.now()))
     if (this.view === 'machines') showMachines(follower)
     else if (Object.hasOwn(LISTS, this.view)) this.lists[this.view]?.draw()
     else this.drawPanels(follower)
@@ -309,7 +292,8 @@ class LivePage {
     }
     byId('write').hidden = hasOwnLaw(priests) || team?.rights?.write.length === 0
     const isElsewhere =
-      location.origin !== (this.facts.origin ?? location.origin) && priests.every(({ silence }) => silence !== null)
+      location.origin !== (this.facts.origin ?? location.origin) &&
+      priests.every(({ status, silence }) => status === null && silence !== null)
     const caption = isElsewhere
       ? `No priest answers. Open the page at ${this.facts.origin}: priests may refuse it elsewhere.`
       : captionOf(priests)

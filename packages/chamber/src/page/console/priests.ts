@@ -16,11 +16,14 @@ export function showPriests(follower: Follower, isWide: boolean): void {
     const said = silence === null ? status : null
     const problem = verdict?.problems.find((each) => each.priest === name)
     const tone = toneOf(priest, problem !== undefined)
+    const title = `decree ${status?.applied}${said === null ? ', when last seen' : ''}`
     const cells = [
       name,
       ...(isWide ? [follower.urlOf(name) ?? '–', places.find((row) => row.name === name)?.place ?? ''] : []),
       html('span', { class: `sign ${tone}` }, stateOf(priest)),
-      status === null ? '–' : html('span', { title: `decree ${status.applied}` }, shortNumber(status.applied)),
+      status === null
+        ? '–'
+        : html('span', { title }, `${said === null ? '≥\u00a0' : ''}${shortNumber(status.applied)}`),
       `${said?.lag ?? '–'}`,
     ]
     return { id: name, cells, attributes: { title: silence ?? problem?.text ?? null } }

@@ -1,5 +1,6 @@
 import type { Banner } from '../../live/banner.js'
 import type { Follower } from '../../live/follower.js'
+import type { Advice } from '../../live/reach-advice.js'
 import { oneLine } from '../../live/value-texts.js'
 import { asSentence } from '../../scene/explain.js'
 import { byId, html, patch } from '../elements.js'
@@ -24,4 +25,10 @@ export function showBanner({ health, word, summary, runbook, items }: Banner): v
     html('li', { 'data-name': problem }, `${asSentence(oneLine(text))}. `, runbookLink(runbook)),
   )
   patch(byId('problems'), ...lines)
+}
+
+export function showAdvice(advice: Advice | null): void {
+  if (advice === null) return patch(byId('reach'))
+  const links = advice.links.flatMap((href) => [' ', html('a', { href, target: '_blank' }, href)])
+  patch(byId('reach'), html('b', {}, advice.problem), ` ${advice.cure}`, ...links)
 }
