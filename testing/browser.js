@@ -30,6 +30,8 @@ export function launchBrowser(args = [], { isWhole = false } = {}) {
 /** Serves one page with a script and a strict content security policy. The script posts JSON to `/result`. */
 export class Site {
   port = 0
+  /** What the policy lets the page connect to, besides this server. */
+  priests = 'ws://127.0.0.1:*'
   /** Called with what the script posts to `/progress`. @type {(body: string) => Promise<void>} */
   onProgress = async () => {}
   #script = ''
@@ -39,7 +41,7 @@ export class Site {
     if (request.url === '/result') this.#onResult(JSON.parse(body))
     if (request.url === '/progress') await this.onProgress(body)
     if (request.url === '/page.js') return response.setHeader('content-type', 'text/javascript').end(this.#script)
-    const policy = "default-src 'none'; script-src 'self'; connect-src 'self' ws://127.0.0.1:*"
+    const policy = `default-src 'none'; script-src 'self'; connect-src 'self' ${this.priests}`
     response.writeHead(200, { 'content-type': 'text/html', 'content-security-policy': policy })
     response.end('<!doctype html><script type="module" src="/page.js"></script>')
   })
