@@ -31,6 +31,8 @@ test('each call in the table for those who move in does its job', async () => {
     { ok: true },
     { ok: false, value: '1' },
     { value: '1', ttlMs: 5_000 },
+    expect.closeTo(5_000, -3),
+    expect.not.objectContaining({ ttlMs: expect.anything() }),
     { value: 2 },
     'done',
     { kind: 'state' },
