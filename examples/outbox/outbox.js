@@ -98,8 +98,9 @@ class Sender {
    */
   async #send(key, value, note) {
     try {
-      // nodemailer succeeds as soon as the server accepts one recipient.
-      const { rejected = [] } = await this.transport.sendMail(this.toMessage(value))
+      const result = await this.transport.sendMail(await this.toMessage(value))
+      // nodemailer succeeds as soon as the server accepts one recipient. Another transport may return nothing.
+      const rejected = result?.rejected ?? []
       if (rejected.length === 0) return 'sent'
       console.error(`${key} is set aside, because the server took it for all but ${rejected.join(', ')}.`)
       return 'failed'

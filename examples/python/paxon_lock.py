@@ -15,6 +15,8 @@ import urllib.parse
 import urllib.request
 import uuid
 
+_WITHOUT_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
 
 class Refused(Exception):
     """An answer for which another attempt is of no use, such as LOCKED or WRONG_SECRET."""
@@ -36,12 +38,31 @@ class LockLost(Exception):
     """Somebody else may have the lock."""
 
 
+class _Turn:
+    """A thread has the turn from __enter__ to __exit__, and only that thread asks the parliament for the lock."""
+
+    def __init__(self):
+        self._lock, self._owner = threading.Lock(), None
+
+    def take(self, name, wait):
+        if self._owner is threading.current_thread():
+            raise RuntimeError(f"This thread has already entered the lock {name!r}, which is not reentrant.")
+        if not self._lock.acquire(timeout=max(0, min(wait, threading.TIMEOUT_MAX))):
+            message = f"Another thread still holds or awaits the lock {name!r} after {wait} s."
+            raise Refused({"code": "LOCKED", "message": message})
+        self._owner = threading.current_thread()
+
+    def leave(self):
+        self._owner = None
+        self._lock.release()
+
+
 class _Grant:
     """One acquisition. Its renewals change only this, since one may be answered after the next thread has entered."""
 
     def __init__(self, lease, token, valid_until):
         self.lease, self.token, self.valid_until = lease, token, valid_until
-        self.done = threading.Event()
+        self.done, self.turn = threading.Event(), None
 
 
 class Lock:
@@ -70,21 +91,25 @@ class Lock:
         self.name, self.ttl, self.wait = name, ttl, wait
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
         self.headers["User-Agent"] = urllib.parse.quote(os.fsencode(os.path.basename(sys.argv[0]))) or "python"
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        self._open = urllib.request.urlopen if use_proxy else direct.open
-        # A thread has the turn from __enter__ to __exit__, and only that thread asks the parliament for the lock.
-        self._turn, self._owner = threading.Lock(), None
-        self._grant = None
+        self.use_proxy = use_proxy
+        # Each process has a turn of its own, since nobody would leave the one that a forked child inherits.
+        self._turns, self._grant = {}, None
+
+    def __getstate__(self):
+        """A copy, such as the one that multiprocessing sends to a worker, has the settings and holds nothing."""
+        return {**vars(self), "_turns": {}, "_grant": None}
 
     def __enter__(self):
         end = time.monotonic() + self.wait
-        self._take_turn()
+        turn = self._turns.setdefault(os.getpid(), _Turn())
+        turn.take(self.name, self.wait)
         try:
             grant = self._wait_for_grant(end)
             threading.Thread(target=self._keep, args=[grant], daemon=True).start()
         except BaseException:
-            self._leave_turn()
+            turn.leave()
             raise
+        grant.turn = turn
         self._grant, self.token = grant, grant.token
         return self
 
@@ -96,7 +121,7 @@ class Lock:
             try:
                 self._release(self._grant)
             finally:
-                self._leave_turn()
+                self._grant.turn.leave()
 
     def check(self):
         grant = self._grant
@@ -105,18 +130,6 @@ class Lock:
         if time.monotonic() >= grant.valid_until:
             grant.done.set()
             raise LockLost(self.name)
-
-    def _take_turn(self):
-        if self._owner is threading.current_thread():
-            raise RuntimeError(f"This thread has already entered the lock {self.name!r}, which is not reentrant.")
-        if not self._turn.acquire(timeout=max(0, min(self.wait, threading.TIMEOUT_MAX))):
-            message = f"Another thread still holds or awaits the lock {self.name!r} after {self.wait} s."
-            raise Refused({"code": "LOCKED", "message": message})
-        self._owner = threading.current_thread()
-
-    def _leave_turn(self):
-        self._owner = None
-        self._turn.release()
 
     def _wait_for_grant(self, end):
         self._failed_mark = None
@@ -226,8 +239,9 @@ class Lock:
     def _request(self, url, path, timeout, method="GET", body=None):
         """Returns the lines of JSON in the answer."""
         request = urllib.request.Request(f"{url}/v1/{path}", body, self.headers, method=method)
+        send = urllib.request.urlopen if self.use_proxy else _WITHOUT_PROXY.open
         try:
-            with self._open(request, timeout=timeout) as answer:
+            with send(request, timeout=timeout) as answer:
                 return [json.loads(line) for line in answer.read().splitlines()]
         except urllib.error.HTTPError as answer:
             if method == "HEAD":

@@ -60,6 +60,17 @@ test.each(['is refused', 'finds no majority'])('a delete that %s is repeated wit
   expect([send.mock.calls.length, await values('mail/')]).toEqual([1, []])
 })
 
+test('toMessage may be asynchronous, and sendMail need return nothing', async () => {
+  const { start, shop, soon, pass, values } = await calmDay()
+  const sendMail = jest.fn(async (_message: unknown) => {})
+  const toMessage = async (value: string) => `to ${value}`
+  const code = 'await runOutbox(citizen, { transport, toMessage, signal: shutdown })'
+  await soon(shop.putAll(mails(['one'])))
+  start(moduleOf('outbox/outbox') + code, { transport: { sendMail, verify() {} }, toMessage })
+  await pass(40_000)
+  expect([sendMail.mock.calls, await values('mail/')]).toEqual([[['to "one"']], []])
+})
+
 test('a mail that replaces one which is being sent is sent too, and a crash only repeats one', async () => {
   const { island, start, shop, soon, pass, pause, values } = await badDay()
   const send = jest.fn((_mail: string) => pause(100))

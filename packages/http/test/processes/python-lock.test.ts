@@ -181,6 +181,33 @@ assert [type(error_of(use)).__name__ for _ in range(3)] == ["Refused", "Refused"
     await runJob({ lock: [refuse], end: [endAndRefuse] }, 15, job)
   })
 
+  test('a Lock can be entered again after no priest has answered', async () => {
+    const job = `
+shared = lock()
+shared.wait = 0
+assert type(error_of(shared.__enter__)).__name__ == "Unavailable"
+shared.wait = 15
+with shared: pass`
+    await runJob({ 'openapi.json': [breakOff] }, 15, job)
+  })
+
+  test('a copy of a Lock and a forked child have turns of their own', async () => {
+    const job = `
+import copy, multiprocessing, pickle
+def use(each):
+    with each: pass
+with lock() as held:
+    for other in copy.copy(held), copy.deepcopy(held), pickle.loads(pickle.dumps(held)):
+        other.name += " too"
+        use(other)
+    child = multiprocessing.get_context("fork").Process(target=use, args=[held])
+    child.start()
+child.join()
+assert child.exitcode == 0`
+    await runJob({}, 15, job)
+    expect(requestsOf('end')).toHaveLength(5)
+  })
+
   test('the proxy of the environment gets a request only if the job asks for that', async () => {
     const job = `
 import os
