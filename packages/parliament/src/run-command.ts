@@ -50,5 +50,6 @@ export async function runCommand(
     return arg === undefined ? [] : [[name, arg] as const]
   })
   const given = { args: Object.fromEntries(named), all: args, program }
-  return await command.run({ ...resolved, ...given, json: flags.json === true })
+  runningCommand.json = flags.json === true
+  return await command.run({ ...resolved, ...given, json: runningCommand.json })
 }

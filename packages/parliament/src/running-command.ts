@@ -4,6 +4,8 @@ import type { ShellFlags } from '@paxon/wire'
 export const runningCommand = {
   /** What its connections call themselves at the priests, such as `parliament lock`. */
   name: 'parliament',
+  /** Whether it prints JSON. */
+  json: false,
   /** The flags with which another command reaches the same parliament. */
   reach: {} as ShellFlags,
   /** The same without those that the environment gives. */

@@ -204,7 +204,9 @@ export async function asCitizen<T>(
     if (guessed && error.outcome === 'none' && error.code === 'UNREACHABLE' && !isOfTls(error)) throw noPriestFound()
     if (guessed) sayGuessed()
     noMoreWaiting()
-    if (mayLackMajority(error)) runningCommand.attendance = await attendanceAfter(error, citizen, interrupt.signal)
+    // JSON has no count, so a script does not wait for one.
+    if (mayLackMajority(error) && !runningCommand.json)
+      runningCommand.attendance = await attendanceAfter(error, citizen, interrupt.signal)
     if (error.outcome !== 'none') throw error
     if (folder !== null && error.code === 'WRONG_PARLIAMENT') throw otherIslandFound(folder)
     throw error

@@ -6,6 +6,7 @@ import { CLOSE } from '@paxon/wire'
 import { soon } from '../../../../testing/eventually.js'
 import { Cluster } from '../../../../testing/processes/cluster.js'
 import { run } from '../../../../testing/processes/command-server.js'
+import { runningCommand } from '../../src/running-command.js'
 import { parliament } from '../in-process.js'
 import { openMutePriest } from './mute-priest.js'
 
@@ -81,6 +82,8 @@ test('without a majority a decree fails. It is not known whether it may still pa
     expect(await run('inquire', 'x', ...at)).toEqual({ code: 1, said: [failure('NO_PRESIDENT', 'none')] })
     const { code, stderr } = await parliament(`put x 3 --at ${island.urlOf(president)} --deadline 1s`)
     expect([code, stderr]).toEqual([6, expect.stringMatching(/No answer.* 1 of 3 present, a majority needs 2/)])
+    await parliament(`put x 3 --at ${island.urlOf(president)} --deadline 1s --json`)
+    expect(runningCommand.attendance).toBeNull()
 
     const status = await run('status', '--dir', island.dir)
     expect(status.code).toBe(0)
