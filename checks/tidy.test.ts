@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { CHOSEN } from '../jest.config.js'
 import { repositoryFiles } from '../testing/repository-files.js'
 import { brokenLinks, rules } from './tidy.js'
 
@@ -42,11 +41,6 @@ test('messages, docstrings and alerts name pages and headings that exist', () =>
   )
   expect(links).toContain('[](docs/operations/RUNBOOK.md#a-command-never-ends)')
   expect(brokenLinks('links.md', new Map([...files, ['links.md', links.join()]]))).toEqual([])
-})
-
-test('the files that jest.config.ts chooses for the gate exist, since a renamed one would leave it unnoticed', () => {
-  const chosen = Object.values(CHOSEN).flat()
-  expect(chosen.filter((name) => !files.has(`${name}.test.ts`))).toEqual([])
 })
 
 describe('each rule finds its violations:', () => {

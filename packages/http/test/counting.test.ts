@@ -55,3 +55,21 @@ test('a lock names the caller that holds it, the one that waits, and whoever ren
   await island.post('end', { lease })
   await waiting
 })
+
+test('each route that passes a decree counts as a write of its caller', async () => {
+  const post = async (route: string, body: object) => {
+    const { json } = await island.post(route, body, as('writer'))
+    expect(json.error).toBeUndefined()
+    return json
+  }
+  await post('put', { key: 'a', value: '1' })
+  await post('cas', { key: 'a', if: '1', to: '2' })
+  await post('increment', { key: 'a' })
+  await post('delete', { key: 'a' })
+  const { lease } = await post('lease', {})
+  const { token } = await post('lock', { name: 'counted' })
+  await post('unlock', { name: 'counted', token })
+  await post('end', { lease })
+  const writer = (await listed()).find(({ name }) => name === 'writer')
+  expect(writer?.recent).toMatchObject({ writes: 8, passed: 8, reads: 0 })
+})

@@ -14,6 +14,11 @@ test('each archive of a version has its row, without which no test would open it
   expect([...new Set(versions)].sort()).toEqual(namesOf(ALL_RELEASES).sort())
 })
 
+test('each row has the feature level that the changelog gives its version', () => {
+  const changelog = readFileSync(join(THIS_BUILD, 'CHANGELOG.md'), 'utf8')
+  expect(ALL_RELEASES.filter(({ release, level }) => !changelog.includes(`\n| ${release} | ${level} |`))).toEqual([])
+})
+
 test('the data of each feature level are kept, and those of each release up to 0.11.0', () => {
   const upTo11 = ALL_RELEASES.slice(0, namesOf(ALL_RELEASES).indexOf('0.11.0') + 1)
   expect(namesOf(WITH_DATA)).toEqual(expect.arrayContaining(namesOf([...firstOfLevel, ...upTo11])))

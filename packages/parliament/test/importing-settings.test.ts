@@ -234,11 +234,14 @@ describe('JSON with comments', () => {
 }// end`
   const KEYS = { url: 'https://example.org/*a*/', quote: '"//\\', 'db/port': '5432' }
 
-  test.each(['', '/*\n * Say "a=b".\n// */\n', '// a=b\n', '# a "title\n'])('is read after %j', async (head) => {
-    const windows = `\uFEFF${(head + BODY).replaceAll('\n', '\r\n')}`
-    for (const saved of [head + BODY, windows, Buffer.from(windows, 'utf16le'), (head + BODY).replaceAll('\n', '\r')])
-      expect((await read(saved, 'settings.json', { separator: '/' })).keys).toEqual(KEYS)
-  })
+  test.each(['', '/*\n * Say "a=b".\n// */\n', '// a=b\n', '# a "title\n', '/*/ a */'])(
+    'is read after %j',
+    async (head) => {
+      const windows = `\uFEFF${(head + BODY).replaceAll('\n', '\r\n')}`
+      for (const saved of [head + BODY, windows, Buffer.from(windows, 'utf16le'), (head + BODY).replaceAll('\n', '\r')])
+        expect((await read(saved, 'settings.json', { separator: '/' })).keys).toEqual(KEYS)
+    },
+  )
 
   test('is guessed, in each format', async () => {
     expect(await read('/* why */\n{"a":"1"} // so', 'a.jsonc')).toEqual({

@@ -82,6 +82,7 @@ describe("a priest's first 15 s in the format brief", () => {
     all: { event: 'peer present', present: 3, absent: [] },
     works: { event: 'takes part' },
     silent: { event: 'peer absent', why: 'silent', present: 2, absent: ['beta'] },
+    lost: { event: 'peer absent', why: 'unreachable', present: 2, absent: ['beta'] },
     killed: { event: 'peer absent', why: 'gone', present: 2, absent: ['beta'] },
   }
   afterEach(() => jest.useRealTimers())
@@ -92,6 +93,7 @@ describe("a priest's first 15 s in the format brief", () => {
     [['misses', 'calls', 'lacks', 'one'], [], ['one']],
     [['misses', 'calls', 'mistrusts'], ['mistrusts'], ['calls']],
     [['calls', 'all', 'killed', 'stalls', 'all'], ['killed', 'stalls', 'all'], []],
+    [['calls', 'all', 'lost'], ['lost'], []],
     [['misses', 'lacks'], [], []],
   ])('of %j it shows %j at once, and %j at their end', async (logged, atOnce, atEnd) => {
     jest.useFakeTimers({ doNotFake: ['nextTick', 'setImmediate'] })

@@ -229,6 +229,14 @@ test('the warning of a get that is not checked comes again after a minute', asyn
   expect(expectWarnings('PAXON_UNCHECKED_READ', 'PAXON_UNCHECKED_READ')[1]).toContain('"k60000"')
 })
 
+test('neither warning silences the other', async () => {
+  PlainReads.warned.ofChecked = false
+  const { ada, soon } = await twoPrograms()
+  for (const level of ['local', undefined] as const)
+    await soon(ada.atomically((tx) => ada.get('k', { level }).then(() => tx.put('k', ''))))
+  expectWarnings('PAXON_UNCHECKED_READ', 'PAXON_PLAIN_READ')
+})
+
 test('two calls of 3.5 s lose an update, as CALLS says, and warn of it', async () => {
   const { ada, bob, soon, pause, read } = await twoPrograms()
   const add = (by: Citizen) =>
@@ -257,6 +265,16 @@ describe('a get that cannot be checked only warns', () => {
     ['a full transaction', (_, tx) => times(127, (i) => tx.put(`${i}`, ''))],
   ])('before %s', async (_, write) => {
     expect(await runsBesideRival((ada, ...more) => ada.get('k').then(() => write(ada, ...more)))).toBe(1)
+  })
+
+  test('before a step that deletes a prefix of its key', async () => {
+    const { ada, soon } = await twoPrograms()
+    const work = async (tx: Tx) => {
+      await ada.get('k/1')
+      await ada.transact({ then: [{ deletePrefix: 'k/' }] })
+      tx.put('k/1', '')
+    }
+    await soon(ada.atomically(work))
   })
 
   test.each([{ level: 'local' }, { atLeast: 1 }] as const)('with %j', async (options) => {
