@@ -25,11 +25,13 @@ export async function launchFirefox() {
   writeFileSync(join(profile, 'user.js'), PREFERENCES)
   const flags = ['--headless', '--no-remote', '--profile', profile, '--remote-debugging-port', '0', 'about:blank']
   const firefox = new Process([FIREFOX, ...flags], { env: { ...ownEnvironment(), HOME: profile }, detached: true })
+  const kill = () => firefox.kill('SIGKILL')
+  process.once('exit', kill)
   const close = async () => {
+    process.off('exit', kill)
     await firefox.stop('SIGKILL')
     rmSync(profile, { recursive: true, force: true, maxRetries: 5 })
   }
-  process.once('exit', () => firefox.kill('SIGKILL'))
   const newPage = async () => {
     const url = await firefox.until('its address', () => /ws:\/\/127\S+/.exec(firefox.stderr)?.[0], ANSWER_MS)
     return await pageAt(`${url}/session`)
