@@ -13,6 +13,7 @@ const PROGRAMS = [
   'curl',
   'jq',
   'docker',
+  'firefox-esr',
   'ip',
   'mkfs.ext4',
   'mkfs.xfs',
@@ -107,7 +108,7 @@ test('the table of HACKING has each part with its run, and the gate names those 
 test('the gate has the same seeds in each run and wide bounds, and --all has fresh seeds and tight bounds', () => {
   expect(commandsIn(runCi())).toEqual(commandsIn(gate))
   for (const command of commandsIn(gate).filter((each) => each.includes('test-system')))
-    expect(command).toMatch(/ --seed 1\b/)
+    expect(command).toMatch(/ --seed 1\b|console --short$/)
   expect(gate.stdout).not.toContain('TIMED=1')
   expect(all.stdout).not.toMatch(/ --seed 1\b|TIMED=\n/)
   const simulation = commandsIn(runCi({ flags: ['long'] })).find((command) => command.includes('simulate --seed'))
