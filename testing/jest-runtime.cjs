@@ -12,8 +12,8 @@ const HOT_GLOBALS = `Array, ArrayBuffer, BigInt, Boolean, Buffer, DataView, Erro
 
 /**
  * Tells jest which test or hook is running. Jest would take an `AsyncLocalStorage` for each test file and never disable
- * it, so each promise would pay for all files that its worker has run. For the same reason, a test disables each one that
- * it has used. This class cannot follow `test.concurrent`.
+ * it, so each promise would pay for all files that its worker has run. For the same reason, a test disables each one
+ * that it has used. This class cannot follow `test.concurrent`.
  */
 class RunningTest {
   #store

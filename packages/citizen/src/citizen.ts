@@ -596,8 +596,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Waits until a key, or the keys with a prefix, satisfy a condition. It follows them with a {@link mirror} of its own,
-   * which it always closes. Once that is ready, the wait outlasts any outage.
+   * Waits until a key, or the keys with a prefix, satisfy a condition. It follows them with a {@link mirror} of its
+   * own, which it always closes. Once that is ready, the wait outlasts any outage.
    * @param condition gets the present keys, and again those after each change. It must not be asynchronous. After an
    * interruption several decrees may come as one change, so it can miss a state that has lasted only briefly.
    * @param options `signal` ends the wait, as with `AbortSignal.timeout(ms)`; `deadlineMs` limits only the first read

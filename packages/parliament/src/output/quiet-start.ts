@@ -14,9 +14,9 @@ export interface LogLine {
 const PASSING = ['no majority', 'no president', 'too far away']
 
 /**
- * For the format `brief`: leaves out a priest's lines of attendance and stalls while it starts. When the start ends, the
- * last ones are shown if they still hold. The loss of a priest that had arrived ends the start early, since somebody has
- * killed it and looks for that line.
+ * For the format `brief`: leaves out a priest's lines of attendance and stalls while it starts. When the start ends,
+ * the last ones are shown if they still hold. The loss of a priest that had arrived ends the start early, since
+ * somebody has killed it and looks for that line.
  */
 export class QuietStart {
   private readonly show: (line: LogLine) => void
