@@ -24,8 +24,10 @@ class FakeBrowser implements Page {
   readonly clock = new ManualClock()
   private onViolation: (event: Violation) => void = () => {}
   private readonly network: BrowserNetwork
+  readonly isFirefox: boolean
 
-  constructor() {
+  constructor(isFirefox = false) {
+    this.isFirefox = isFirefox
     const browser = this
     class Socket {
       onopen = () => {}
@@ -174,6 +176,29 @@ test.each(['extension', 'full pool'] as const)(
     expect(await browser.search(10 * MINUTE)).toBeLessThan(130_000)
   },
 )
+
+test.each([2_000, 4_000, 8_000, 10_000])('unseen stops of its knocks delay no page after %d ms', async (ms) => {
+  browser.obstacle = 'extension'
+  await browser.outage('dead', ms)
+  expect(await browser.search(MINUTE)).toBeLessThan(1_500)
+})
+
+test.each([
+  ['Chromium', 15],
+  ['Firefox', 6],
+])('in %s, a minute without its only priest costs a page at most %d sockets', async (name, most) => {
+  browser = new FakeBrowser(name === 'Firefox')
+  await browser.outage('dead', MINUTE)
+  expect(browser.sockets).toBeLessThanOrEqual(most)
+})
+
+test('a page knocks only with the fetch of its browser, since a wrapper may throw or log the user out', () => {
+  const builtIn = Object.assign(() => {}, { toString: () => 'function fetch() {\n    [native code]\n}' })
+  const knocksWith = (fetch: unknown) =>
+    knocksOfThisPage({ crossOriginIsolated: false, navigator: { userAgent: '' }, addEventListener() {}, fetch })
+  for (const wrapper of [undefined, () => {}, builtIn.bind(null)]) expect(knocksWith(wrapper)).toBeNull()
+  expect(knocksWith(builtIn)).toBeInstanceOf(Knocks)
+})
 
 test('a failure names --allow-origin only where that can be the cause', async () => {
   const blames = async (far: Far, url: string) => {

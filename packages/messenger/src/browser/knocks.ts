@@ -1,7 +1,8 @@
 import { type Clock, systemClock } from '../clocks.js'
 
-/** The part of a page's or a worker's global object that is used here. */
+/** What is used here of a page or a worker. */
 export interface Page {
+  readonly isFirefox: boolean
   fetch(url: string, init: { readonly signal: AbortSignal }): Promise<{ readonly status: number }>
   addEventListener(type: 'securitypolicyviolation', listener: (event: Violation) => void): void
 }
@@ -25,6 +26,11 @@ interface Failed {
 const KNOCK_MS = 4_000
 /** The pause before a socket that no knock has allowed. It doubles with each one that fails. */
 const BLIND_MS_MIN = 1_000
+/**
+ * So many sockets, shared among the failed addresses, come before that pause grows. A page whose knocks are stopped
+ * then bears a short outage as if it did not knock. Only Firefox punishes so few failures.
+ */
+const FREE_SOCKETS = 9
 /** Firefox forgets a failure after two minutes at the latest. */
 const BLIND_MS_MAX = 128_000
 /** After about so many failures in that time, Chromium may hold a socket back for longer than a dial waits. */
@@ -61,7 +67,10 @@ export class Knocks {
     const failed = this.failedAt(url)
     if (failed === undefined || failed.outcome === 'answered') return true
     // Chromium adds up the failures of all addresses, so these share one rate.
-    const pauseMs = BLIND_MS_MIN * 2 ** (failed.sockets - 1) * this.failed.size
+    const addresses = this.failed.size
+    const free = this.page.isFirefox ? 0 : Math.floor(FREE_SOCKETS / addresses)
+    const doublings = failed.sockets - Math.max(free, 1)
+    const pauseMs = doublings < 0 ? BLIND_MS_MIN : BLIND_MS_MIN * 2 ** doublings * addresses
     return this.clock.now() >= failed.at + Math.min(pauseMs, BLIND_MS_MAX)
   }
 
@@ -127,12 +136,23 @@ const knockUrl = (url: string): string => `${url.replace(/^ws/, 'http').replace(
 
 let shared: Knocks | null = null
 
-/**
- * All citizens of a page share the knocks, as they share the punishment. Only browsers have `crossOriginIsolated`, and
- * where it is true they block the answers.
- */
-export function knocksOfThisPage(): Knocks | null {
-  const page = globalThis as unknown as Page & { readonly crossOriginIsolated?: boolean }
-  if (page.crossOriginIsolated === false) shared ??= new Knocks(page, systemClock)
+/** The part of a browser's global object that is read here. */
+interface Globals extends Pick<Page, 'addEventListener'> {
+  readonly crossOriginIsolated?: boolean
+  readonly navigator: { readonly userAgent: string }
+  readonly fetch: Page['fetch']
+}
+
+/** All citizens of a page share the knocks, as they share the punishment. Null if the page must not knock. */
+export function knocksOfThisPage(global: object = globalThis): Knocks | null {
+  const page = global as Globals
+  // Only browsers have this field, and where it is true they block the answers.
+  if (page.crossOriginIsolated !== false) return null
+  // A page's wrapper of `fetch` may throw at an answer that it cannot read, or log the user out after a 401.
+  if (shared === null && /^function fetch\(\) \{\s*\[native code\]/.test(String(page.fetch))) {
+    const [fetch, addEventListener] = [page.fetch.bind(page), page.addEventListener.bind(page)]
+    const isFirefox = page.navigator.userAgent.includes('Firefox/')
+    shared = new Knocks({ isFirefox, fetch, addEventListener }, systemClock)
+  }
   return shared
 }
