@@ -24,9 +24,13 @@ export async function runOutbox(citizen, { transport, toMessage = JSON.parse, si
 /** Puts the mails under `mail/failed/` back. Each goes to all of its recipients, also to those who already have it. */
 export async function sendAgain(citizen) {
   for await (const { key, value, version } of entriesOf(citizen, FAILED)) {
-    const back = { put: key.replace(FAILED, UNSENT), value }
-    // If the condition fails, somebody has just changed or removed this mail, and their decision stands.
-    await citizen.transact({ if: [{ key, version }], then: [{ delete: key }, back] })
+    const unsent = key.replace(FAILED, UNSENT)
+    // If a condition fails, somebody has just changed or removed this mail, or a newer one waits under its key.
+    const conditions = [
+      { key, version },
+      { key: unsent, is: null },
+    ]
+    await citizen.transact({ if: conditions, then: [{ delete: key }, { put: unsent, value }] })
   }
 }
 

@@ -1,6 +1,7 @@
 """A lock of a parliament, over HTTP and with the standard library alone. docs/reference/HTTP.md explains the rules."""
 
 import contextlib
+import functools
 import http.client
 import json
 import math
@@ -15,7 +16,11 @@ import urllib.parse
 import urllib.request
 import uuid
 
-_WITHOUT_PROXY = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+@functools.lru_cache(None)
+def _opener_without_proxy():
+    """It is built at its first use, since it reads SSL_CERT_FILE, which a program may set after its imports."""
+    return urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Refused(Exception):
@@ -239,7 +244,7 @@ class Lock:
     def _request(self, url, path, timeout, method="GET", body=None):
         """Returns the lines of JSON in the answer."""
         request = urllib.request.Request(f"{url}/v1/{path}", body, self.headers, method=method)
-        send = urllib.request.urlopen if self.use_proxy else _WITHOUT_PROXY.open
+        send = urllib.request.urlopen if self.use_proxy else _opener_without_proxy().open
         try:
             with send(request, timeout=timeout) as answer:
                 return [json.loads(line) for line in answer.read().splitlines()]

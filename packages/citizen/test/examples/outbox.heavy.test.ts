@@ -71,6 +71,13 @@ test('toMessage may be asynchronous, and sendMail need return nothing', async ()
   expect([sendMail.mock.calls, await values('mail/')]).toEqual([[['to "one"']], []])
 })
 
+test('sendAgain overwrites no newer mail that waits under the same key', async () => {
+  const { shop, soon, values } = await calmDay()
+  await soon(shop.putAll([...mails(['new']), ['mail/failed/0', '"old"']]))
+  await soon(sendAgain(shop))
+  expect([await values('mail/unsent/'), await values('mail/failed/')]).toEqual([['"new"'], ['"old"']])
+})
+
 test('a mail that replaces one which is being sent is sent too, and a crash only repeats one', async () => {
   const { island, start, shop, soon, pass, pause, values } = await badDay()
   const send = jest.fn((_mail: string) => pause(100))

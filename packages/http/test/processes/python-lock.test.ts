@@ -208,6 +208,14 @@ assert child.exitcode == 0`
     expect(requestsOf('end')).toHaveLength(5)
   })
 
+  test('a Lock builds no opener before its first request, since that reads SSL_CERT_FILE', async () => {
+    const job = `
+import importlib, paxon_lock, urllib.request
+urllib.request.build_opener = None
+importlib.reload(paxon_lock).Lock(sys.argv[1], "unused")`
+    await runJob({}, 15, job)
+  })
+
   test('the proxy of the environment gets a request only if the job asks for that', async () => {
     const job = `
 import os
