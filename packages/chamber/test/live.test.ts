@@ -6,7 +6,14 @@ import { type Facts, isOutdated } from '../src/live/facts.js'
 import { changesText } from '../src/live/follower.js'
 import { PageHistory } from '../src/live/history.js'
 import { LetterReplay, STEP_MS } from '../src/live/letter-replay.js'
-import { type LivePriest, liveScene, pauseOf, presidentOf, wholeParliament } from '../src/live/live-scene.js'
+import {
+  isMissedByAll,
+  type LivePriest,
+  liveScene,
+  pauseOf,
+  presidentOf,
+  wholeParliament,
+} from '../src/live/live-scene.js'
 import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.js'
 import { ReachAdvice } from '../src/live/reach-advice.js'
 import { shortNumber } from '../src/scene/labels.js'
@@ -137,6 +144,11 @@ test('the ledger of a priest that does not answer is marked as last seen', () =>
   const ledger = [{ number: 7, decree: 'put a b', ballot: null, hasPassed: true }]
   const priests = [{ ...priest('alpha', ALL), ledger }, { ...killed('beta'), ledger }, killed('gamma')]
   expect(liveScene(priests).priests.map(({ isLastSeen }) => isLastSeen)).toEqual([false, true, false])
+})
+
+test('a priest counts as missed only on the word of one that answers', () => {
+  expect(isMissedByAll('gamma', [priest('alpha', hearing('alpha', 'beta')), killed('gamma')])).toBe(true)
+  expect(isMissedByAll('gamma', [killed('alpha'), killed('gamma')])).toBe(false)
 })
 
 const addressesOf = (...names: string[]) => names.map((name) => ({ name, url: `ws://${name}:4701` }))

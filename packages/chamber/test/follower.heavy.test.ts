@@ -98,16 +98,20 @@ async function following(told: (name: string) => Partial<PriestStatus> | null, c
 
 const NAMES = ['alpha', 'beta', 'gamma']
 
-test('the parliament counts as replaced when most priests name another, and not for a single stray one', async () => {
+test('the parliament counts as replaced when most priests name another, and not for a stray or a silent one', async () => {
   const [own, other] = ['a'.repeat(32), 'b'.repeat(32)]
-  const others = new Set<string>()
+  const [others, silent] = [new Set<string>(), new Set<string>()]
   await following(
-    (name) => ({ parliament: others.has(name) ? other : own }),
+    (name) => (silent.has(name) ? null : { parliament: others.has(name) ? other : own }),
     async (follower) => {
       await eventually('all have answered', () => follower.priests.every(({ status }) => status !== null))
       others.add('alpha')
       await eventually('alpha names another', () => follower.priests[0]?.status?.parliament === other)
       expect(follower.isReplaced).toBe(false)
+      silent.add('beta')
+      await eventually('beta is silent', () => typeof follower.priests[1]?.silence === 'string')
+      expect(follower.isReplaced).toBe(false)
+      silent.clear()
       others.add('beta')
       await eventually('the parliament counts as replaced', () => follower.isReplaced)
     },
