@@ -32,6 +32,7 @@ const WRITES: Record<string, Write> = {
   'update of a key with a lease': (c, o) => c.update('leased', () => '2', o),
   'update that deletes': (c, o) => c.update('a', () => null, o),
   'update that changes nothing': (c, o) => c.update('a', (old) => old, o),
+  expire: (c, o) => c.expire('a', o),
   putAll: (c, o) => c.putAll([['a', '2']], o),
   deletePrefix: (c, o) => c.deletePrefix('a', o),
   transact: (c, o) => c.transact({ if: [{ key: 'a', is: '1' }], then: [{ put: 'a', value: '2' }] }, o),
@@ -107,18 +108,21 @@ test('each call does with each option what the reference says', async () => {
   const { ada, bodiesOf, given } = await setUp()
   const page = readFileSync(join(__dirname, '../../../../docs/reference/CALLS.md'), 'utf8')
   const table = `${page.split('## Options of writes')[1]?.split('\n\n')[1]}`.replaceAll('`', '').split('\n').slice(2)
-  expect(table).toHaveLength(11)
+  expect(table).toHaveLength(12)
   for (const line of table) {
     const [call = '', ...cells] = line.slice(2, -2).split(' | ')
     const write: Write =
       call === 'the second argument of cas'
         ? (c, o) => c.cas('a', { if: '1', to: '2', ...Object(o) })
         : (WRITES[call === 'cas' ? 'cas if' : call] as Write)
-    const sent = async (...names: (keyof typeof given)[]) =>
+    const sentOnly = async (...names: (keyof typeof given)[]) =>
       await bodiesOf(() => write(ada, Object.fromEntries(names.map((name) => [name, given[name]])) as never))
+    const needed: (keyof typeof given)[] = (await sentOnly()) === 'BAD_REQUEST' ? ['ttlMs'] : []
+    const sent: typeof sentOnly = (...names) => sentOnly(...needed, ...names)
     const use = async (name: keyof typeof given) => {
       const bodies = await sent(name)
       if (bodies === 'BAD_REQUEST') return 'refuses'
+      if (needed.includes(name)) return 'needs'
       if (bodies === (await sent())) return 'drops'
       const yields = name === 'ttlMs' && (await sent('ttlMs', 'lease')) === (await sent('lease'))
       return yields ? 'takes without a lease' : 'takes'
