@@ -16,7 +16,10 @@ test.each(['seeds/gate', 'seeds/damage', 'processes/stored-data', 'processes/upg
   (name) => expect(chosen).toContainEqual(expect.stringMatching(`/${name}$`)),
 )
 
-test.each(['script kills', 'script power', 'script console', 'containers readme'])('the gate has the outage of "%s"', (line) => {
-  const [part] = /^part_outages\(\) \{$.*?^\}$/ms.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8')) ?? []
-  expect(part).toContain(` ${line}`)
-})
+test.each(['script kills', 'script power', 'script console', 'containers readme'])(
+  'the gate has the outage of "%s"',
+  (line) => {
+    const [part] = /^part_outages\(\) \{$.*?^\}$/ms.exec(readFileSync(join(ROOT, '.ci/run'), 'utf8')) ?? []
+    expect(part).toContain(` ${line}`)
+  },
+)
