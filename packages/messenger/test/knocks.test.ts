@@ -21,6 +21,7 @@ class FakeBrowser implements Page {
   openMs = 1
   readonly knocks: string[] = []
   sockets = 0
+  passwordDialogs = 0
   readonly clock = new ManualClock()
   private onViolation: (event: Violation) => void = () => {}
   private readonly network: BrowserNetwork
@@ -47,9 +48,10 @@ class FakeBrowser implements Page {
     this.onViolation = listener
   }
 
-  fetch(url: string, { signal }: { readonly signal: AbortSignal }): Promise<{ status: number }> {
+  fetch(url: string, { signal, credentials }: RequestInit & { signal: AbortSignal }): Promise<{ status: number }> {
     const { far, obstacle, clock } = this
     this.knocks.push(url)
+    if (far === 401 && credentials !== 'omit') this.passwordDialogs += 1
     return new Promise((resolve, reject) => {
       signal.addEventListener('abort', reject)
       if (obstacle === 'policy')
@@ -209,4 +211,12 @@ test('a failure names --allow-origin only where that can be the cause', async ()
   expect(await browser.dial()).toBe('open')
   expect([await blames('other origin', urlOf(1)), await blames('dead', urlOf(2))]).toEqual([true, false])
   expect(await blames('other origin', ALPHA)).toBe(false)
+})
+
+test('a proxy that asks for a password opens no dialog, and its 401 counts as an answer', async () => {
+  await browser.outage('dead', MINUTE)
+  browser.far = 401
+  const sockets = browser.sockets
+  await browser.dial()
+  expect([browser.passwordDialogs, browser.sockets - sockets]).toEqual([0, 1])
 })

@@ -118,8 +118,8 @@ export class Knocks {
   private async request(url: string): Promise<Failed['outcome']> {
     const late = new AbortController()
     const cancel = this.clock.after(KNOCK_MS, () => late.abort())
-    // A socket sends the credentials too, and a proxy may ask for them.
-    const init = { method: 'HEAD', mode: 'no-cors', cache: 'no-store', credentials: 'include', signal: late.signal }
+    // With credentials, a proxy's 401 would open a password dialog, which in Firefox stops all timers of the page.
+    const init = { method: 'HEAD', mode: 'no-cors', cache: 'no-store', credentials: 'omit', signal: late.signal }
     try {
       const { status } = await this.page.fetch(knockUrl(url), init)
       // A proxy answers in place of a dead priest. The page sees that status only from its own origin.
