@@ -15,7 +15,7 @@ const OFFERED = `
   DefinedLaw LawClient LawDefinition LawFunctions Refused RemoteFunctions State defineLaw
   HeldLocks WriteOptions UpdateOptions ConsumeOptions Consuming LeadOptions LastingOptions Registration
   RanOnce RunOnceOptions
-  Incremented IncrementOptions KeyTtl ExpireOptions
+  Incremented IncrementOptions KeyTtl ExpireOptions WaitForOptions
   AtomicallyOptions InvalidValue JsonChange JsonKeys JsonOptions ResultNotKept StandardSchema Tx TxPutOptions
   Citizen CitizenOptions Clock Condition Deleted EndIslandOptions Entry ErrorCode GetAnswer God GodCommand GodListener
   ErrorReason

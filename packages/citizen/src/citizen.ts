@@ -92,7 +92,7 @@ import { settleable } from './signals.js'
 import type { HistoryOptions, KeyHistory } from './watches/history.js'
 import type { Mirror, MirrorOptions } from './watches/mirror.js'
 import type { PastEntry, PastOptions } from './watches/past.js'
-import { waitFor } from './watches/wait-for.js'
+import { type WaitForOptions, waitFor } from './watches/wait-for.js'
 import type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 import type { WatchEvent } from './watches/watch-event.js'
 import { yielding, yieldingItems } from './yielding.js'
@@ -284,13 +284,15 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Gives a key a new time to live, and keeps its value. It reads the key and writes it on that version, again after a
-   * conflict, so it never brings back a key that is gone and never undoes another write. It counts as a write of the
-   * key, which gets a new version and appears in watches and in the history.
-   * @returns what the key has now, such as whose claim it is. The value is null if the key does not exist.
+   * Gives a key a new time to live, and keeps its value. It reads the key and then writes it on condition that its
+   * version is unchanged, so it never brings back a deleted key or undoes another write. After a conflict it tries
+   * again, and so it can miss its deadline at a key that others write constantly. For a new key, pass `ttlMs` to
+   * {@link put} or {@link increment} instead. If you call `expire` after a write, await that write first.
+   * It counts as a write of the key, which gets a new version and appears in watches and in the history.
+   * @returns the key's value and version. The value is null if the key does not exist.
    * @throws ParliamentError `BAD_REQUEST` without `ttlMs`, and for a key that has a lease; others as {@link update}
-   * @example const { value } = await citizen.expire('claims/17', { ttlMs: 30_000 })
-   * if (value !== 'ada') console.log('The claim is lost.')
+   * @example const { value } = await citizen.expire('carts/17', { ttlMs: 3_600_000 })
+   * if (value === null) console.log('The cart has already expired.')
    */
   expire(key: string, options: ExpireOptions): Promise<Updated> {
     return this.#parts.end.admit(() => expire(this.#parts, key, options))
@@ -610,7 +612,7 @@ export class Citizen implements Record<StepName, unknown> {
   waitFor(
     what: Watched,
     condition: (keys: ReadonlyMap<string, string>) => boolean,
-    options?: CallOptions,
+    options?: WaitForOptions,
   ): Promise<Mirror> {
     const open = (limits: CallOptions) => this.#parts.watches.mirror(what, limits)
     return yielding(this.#parts.clock, waitFor(open, condition, options))

@@ -65,5 +65,6 @@ export type { ChangeRollOptions, RollStatus, RollWish } from './roll-requests.js
 export type { HistoryChange, HistoryOptions, HistoryReach, KeyHistory } from './watches/history.js'
 export type { Mirror, MirrorChange, MirrorOptions } from './watches/mirror.js'
 export type { PastEntry, PastOptions } from './watches/past.js'
+export type { WaitForOptions } from './watches/wait-for.js'
 export type { LockEvent, Watched, WatchOptions } from './watches/watch.js'
 export type { WatchEvent } from './watches/watch-event.js'

@@ -101,6 +101,7 @@ export {
   type Updated,
   type UpdateOptions,
   type UrlOptions,
+  type WaitForOptions,
   type WatchEvent,
   type Watched,
   type WatchOptions,

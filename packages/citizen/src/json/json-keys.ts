@@ -36,7 +36,7 @@ import { type RegisterParts, type Registration, register, signalIn } from '../la
 import type { LastingOptions } from '../lasting/retry-loop.js'
 import { type CallOptions, checkFunction, checkSignal, type InquiryOptions } from '../options.js'
 import type { Mirror, MirrorOptions } from '../watches/mirror.js'
-import { waitFor } from '../watches/wait-for.js'
+import { type WaitForOptions, waitFor } from '../watches/wait-for.js'
 import { converted, topicFrom, type Watched, type WatchOptions } from '../watches/watch.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import { yielding, yieldingItems } from '../yielding.js'
@@ -284,7 +284,7 @@ export class JsonKeys<Input, Output = Input> {
   waitFor(
     what: Watched,
     condition: (keys: ReadonlyMap<string, Output>) => boolean,
-    options?: CallOptions,
+    options?: WaitForOptions,
   ): Promise<Mirror<Output>> {
     const open = (limits: CallOptions) => this.mirror(what, limits)
     return yielding(this.#parts.clock, waitFor(open, condition, options))

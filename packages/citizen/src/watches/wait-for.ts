@@ -3,6 +3,17 @@ import { abortedError } from '../errors.js'
 import { type CallOptions, checkCall, checkFunction } from '../options.js'
 import type { Mirror } from './mirror.js'
 
+/** Options of `waitFor`. */
+export interface WaitForOptions extends CallOptions {
+  /** Ends the wait with `ABORTED` when it aborts. To limit the wait, pass `AbortSignal.timeout(ms)`. */
+  readonly signal?: AbortSignal | undefined
+  /**
+   * How long the first read of the keys may take in ms, up to 3,600,000 (an hour). The call rejects if that read misses
+   * the deadline. It never limits the wait for the condition. Default: the citizen's `deadlineMs`.
+   */
+  readonly deadlineMs?: number | undefined
+}
+
 /** Names under which a program may try to limit the wait. Ignored, they would let it wait for ever. */
 const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
 
@@ -14,7 +25,7 @@ const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
 export async function waitFor<Value>(
   open: (options: CallOptions) => Mirror<Value>,
   condition: (keys: ReadonlyMap<string, Value>) => boolean,
-  options?: CallOptions,
+  options?: WaitForOptions,
 ): Promise<Mirror<Value>> {
   checkFunction('condition', condition)
   const limit = LIMITS.find((name) => Object(options)[name] !== undefined)
