@@ -34,6 +34,9 @@ test('each call in the table for those who move in does its job', async () => {
     expect.closeTo(5_000, -3),
     expect.not.objectContaining({ ttlMs: expect.anything() }),
     { value: 2 },
+    // The counter exists already, so it gets no TTL.
+    expect.not.objectContaining({ ttlMs: expect.anything() }),
+    { version: expect.any(Number) },
     'done',
     { kind: 'state' },
     { size: 2 },

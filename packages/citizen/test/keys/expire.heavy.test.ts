@@ -2,7 +2,6 @@ import { InvalidValue } from '@paxon/citizen'
 import { VALUE_BYTES_MAX } from '@paxon/law'
 import { z } from 'zod'
 import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
-import { blockOf, run } from '../../../../testing/citizen/manual.js'
 import { twoPrograms } from '../../../../testing/citizen/two-programs.js'
 import { Island } from '../../../../testing/priest/island.js'
 
@@ -139,40 +138,4 @@ test('a typed value keeps its stored text, and one that does not fit is not writ
   await expect(soon(jobs.expire('b', MINUTE))).rejects.toBeInstanceOf(InvalidValue)
   await expect(soon(jobs.expire('a', 60 as never))).rejects.toMatchObject(REFUSED)
   expect(await soon(ada.get('jobs/b'))).toMatchObject({ version })
-})
-
-test('in the recipe for claims, the janitor takes back only the item whose heartbeats have stopped', async () => {
-  const { ada, bob, island, soon, pause, read } = await twoPrograms()
-  const HEADING = 'Claims with heartbeats'
-  type Step = (id: string, worker: string) => Promise<unknown>
-  const { claim, heartbeat, finish } = await run<Record<'claim' | 'heartbeat' | 'finish', Step>>(
-    `${blockOf('TASKS', HEADING)}; return { claim, heartbeat, finish }`,
-    { citizen: ada },
-  )
-  const [shutdown, error] = [new AbortController(), jest.fn()]
-  const janitor = run(blockOf('TASKS', HEADING, 1), {
-    citizen: bob,
-    shutdown: shutdown.signal,
-    console: { error },
-    setTimeout: (done: () => void, ms: number) => pause(ms).then(done),
-  })
-  await soon(ada.putAll(Object.entries({ 'todo/1': 'one', 'todo/2': 'two' })))
-  expect(await soon(Promise.all([claim('1', 'ada'), claim('1', 'eve'), claim('2', 'eve')]))).toEqual([
-    'one',
-    null,
-    'two',
-  ])
-  for (let i = 0; i < 4; i++) {
-    await island.pass(3_000)
-    expect(await soon(heartbeat('1', 'ada'))).toBe(true)
-  }
-  expect([await read('todo/1'), await read('todo/2')]).toEqual([null, 'two'])
-  expect(await soon(heartbeat('2', 'eve'))).toBe(false)
-  expect(await soon(claim('2', 'ada'))).toBe('two')
-  expect(await soon(Promise.all([heartbeat('2', 'eve'), finish('2', 'eve')]))).toEqual([false, false])
-  expect(await soon(Promise.all([finish('1', 'ada'), finish('2', 'ada')]))).toEqual([true, true])
-  shutdown.abort()
-  await soon(janitor)
-  expect((await soon(ada.page({}))).entries).toEqual([])
-  expect(error).not.toHaveBeenCalled()
 })

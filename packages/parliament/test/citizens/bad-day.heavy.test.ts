@@ -16,8 +16,8 @@ import { PaxonProvider } from '../../src/entries/openfeature.js'
 import { type Day, sharedDay } from './shared-day.js'
 
 /**
- * The recipes of TASKS and SERVICE and their examples keep what their pages promise, whatever fails. The outbox and the
- * consumers have days of their own, in citizen/test/examples.
+ * The recipes of TASKS and SERVICE and their examples keep what their pages promise, whatever fails. The workers of
+ * examples/work and the consumers have days of their own, in citizen/test/examples.
  */
 
 const story = sharedDay('PAXON_RETRYING', 'PAXON_INVALID_VALUE')
