@@ -30,6 +30,10 @@ class Refused(Exception):
         super().__init__(error["message"])
         self.code = error["code"]
 
+    def __reduce__(self):
+        """By default pickle would pass only the message to the constructor, which needs the whole error."""
+        return type(self), ({"code": self.code, "message": str(self)},), vars(self)
+
 
 class Unavailable(Exception):
     """No priest could answer. The message has the reason for each."""
@@ -44,22 +48,36 @@ class LockLost(Exception):
 
 
 class _Turn:
-    """A thread has the turn from __enter__ to __exit__, and only that thread asks the parliament for the lock."""
+    """A thread has the turn from __enter__ to __exit__, and only that thread asks the parliament for the lock.
+
+    The first thread in the queue has the turn. A plain threading.Lock would starve the others, since it usually goes
+    to the thread that has just released it.
+    """
 
     def __init__(self):
-        self._lock, self._owner = threading.Lock(), None
+        self._changed, self._queue, self._pid = threading.Condition(), [], os.getpid()
 
     def take(self, name, wait):
-        if self._owner is threading.current_thread():
-            raise RuntimeError(f"This thread has already entered the lock {name!r}, which is not reentrant.")
-        if not self._lock.acquire(timeout=max(0, min(wait, threading.TIMEOUT_MAX))):
-            message = f"Another thread still holds or awaits the lock {name!r} after {wait} s."
-            raise Refused({"code": "LOCKED", "message": message})
-        self._owner = threading.current_thread()
+        me = threading.current_thread()
+        with self._changed:
+            if me in self._queue:
+                raise RuntimeError(f"This thread has already entered the lock {name!r}, which is not reentrant.")
+            try:
+                self._queue.append(me)
+                if not self._changed.wait_for(lambda: self._queue[0] is me, max(0, min(wait, threading.TIMEOUT_MAX))):
+                    message = f"Another thread still holds or awaits the lock {name!r} after {wait} s."
+                    raise Refused({"code": "LOCKED", "message": message})
+            except BaseException:  # Also KeyboardInterrupt: a thread that stayed in the queue would block the others.
+                self._queue.remove(me)
+                self._changed.notify_all()
+                raise
 
     def leave(self):
-        self._owner = None
-        self._lock.release()
+        if os.getpid() != self._pid:
+            return  # A forked child has no waiters, and may have inherited the condition in a locked state.
+        with self._changed:
+            del self._queue[0]
+            self._changed.notify_all()
 
 
 class _Grant:
@@ -74,7 +92,7 @@ class Lock:
     """with Lock("http://127.0.0.1:4701", "nightly") as lock: ...
 
     Call lock.check() before each step of the work, and send lock.token along with what you write elsewhere.
-    Threads may share a Lock, and then take turns. It is not reentrant.
+    Threads may share a Lock, and then get it in order of arrival. It is not reentrant.
 
     urls is one address or a list of them. Requests carry the bearer token, so they go through the proxies of the
     environment (http_proxy, https_proxy) only with use_proxy=True.

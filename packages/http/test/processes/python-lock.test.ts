@@ -154,6 +154,61 @@ assert coins == [0] and tokens == sorted(set(tokens)), (coins, tokens)`
     expect([requestsOf('lock').length, requestsOf('end').length]).toEqual([12, 12])
   })
 
+  test('threads get a shared Lock in order of arrival, and its last holder goes to the end of the queue', async () => {
+    const job = `
+import os, threading
+shared, order = lock(), []
+def use(who):
+    with shared: order.append(who)
+threads = [threading.Thread(target=use, args=[who]) for who in "abc"]
+with shared:
+    for thread in threads:
+        thread.start()
+        while sys._current_frames()[thread.ident].f_code.co_name not in ("take", "wait"): time.sleep(0.01)
+        time.sleep(0.05)
+    # Keep running after the release, as a thread does on a machine with idle cores.
+    sys.setswitchinterval(10)
+    if hasattr(os, "SCHED_BATCH"):
+        for thread in threads: os.sched_setscheduler(thread.native_id, os.SCHED_BATCH, os.sched_param(0))
+use("holder")
+for thread in threads: thread.join()
+assert order == ["a", "b", "c", "holder"], order`
+    await runJob({}, 15, job)
+  })
+
+  test('a thread that times out or is interrupted leaves the queue of a shared Lock', async () => {
+    const job = `
+import signal
+from concurrent.futures import ThreadPoolExecutor
+shared, holder = lock(), ThreadPoolExecutor(1)
+holder.submit(shared.__enter__).result()
+shared.wait = 0.05
+assert error_of(shared.__enter__).code == "LOCKED"
+shared.wait = 15
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+try:
+    signal.setitimer(signal.ITIMER_REAL, 0.2)
+    shared.__enter__()
+except KeyboardInterrupt: pass
+holder.submit(shared.__exit__, None, None, None).result()
+shared.wait = 0
+holder.submit(shared.__enter__).result()
+holder.submit(shared.__exit__, None, None, None).result()`
+    await runJob({}, 15, job)
+    expect(requestsOf('lock')).toHaveLength(2)
+  })
+
+  test('each exception survives pickling, which multiprocessing needs to report it', async () => {
+    const job = `
+import pickle
+from paxon_lock import LockLost, Refused, Unavailable
+for error in Refused({"code": "LOCKED", "message": "held"}), Unavailable("down", 3, True), LockLost("purse"):
+    error.job = 7
+    copy = pickle.loads(pickle.dumps(error))
+    assert (type(copy), copy.args, vars(copy)) == (type(error), error.args, vars(error)), copy`
+    await runJob({}, 15, job)
+  })
+
   test('a second entry fails, in the same thread at once and in another after its wait, and the lock stays held', async () => {
     const job = `
 from concurrent.futures import ThreadPoolExecutor
@@ -206,6 +261,22 @@ child.join()
 assert child.exitcode == 0`
     await runJob({}, 15, job)
     expect(requestsOf('end')).toHaveLength(5)
+  })
+
+  test('a forked child can leave the block, even if another thread was changing the queue at the fork', async () => {
+    const job = `
+import os, signal
+from concurrent.futures import ThreadPoolExecutor
+with lock() as held, ThreadPoolExecutor(1) as other:
+    mutex = held._grant.turn._changed
+    other.submit(mutex.acquire).result()
+    if os.fork() == 0:
+        signal.alarm(10)
+        held.__exit__(None, None, None)
+        os._exit(0)
+    other.submit(mutex.release).result()
+    assert os.wait()[1] == 0`
+    await runJob({}, 15, job)
   })
 
   test('a Lock builds no opener before its first request, since that reads SSL_CERT_FILE', async () => {
