@@ -16,10 +16,14 @@ export const isInOneBurst = (earlier: HistoryChange | undefined, later: HistoryC
 export const continues = (earlier: HistoryChange, later: HistoryChange): boolean =>
   earlier.operation === later.operation && isInOneBurst(earlier, later)
 
-/** Only for short differences, so each month may have 31 days. NaN without a date. */
+/** Returns a change's time in seconds since a fixed day, or NaN if it has none. This package may not use `Date`. */
 function secondsOf(change: HistoryChange | undefined): number {
   const [year, month = 0, day = 0, hour = 0, minute = 0, second = 0] = change?.time?.split(/[-T:Z]/).map(Number) ?? []
-  return ((((Number(year) * 12 + month) * 31 + day) * 24 + hour) * 60 + minute) * 60 + second
+  // Years are counted from March, so that a leap day comes last. From March on, every five months have 153 days.
+  const years = Number(year) - (month < 3 ? 1 : 0)
+  const leapDays = Math.floor(years / 4) - Math.floor(years / 100) + Math.floor(years / 400)
+  const days = 365 * years + leapDays + Math.floor((153 * ((month + 9) % 12) + 2) / 5) + day
+  return ((days * 24 + hour) * 60 + minute) * 60 + second
 }
 
 /** A history is only read forwards. So the search goes back by so many decrees, and then by so many times as far. */

@@ -1,5 +1,5 @@
 import { TRANSACTION_SIZE_MAX } from '@paxon/law'
-import { type PlannedChange, partsOf } from '../../src/index.js'
+import { isInOneBurst, type PlannedChange, partsOf } from '../../src/index.js'
 
 const added = (key: string, after = ''): PlannedChange => ({ key, version: null, before: null, after })
 const many = (count: number) => Array.from({ length: count }, (_, n) => added(`k${n}`))
@@ -27,4 +27,17 @@ test('large values divide a plan too, and deletions come last', () => {
 
 test('a value that fits into no transaction is refused before anything is written', () => {
   expect(() => partsWith([added('a'), added('b', '\ud800'.repeat(200_000))])).toThrow(/"b"/)
+})
+
+test('changes are in one burst if they are less than two seconds apart, also across the end of any month', () => {
+  const undated = { decree: 1, time: null, who: null, operation: 'put', key: 'a', value: '' }
+  const at = (ms: number) => ({ ...undated, time: new Date(ms).toISOString() })
+  for (const year of [2000, 2027, 2028, 2100])
+    for (let month = 1; month <= 12; month++) {
+      const midnight = Date.UTC(year, month)
+      const gaps = [200, 1_900, 2_100, 86_400_200]
+      const verdicts = gaps.map((gap) => isInOneBurst(at(midnight + 100 - gap), at(midnight + 100)))
+      expect([year, month, verdicts]).toEqual([year, month, [true, true, false, false]])
+    }
+  expect([isInOneBurst(undated, at(0)), isInOneBurst(at(0), undefined)]).toEqual([false, false])
 })
