@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 
-/** The pause before work is repeated doubles from `first` to `max`. Work that has lasted for `max` resets it. */
+/** The pause before work is repeated doubles from `first` to `max`. Work that succeeds or lasts `max` resets it. */
 const PAUSE_MS = { first: 1_000, max: 60_000 }
 
 /**
@@ -21,6 +21,7 @@ export async function share(citizen, { me, count, work, signal, ttlMs }) {
       const begunAt = performance.now()
       try {
         await work(partition, lock)
+        pauseMs = PAUSE_MS.first
       } catch (error) {
         if (!lock.signal.aborted) console.error(`partition ${partition}:`, error)
       }

@@ -13,15 +13,15 @@ async function pausesOf(count: number, code: string, names: object): Promise<num
   return pauses.slice(0, count)
 }
 
-test('partitions: the pause doubles up to a minute, and begins anew after work that has lasted', async () => {
+test('partitions: the pause doubles up to a minute, and is reset by work that lasts or succeeds', async () => {
   let [runs, now] = [0, 0]
   const work = () => {
     if (++runs === 9) now += 60_000
-    throw new Error('the database is down')
+    if (runs < 12 || runs > 13) throw new Error('the database is down')
   }
   const code = `${moduleOf('partitions/share')} await share(citizen, { me: 'ada', count: 1, work, signal: shutdown })`
-  expect(await pausesOf(10, code, { work, performance: { now: () => now } })).toEqual([
-    1, 2, 4, 8, 16, 32, 60, 60, 1, 2,
+  expect(await pausesOf(13, code, { work, performance: { now: () => now } })).toEqual([
+    1, 2, 4, 8, 16, 32, 60, 60, 1, 2, 4, 1, 1,
   ])
 })
 
