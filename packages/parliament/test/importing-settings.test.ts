@@ -251,9 +251,28 @@ describe('JSON with comments', () => {
     expect((await read('/* why */ [{"key":"a", /* so */ "flags":0,"value":"MQ=="}]', 'a')).keys).toEqual({ a: '1' })
   })
 
+  test.each<[string, object, string?]>([
+    ['{"a":"1",\n// "b":"2"\n}', { a: '1' }],
+    ['{"a":",}","b":"\\",]" /* , */ , /* } */ }', { a: ',}', b: '",]' }],
+    ['{"a":[1,[true,],],"b":{"c":"2",},}', { 'a/0': '1', 'a/1/0': 'true', 'b/c': '2' }, '/'],
+    ['[{"key":"a","flags":0,"value":"MQ==",},]', { a: '1' }],
+    ['A=[1,]', { A: '[1,]' }],
+  ])('%j is read with its trailing commas', async (text, keys, ...[separator = null]) => {
+    expect((await read(text, 'a', { separator })).keys).toEqual(keys)
+  })
+
+  test('a YAML file with a trailing comma is still read as YAML', async () => {
+    expect((await read('{"key":"a","value":"b","version":1,}')).keys).toEqual({ key: 'a', value: 'b', version: '1' })
+  })
+
   test.each([
     ['/* why\n */ {"a": /* so */ {"b":"1"}}', /object for "a" in line 2, column 20.*--separator/],
-    ['/* why */\n{"a":"1",\n// "b":"2"\n}', /trailing comma in line 2, column 9/],
+    ['{"a":"1",\n"b":{"c":"2",},}', /object for "b" in line 2, column 5/],
+    ['{ /* "a":"1" */ ,}', /line 1, column 17/],
+    ['[,]', /line 1, column 2/],
+    ['{"a":"1",,}', /line 1, column 10/],
+    ['{"a":"1"},', /one object only/],
+    ['{"a":"1",', /ends too early/],
     ['{"a":"1"}\n/* why', /comment without an end in line 2, column 1/],
     ['/* why\n{"a":"1"}', /comment without an end in line 1, column 1/],
     ['//host/:_auth=x\nbroken /* line', /NAME=value in line 2/],

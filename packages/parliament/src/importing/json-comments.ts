@@ -1,39 +1,48 @@
 import { placeIn } from '@paxon/wire'
 import { after, closingAfter } from '../settings/json-input.js'
 
-/** A string, or the beginning of a comment. A `#` or a fence of Markdown counts only at the start of a line. */
-const OPENING = /"|\/[/*]|(?<![^\r\n])[ \t]*(?:#|```|~~~)/g
+/** A string, a comma, or the beginning of a comment. A `#` or a Markdown fence counts only at the start of a line. */
+const OPENING = /[",]|\/[/*]|(?<![^\r\n])[ \t]*(?:#|```|~~~)/g
 const REST_OF_LINE = /[^\r\n]*/y
+const COMMA_AFTER_VALUE = /[^{[,\s]\s*,$/
 const SPACE = 0x20
 
 /**
- * Replaces the comments of JSON by spaces, so that all else keeps its line and column.
- * @returns null if the text has no comments, or if something other than an object or a list follows the first ones
+ * Replaces the comments and trailing commas of JSON by spaces, so that all else keeps its line and column.
+ * @returns null if the text has neither, or if it does not begin with an object or a list after its first comments
  * @throws RangeError which ends a sentence that begins with the name of the file
  */
-export function withoutComments(text: string): string | null {
+export function strictJson(text: string): string | null {
   // A text of millions of comments would take much more memory as a list of pieces.
-  let units: Buffer | null = null
-  let hasBegun = false
+  let units: Buffer | undefined
+  const blank = (from: number, to: number) => {
+    units ??= Buffer.from(text, 'utf16le')
+    for (let each = from; each < to; each++)
+      if (text[each] !== '\n' && text[each] !== '\r') units.writeUInt16LE(SPACE, 2 * each)
+  }
+  /** The last character so far that is neither a space nor in a comment. */
+  let last = ''
+  /** The offset of `last` if that is a comma after a value. */
+  let comma: number | null = null
   for (let at = 0; at < text.length; ) {
     OPENING.lastIndex = at
     const { 0: opening, index: from } = OPENING.exec(text) ?? { 0: '', index: text.length }
-    if (!hasBegun) {
-      const first = opening === '"' ? text.slice(at, from + 1) : text.slice(at, from)
-      hasBegun = /^\s*[{[]/.test(first)
-      if (!hasBegun && first.trim() !== '') return null
+    const tokens = text.slice(at, opening === '"' || opening === ',' ? from + 1 : from).trim()
+    if (tokens !== '') {
+      if (last === '' && !/^[{[]/.test(tokens)) return null
+      if (comma !== null && /^[}\]]/.test(tokens)) blank(comma, comma + 1)
+      comma = opening === ',' && COMMA_AFTER_VALUE.test(last + tokens) ? from : null
+      last = tokens.slice(-1)
     }
     if (opening === '') break
-    if (opening === '"') {
-      at = closingAfter(text, from, '"') + 1
-      continue
+    if (opening === ',') at = from + 1
+    else if (opening === '"') at = closingAfter(text, from, '"') + 1
+    else {
+      at = opening === '/*' ? endOfBlock(text, from) : after(REST_OF_LINE, text, from)
+      blank(from, at)
     }
-    at = opening === '/*' ? endOfBlock(text, from) : after(REST_OF_LINE, text, from)
-    units ??= Buffer.from(text, 'utf16le')
-    for (let each = from; each < at; each++)
-      if (text[each] !== '\n' && text[each] !== '\r') units.writeUInt16LE(SPACE, 2 * each)
   }
-  return hasBegun && units !== null ? units.toString('utf16le') : null
+  return last === '' ? null : (units?.toString('utf16le') ?? null)
 }
 
 function endOfBlock(text: string, from: number): number {

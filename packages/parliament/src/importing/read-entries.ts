@@ -4,7 +4,7 @@ import { counted } from '../output/print-and-exit-codes.js'
 import { statOf } from '../stat-of.js'
 import { IMPORT_BYTES_MAX, ImportEntries, tooManyBytes } from './entries.js'
 import { readEnv } from './env-format.js'
-import { withoutComments } from './json-comments.js'
+import { strictJson } from './json-comments.js'
 import { readJson } from './json-formats.js'
 import { propertiesText, readProperties } from './properties-format.js'
 
@@ -81,7 +81,7 @@ export function entriesIn(bytes: Uint8Array, reading: ReadingWithoutYaml, extens
   } catch (error) {
     // Comments are looked for only now, since `//host/:_auth=x` is a line of an env file, and `// x` can be YAML.
     const mayBeJson = format === null ? !YAML_EXTENSION.test(extension) : format !== 'env' && format !== 'properties'
-    const json = error instanceof RangeError && mayBeJson ? withoutComments(text) : null
+    const json = error instanceof RangeError && mayBeJson ? strictJson(text) : null
     if (json === null) throw error
     return entriesInText(json, reading, extension)
   }
