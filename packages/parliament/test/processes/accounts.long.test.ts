@@ -145,6 +145,17 @@ test('a rotation beside a priest of 0.9.0 names the job that has left, and is no
   expect((await account('set', 'billing', '--read', 'jobs/')).stdout).toMatch(/lost .*read "cfg\/"/)
 })
 
+test('--rate and --bandwidth set the limits of an account, and none lifts only its own limit', async () => {
+  cluster = new Cluster({ count: 1 })
+  await cluster.start()
+  const accountAfter = async (...words: string[]) => JSON.parse((await account(...words, '--json')).stdout).account
+  const limits = ['--rate', '100', '--bandwidth', '20KiB']
+  expect(await accountAfter('add', ...BILLING, ...limits)).toMatchObject({ rate: 100, bandwidth: 20_480 })
+  expect(await accountAfter('set', 'billing', '--rate', '10')).toMatchObject({ rate: 10, bandwidth: 20_480 })
+  expect(await accountAfter('set', 'billing', '--rate', 'none')).toMatchObject({ rate: null, bandwidth: 20_480 })
+  expect(await account('set', 'billing', '--rate', '0')).toMatchObject({ code: 2 })
+})
+
 test('a released client has the rights of an account as those of an entry', async () => {
   cluster = new Cluster({ mode: 'up', count: 1, access: { secret: 'open-sesame-for-all' } })
   writeFileSync(terminal.path('secret'), 'open-sesame-for-all')

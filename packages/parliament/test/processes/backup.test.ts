@@ -11,6 +11,7 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
+import { createServer } from 'node:net'
 import { dirname, join } from 'node:path'
 import { Citizen } from '@paxon/citizen'
 import { eventually } from '../../../../testing/eventually.js'
@@ -151,6 +152,25 @@ test('where a majority has lost its ledgers, `up` says so, and refound goes on f
   })
   const { parliament } = refounded.ready
   expect({ code, said }).toMatchObject({ code: 0, said: [{ from: { parliament }, running: ['bob', 'eve'] }] })
+})
+
+test('--gone names old priests whose ports a proxy keeps open', async () => {
+  const old = new Cluster({ mode: 'up' })
+  const proxies = ['beta', 'gamma'].map((name) => ({
+    name,
+    server: createServer((socket) => socket.resetAndDestroy()),
+  }))
+  try {
+    await old.start()
+    const ports = proxies.map(({ name }) => Number(new URL(old.urlOf(name)).port))
+    await run('down', '--dir', old.dir)
+    await Promise.all(proxies.map(({ server }, at) => once(server.listen(ports[at], '127.0.0.1'), 'listening')))
+    const words = ['refound', join(old.dir, 'alpha'), '--dir', `${old.dir}.2`, '--gone', 'beta']
+    expect(await run(...words)).toMatchObject({ code: 0, said: [{ unreached: ['gamma'] }] })
+  } finally {
+    for (const { server } of proxies) server.close()
+    await old.remove()
+  }
 })
 
 test('a file that is cut short is refused, and so is a folder that has an island', async () => {

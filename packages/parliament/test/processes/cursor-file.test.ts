@@ -36,6 +36,20 @@ test.each([[[]], [['--coalesce']]])(
   },
 )
 
+test('--after counts only while the file has no cursor', async () => {
+  const citizen = cluster.citizen()
+  const { decree: after } = await citizen.put('a', 'old')
+  writeFileSync(file, '')
+  for (const value of ['first', 'second']) {
+    const { decree } = await citizen.put('a', value)
+    const watching = watch('--after', `${after}`, '--', 'cat')
+    await watching.line(value)
+    await stored(decree)
+    await watching.stop()
+    expect(watching.said).toMatchObject([{ kind: 'change', decree }])
+  }
+})
+
 test('it says when a cursor has led to a state, and leaves a file with other content alone', async () => {
   const cursor = `p${'f'.repeat(32)}.1`
   writeFileSync(file, `\uFEFF"${cursor}" \r\n`)

@@ -54,6 +54,15 @@ test('others wait for their turn, or give up with exit code 5; --show names them
   holder.kill('SIGKILL')
 })
 
+test('--permits lets so many commands run together, and cannot be combined with --shared', async () => {
+  const holders = [1, 2].map(() => hold('pool', 'echo begin; exec sleep 60', '--permits', '2'))
+  for (const holder of holders) await holder.line('begin')
+  expect(await end(hold('pool', 'echo never', '--permits', '2', '--wait', '0s'))).toMatchObject({ code: 5, stdout: '' })
+  expect(await end(hold('pool', 'echo never', '--permits', '2', '--shared'))).toMatchObject({ code: 2, stdout: '' })
+  for (const holder of holders) holder.kill('SIGTERM')
+  await Promise.all(holders.map(end))
+})
+
 test('--show says when more may wait than it names', async () => {
   const citizen = await Citizen.connect({ at: at.filter((word) => word !== '--at') })
   const queueUp = async () => {

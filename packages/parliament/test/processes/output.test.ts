@@ -176,6 +176,13 @@ describe('synod', () => {
     expect(events.at(-1)).toMatchObject({ event: 'closes', broken: [] })
   })
 
+  test('--unreliable changes the story, and the conditions still hold', async () => {
+    const events = await terminal.json([...SEVEN, '--unreliable', '0.2'])
+    expect(events[0]).toMatchObject({ event: 'opens', unreliable: 0.2 })
+    expect(events.slice(1)).not.toEqual((await terminal.json(SEVEN)).slice(1))
+    expect(events.at(-1)).toMatchObject({ event: 'closes', broken: [] })
+  })
+
   test('--short tells each decree and each ballot once, and no letters', async () => {
     const { code, stdout } = await terminal.run([...SEVEN, '--short'])
     const decrees = [...stdout.matchAll(/decree (\d+) has passed/g)].map(([, number]) => Number(number))
