@@ -1,10 +1,11 @@
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { PriestStatus } from '@paxon/citizen'
 import { nameOf } from '@paxon/synod'
 import { FakeParliament, FakePriest, openPort } from '../../../testing/citizen/fake-priest.js'
 import { World } from '../../../testing/citizen/world.js'
 import { eventually } from '../../../testing/eventually.js'
 import { Follower } from '../src/live/follower.js'
-import { absenceOf } from '../src/live/live-scene.js'
+import { absenceOf, presides } from '../src/live/live-scene.js'
 
 test('a page that nobody sees asks no priest, and a closed one leaves no connection', async () => {
   const alpha = new FakePriest(new World(), 'alpha', new FakeParliament())
@@ -72,14 +73,22 @@ test('a priest that god has frozen is shown so in the first round that it does n
 })
 
 /** Follows priests that add to their statuses what `told` gives. With null they stay silent. */
-async function following(told: (name: string) => Partial<PriestStatus> | null, check: (follower: Follower) => unknown) {
+async function following(
+  told: (name: string) => Partial<PriestStatus> | null,
+  check: (follower: Follower) => unknown,
+  delayMs = (_name: string) => 0,
+) {
   const [world, parliament] = [new World(), new FakeParliament()]
   const open = async (name: string) => {
     const priest = new FakePriest(world, name, parliament, {
       script: (request, self) => {
         const [reply, more] = [self.answer(request), told(name)]
         if (more === null) return null
-        return reply?.type === 'status' ? { ...reply, status: { ...reply.status, ...more } } : reply
+        if (reply?.type !== 'status') return reply
+        const changed = { ...reply, status: { ...reply.status, ...more } }
+        if (delayMs(name) === 0) return changed
+        setTimeout(() => self.say(changed), delayMs(name))
+        return null
       },
     })
     const listener = await openPort(priest)
@@ -127,4 +136,43 @@ test('the first verdict does not wait to the end for a priest that the others mi
       expect(follower.priests.at(-1)?.silence).toContain('yet')
     },
   )
+})
+
+describe('when the others have elected a successor', () => {
+  const ALPHA_PRESIDES: Partial<PriestStatus> = { president: 'alpha', ballot: [1, 'alpha'] }
+  const BETA_PRESIDES: Partial<PriestStatus> = {
+    president: 'beta',
+    ballot: [2, 'beta'],
+    seats: NAMES.map((name) => ({ name: nameOf(name), present: name !== 'alpha' })),
+  }
+  const presidents = ({ priests }: Follower) => priests.filter(presides).map(({ name }) => name)
+
+  test('a president that has stopped answering is absent at once', async () => {
+    let isDead = false
+    await following(
+      (name) => (!isDead ? ALPHA_PRESIDES : name === 'alpha' ? null : BETA_PRESIDES),
+      async (follower) => {
+        await eventually('all have answered', () => follower.priests.every(({ status }) => status !== null))
+        isDead = true
+        await eventually('beta presides', () => presidents(follower).includes('beta'))
+        expect(presidents(follower)).toEqual(['beta'])
+        expect(follower.verdict?.text).not.toContain('cut off')
+        expect(follower.priests.map(absenceOf)).toEqual(['absent', null, null])
+      },
+    )
+  })
+
+  test('a president that still answers, even slowly, is shown as cut off', async () => {
+    await following(
+      (name) => (name === 'alpha' ? ALPHA_PRESIDES : BETA_PRESIDES),
+      async (follower) => {
+        await eventually('both preside', () => presidents(follower).length === 2)
+        for (let look = 0; look < 30; look++) {
+          expect(presidents(follower)).toEqual(['alpha', 'beta'])
+          await sleep(50)
+        }
+      },
+      (name) => (name === 'alpha' ? 250 : 0),
+    )
+  })
 })

@@ -7,6 +7,7 @@ import {
   areAllAsked,
   isDown,
   isMissedByAll,
+  isMissedByPresident,
   type LivePriest,
   parliamentOfMost,
   passedOf,
@@ -94,6 +95,8 @@ export class Follower {
   private readonly known: Map<string, LivePriest>
   /** By the name of the one priest that each reaches. */
   private readonly citizens: ReadonlyMap<string, Citizen>
+  /** The priests whose last answer came while the president already missed them. They run, but are cut off. */
+  private readonly cutOff = new Set<string>()
   /** What the watch has told. */
   private decrees: Passed[] = []
   /** How far a majority was in the last rounds. */
@@ -197,6 +200,8 @@ export class Follower {
       else if (decrees === undefined && !this.isWatching) void this.watch()
       const lines = decrees?.map(lineOf) ?? this.ledgerTo(status.passed, ledger)
       this.known.set(name, { name, status, silence: null, ledger: lines })
+      if (isMissedByPresident(name, [...this.known.values()])) this.cutOff.add(name)
+      else this.cutOff.delete(name)
     } catch (error) {
       if (this.isOver) return
       const refusesSecret = error instanceof ParliamentError && error.code === 'WRONG_SECRET'
@@ -209,14 +214,19 @@ export class Follower {
 
   /** @param open the questions that have no answer yet, by priest */
   private endRound(open: ReadonlyMap<string, Question>): void {
-    const asked = [...this.known.values()].map((priest) => {
+    const known = [...this.known.values()]
+    const asked = known.map((priest) => {
       const trouble = this.troubles[priest.name]
       // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
       const askedAt = open.get(priest.name)?.askedAt
       if (askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
       if (trouble !== undefined) return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
-      // The first question has more time, which a priest that the others miss does not need.
-      const isMissed = systemClock.now() - askedAt > ANSWER_MS && isMissedByAll(priest.name, this.priests)
+      // The first question has a longer deadline, but there is no need to wait for a priest that all others miss.
+      // Later, a priest counts as silent at once if it has not answered since the president began to miss it.
+      const isMissed =
+        priest.status === null
+          ? systemClock.now() - askedAt > ANSWER_MS && isMissedByAll(priest.name, this.priests)
+          : !this.cutOff.has(priest.name) && isMissedByPresident(priest.name, known)
       return isMissed ? { ...priest, askedAt, silence: 'It has not answered yet.' } : priest
     })
     this.priests = wholeParliament(asked)

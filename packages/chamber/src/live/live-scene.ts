@@ -180,6 +180,12 @@ export function isMissedByAll(name: string, priests: readonly LivePriest[]): boo
   return there.length > 0 && there.every((priest) => misses(priest, name))
 }
 
+/** Whether the president of the highest ballot reports this priest as absent. */
+export function isMissedByPresident(name: string, priests: readonly LivePriest[]): boolean {
+  const president = presidentOf(priests)?.name
+  return priests.some((priest) => sceneName(priest) === president && isPresent(priest) && misses(priest, name))
+}
+
 /** The parliament that more than half of these priests name now, or null. */
 export function parliamentOfMost(priests: readonly LivePriest[]): string | null {
   const named = priests.flatMap(({ status, silence }) => (silence === null && status?.parliament) || [])
