@@ -16,8 +16,7 @@ import {
 } from '../src/live/live-scene.js'
 import { rollOf, stateOf, toneOf } from '../src/live/priest-rows.js'
 import { ReachAdvice } from '../src/live/reach-advice.js'
-import { shortNumber } from '../src/scene/labels.js'
-import { wrapped } from '../src/scene/wrapping.js'
+import { shortened, shortNumber } from '../src/scene/labels.js'
 
 const KNOWN = { url: 'ws://127.0.0.1:4701', president: 'beta', ballot: [3, 'beta'], passed: 7, applied: 7 }
 const STATUS = legislator('alpha', KNOWN as Partial<PriestStatus>)
@@ -253,13 +252,12 @@ describe('the replay', () => {
 })
 
 test.each([
-  ['put a', ['put a']],
-  ['put a 12345', ['put a ', '12345']],
-  ['1234567', ['12345', '67']],
-  ['put 1234567', ['put ', '1234…']],
-  ['🐐🐐🐐', ['🐐🐐', '🐐']],
-])('the line %s of a ledger is broken into at most two rows', (text, rows) => {
-  expect(wrapped(text, 2, (row) => row.length <= 5)).toEqual(rows)
+  ['put a', 'put a'],
+  ['put a 12345', 'put…'],
+  ['1234567', '1234…'],
+  ['🐐🐐🐐', '🐐🐐…'],
+])('the decree %s is shortened to fit one line of a ledger', (text, line) => {
+  expect(shortened(text, ({ length }) => length <= 5)).toBe(line)
 })
 
 test('what god says of a process counts only while its priest is silent', () => {

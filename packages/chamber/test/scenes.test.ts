@@ -103,7 +103,7 @@ const RESEATED = answering({
   },
 })
 const REFUSED = { writes: 100, refusals: 100, passed: 0, writtenBytes: 10_240_000, passedBytes: 0 }
-const OUTAGE = /no write can pass|No majority|has a majority|absent|is back|there again/
+const OUTAGE = /no write can pass|No majority|form a majority|absent|is back|there again/
 
 function sentencesOf({ looks = [WELL], accounts = [], life = lifeWith(null), clients = [] }: Scene): string {
   const history = new PageHistory()
@@ -151,7 +151,7 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
   ['it gets it back', { looks: [WELL, UNSEEN, WELL] }, /^Healthy.*no status.*reaches the priests now/, OUTAGE],
   ['only the page misses a priest', { looks: [WELL, HIDDEN] }, /up, out of sight/, OUTAGE],
   ['a learner is silent', { looks: [WELL, [...WELL, silent('delta')]] }, /^Healthy.*no answer/, OUTAGE],
-  ['a priest dies', { looks: [WELL, DEAD] }, /^Degraded.*#a-priest-is-down.*Gamma is absent/, /back|has a majority/],
+  ['a priest dies', { looks: [WELL, DEAD] }, /^Degraded.*#a-priest-is-down.*Gamma is absent/, /back|form a majority/],
   ['a new president has not missed it yet', { looks: [DEAD, HIDDEN] }, /Gamma is absent/, /back/],
   ['it returns', { looks: [DEAD, WELL] }, /^Healthy.*Gamma is absent.*Gamma is back/, /legislator|the roll/],
   ['it has returned earlier', { life: lifeWith(33_000) }, /Gamma is absent.*Gamma is back/, /legislator|the roll/],
@@ -184,9 +184,9 @@ test.each<[string, Scene, says: RegExp, never: RegExp]>([
     'the priests elect',
     { looks: [WELL, answering(LEADERLESS)] },
     /^Unavailable.*election begins.*hears no president/,
-    /has a majority/,
+    /form a majority/,
   ],
-  ['two priests die', { looks: [WELL, ALONE] }, /^No majority.*answers has a majority/, /follower/],
+  ['two priests die', { looks: [WELL, ALONE] }, /^No majority.*form a majority/, /follower/],
   ['they return', { looks: [ALONE, WELL] }, /^Healthy.*there again/, /no status/],
   [
     'god has killed all',

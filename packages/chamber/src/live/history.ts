@@ -60,15 +60,12 @@ export class PageHistory {
       this.note(`priest ${priest.name}`, { at: priest.askedAt ?? at, kind, text }, back)
     }
     const pause = pauseOf(priests)
+    const lost = 'Too few priests reach each other to form a majority.'
     const back = 'A majority is there again.'
     const isLost = pause === 'no majority'
     // While priests come back, their answers disagree on who hears whom. Only a president proves a majority.
     if (pause !== 'election')
-      this.note(
-        'majority',
-        { at, kind: isLost ? 'lost' : 'return', text: isLost ? 'No priest that answers has a majority.' : back },
-        back,
-      )
+      this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? lost : back }, back)
     const president = presidentOf(priests)
     if (president !== null) {
       const text = `${president.name} presides in ballot ${ballotText(president.ballot)}.`

@@ -1,8 +1,7 @@
 import { type Ballot, ballotText, compareBallots } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
-import { initialOf, shortNumber } from '../scene/labels.js'
+import { initialOf, shortened, shortNumber } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
-import { wrapped } from '../scene/wrapping.js'
 import { svg } from './elements.js'
 
 interface Point {
@@ -318,11 +317,6 @@ export class Drawing {
     // An ellipsis is nearly as wide as two digits.
     const digits = Math.max(...shown.map(({ number }) => shortNumber(number).replace('…', '00').length))
     const margin = hasWords ? 8 + DIGIT_WIDTH * Math.max(2, digits) : 9
-    const fits = fitsInto(width - margin - 10)
-    const rowsMax = hasWords ? Math.floor(this.ledgerRows / 2) : 1
-    const lines = shown.map((line) => ({ line, rows: wrapped(line.decree, rowsMax, fits) }))
-    const rowsBefore = (index: number) => lines.slice(0, index).flatMap(({ rows }) => rows).length
-    while (rowsBefore(lines.length) > room) lines.shift()
     return svg(
       'g',
       { class: 'ledger', transform: `translate(${left} ${top})`, 'aria-hidden': true },
@@ -331,15 +325,15 @@ export class Drawing {
       ...remarks.map((text, row) =>
         svg('text', { class: 'last-seen', x: width / 2, y: 6 + (room + row + 0.5) * LINE_HEIGHT, dy: '0.34em' }, text),
       ),
-      ...lines.map(({ line, rows }, index) => {
-        const element = this.line(line, rows, margin, 6 + rowsBefore(index) * LINE_HEIGHT, disputed.has(line.number))
+      ...shown.map((line, row) => {
+        const element = this.line(line, margin, 6 + row * LINE_HEIGHT, disputed.has(line.number))
         element.classList.toggle('fresh', this.news.has(`${name} ${line.number}`))
         return element
       }),
     )
   }
 
-  private line(line: Line, rows: readonly string[], margin: number, y: number, isDisputed: boolean): SVGGElement {
+  private line(line: Line, margin: number, y: number, isDisputed: boolean): SVGGElement {
     const { width, hasWords } = this.ledgerForm
     const state = `${line.hasPassed ? 'passed' : 'voted'}${isDisputed && line.hasPassed ? ' disputed' : ''}`
     const colour = line.ballot === null ? 'colour-none' : this.colourOf(authorOf(line.ballot))
@@ -355,12 +349,12 @@ export class Drawing {
     return svg(
       'g',
       { class: `line ${state} ${colour}` },
-      svg('rect', { class: 'ink', x: 1, y: y + 1, width: width - 2, height: rows.length * LINE_HEIGHT - 2 }),
+      svg('rect', { class: 'ink', x: 1, y: y + 1, width: width - 2, height: LINE_HEIGHT - 2 }),
       svg('text', { class: 'number', x: margin - 5, y: middle, dy: '0.34em' }, shortNumber(line.number)),
       svg(
         'text',
-        { class: 'decree' },
-        ...rows.map((row, at) => svg('tspan', { x: margin + 6, y: middle + at * LINE_HEIGHT, dy: '0.34em' }, row)),
+        { class: 'decree', x: margin + 6, y: middle, dy: '0.34em' },
+        shortened(line.decree, fitsInto(width - margin - 10)),
       ),
     )
   }
@@ -547,10 +541,10 @@ const authorOf = ({ by }: Ballot): string => (by.incarnation === 1 ? by.name : `
 
 const pen = document.createElement('canvas').getContext('2d')
 
-/** Tells whether a row of a decree has room in this width. */
-function fitsInto(width: number): (row: string) => boolean {
+/** Tells whether the text of a decree fits into this width. */
+function fitsInto(width: number): (text: string) => boolean {
   if (pen !== null) pen.font = `${DECREE_SIZE}px ${getComputedStyle(document.body).fontFamily}`
-  return (row) => pen === null || pen.measureText(row).width <= width
+  return (text) => pen === null || pen.measureText(text).width <= width
 }
 
 /** `NB` for `NextBallot`. */

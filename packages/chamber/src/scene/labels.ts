@@ -24,3 +24,17 @@ export function listed(names: Iterable<string>): string {
   const all = [...names]
   return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`
 }
+
+/** Cuts a text that does not fit and ends it with an ellipsis, because SVG has no `text-overflow`. */
+export function shortened(text: string, fits: (text: string) => boolean): string {
+  if (fits(text)) return text
+  const letters = [...text]
+  const cutAt = (count: number) => `${letters.slice(0, count).join('').trimEnd()}…`
+  let [fitting, tooMany] = [0, letters.length]
+  while (tooMany - fitting > 1) {
+    const count = (fitting + tooMany) >> 1
+    if (fits(cutAt(count))) fitting = count
+    else tooMany = count
+  }
+  return cutAt(fitting)
+}

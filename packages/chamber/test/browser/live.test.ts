@@ -111,7 +111,7 @@ inWholeBrowser('the live page', isHere, (newPage) => {
     expect(await page.title()).toMatch(/Paxon$/)
   })
 
-  test('replays the vote that the president tells of, and shows a line of the Docker tour whole', async () => {
+  test('replays the vote that the president tells of, and gives a long decree one line', async () => {
     await page.emulateMedia({ reducedMotion: 'reduce' })
     await page.goto(address)
     await page.locator('#caption', { hasText: 'quorum' }).waitFor()
@@ -122,7 +122,10 @@ inWholeBrowser('the live page', isHere, (newPage) => {
     }).observe(document.querySelector('.letters'), { childList: true })`)
     const citizen = patientCitizen()
     await citizen.put('citizens/bob', '2027-01-02T15:00:00.000Z').finally(() => citizen.close())
-    await page.locator('.drawing .decree', { hasText: 'put citizens/bob 2027-01-02T15:00:00.000Z' }).first().waitFor()
+    await page
+      .locator('.drawing .decree', { hasText: /^put citizens\/bob 2027-.*…$/ })
+      .first()
+      .waitFor()
     await eventually('a vote for the last decree was drawn, without motion', async () => {
       const president = await island.president()
       const { decree, voters = [] } = (await island.status(president))?.lastPassed ?? {}
@@ -304,11 +307,25 @@ inWholeBrowser('the live page', isHere, (newPage) => {
     await page.locator('#caption', { hasText: 'beta is absent' }).waitFor()
     await page.locator(`[data-absence="${state}"] [data-priest=beta]`).waitFor()
     await page.locator('#happenings .absence', { hasText: state }).first().waitFor()
+    const isGrey = `getComputedStyle(document.querySelector('.absent .promise')).stroke ===
+      getComputedStyle(document.querySelector('.absent .note')).fill`
+    await eventually('its ring is grey', () => page.evaluate<boolean>(isGrey))
     expect(await page.locator('.cuts path').count()).toBe(state === 'cut off' ? 1 : 0)
     expect(await island.status('beta')).toBeNull()
     await choose('beta', 'Bring it back')
     await page.locator('#priests [data-name=beta]', { hasText: /presides|follower/ }).waitFor()
     await island.president()
+  })
+
+  test('on a phone the tabs fit into one row, and the tours are linked below', async () => {
+    await page.setViewportSize({ width: 360, height: 740 })
+    await page.goto(address)
+    await page.getByRole('link', { name: 'Locks' }).waitFor()
+    const links = await page.locator('#sources').getByRole('link').all()
+    const boxes = await Promise.all(links.map((link) => link.boundingBox()))
+    expect(new Set(boxes.map((box) => box?.y)).size).toBe(1)
+    expect(await page.evaluate('sources.scrollWidth')).toBe(360)
+    await page.getByRole('link', { name: 'Guided tours' }).waitFor()
   })
 
   test('only reads without the token, and with a wrong one', async () => {

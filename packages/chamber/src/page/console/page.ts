@@ -108,7 +108,7 @@ class LivePage {
         access.keep({ secret })
         this.open()
       })
-    byId(facts.isRelayed ? 'tours' : 'tour-links').hidden = false
+    byId('tour-links').hidden = facts.isRelayed === true
     void this.followGod()
     byId('drawing').append(this.drawing.element)
     this.drawing.element.addEventListener('pointerdown', () => {
