@@ -118,6 +118,13 @@ export class Place implements Claim {
   }
 }
 
+/**
+ * Returns the ms since the last answered renewal of a lock's lease was sent. Nobody else gets the lock before this
+ * reaches `ttlMs`, unless it is freed or stolen. Only `parliament lock` needs it, and `paxon` does not export it.
+ */
+export const leaseAgeMs = (held: HeldLock, clock: Clock): number =>
+  msSince(OwnLock.placeOf(held as OwnLock).lease.renewedAt, clock)
+
 /** The getter uses a symbol, since it could not read a private field through a Proxy. */
 const SIGNAL_OF = Symbol('signal')
 

@@ -1,6 +1,7 @@
 import { constants, hostname } from 'node:os'
-import type { Citizen, HeldLock } from '@paxon/citizen'
+import { type Citizen, type HeldLock, leaseAgeMs } from '@paxon/citizen'
 import { PERMITS_MAX, withoutControls } from '@paxon/law'
+import { systemClock } from '@paxon/messenger'
 import { isOutage, ParliamentError } from '@paxon/wire'
 import { type Call, command } from '../define-command.js'
 import { advice } from '../output/advice.js'
@@ -61,9 +62,11 @@ export const lock = command({
  */
 const GRACE_PART = 0.15
 /**
- * A lease is renewed when at most 0.3 of its time is over. If this process is stopped, the guard ends the command after
- * this part, so that the grace is over before the lease.
+ * The guard ends the command when the lease reaches this age, as a part of the TTL, so that the grace is over before
+ * the lease. It is just above the 0.8 at which the lock's signal aborts, so the guard acts only if this process cannot.
  */
+const GUARD_PART = 0.82
+/** The guard also ends the command if this process is stopped for this part of the TTL, even if the lease is fresh. */
 const STALL_PART = 0.52
 const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT
 
@@ -83,7 +86,7 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
       const held = await acquire(name, call, citizen, signal)
       if (held === null) return sayLocked(name, call)
       onServed()
-      return await runAndRelease(held, runner, call.program)
+      return await runAndRelease(held, runner, call)
     })
     // A command that has handled Ctrl-C ends in its own way, and so does the script around it.
     if (isInterrupted && exit === EXIT_OF_SIGINT) dieOfSignal('SIGINT')
@@ -122,8 +125,8 @@ function sayLocked(name: string, { values, json }: Call<typeof settings>): numbe
 }
 
 /** @returns the exit code */
-async function runAndRelease(held: HeldLock, runner: CommandRunner, program: readonly string[]): Promise<number> {
-  const { exit, hasStalled } = await runHolding(held, runner, program)
+async function runAndRelease(held: HeldLock, runner: CommandRunner, call: Call<typeof settings>): Promise<number> {
+  const { exit, hasStalled } = await runHolding(held, runner, call)
   if ((await held.release()) && !hasStalled) return exit
   const why = held.signal.reason?.message ?? (hasStalled ? 'this process stood still for too long' : 'it had ended')
   process.stderr.write(
@@ -132,14 +135,15 @@ async function runAndRelease(held: HeldLock, runner: CommandRunner, program: rea
   return EXIT.UNKNOWN
 }
 
-async function runHolding(held: HeldLock, runner: CommandRunner, program: readonly string[]): Promise<Outcome> {
+async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<typeof settings>): Promise<Outcome> {
   const stopForwarding = onSignals((_, how) => runner.signal(how))
   // A stopped process could not renew the lock.
   const ignore = () => {}
   process.on('SIGTSTP', ignore)
   held.signal.addEventListener('abort', runner.end)
   try {
-    const outcome = runner.run(program, { variable: ['PARLIAMENT_TOKEN', held.token] })
+    const leftMs = () => GUARD_PART * call.values.ttl - leaseAgeMs(held, systemClock)
+    const outcome = runner.run(call.program, { variable: ['PARLIAMENT_TOKEN', held.token], leftMs })
     if (held.signal.aborted) runner.end()
     return await outcome
   } catch (error) {

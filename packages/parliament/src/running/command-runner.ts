@@ -1,6 +1,7 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { constants } from 'node:os'
+import { systemClock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { furtherStdio } from './descriptors.js'
 import { Guard, machineMs } from './guard.js'
@@ -24,12 +25,14 @@ export interface RunOptions {
   readonly variable: readonly [name: string, value: number]
   /** What the command reads on stdin. Default: our stdin. */
   readonly input?: readonly Uint8Array[]
+  /** Returns how much longer the command may run, which grows as its lock is renewed. It needs `stallMs`. */
+  readonly leftMs?: () => number
 }
 
 export interface Outcome {
   /** The exit code of the first process, or 128 plus the number of the signal that has ended it. */
   readonly exit: number
-  /** This process stood still for `stallMs`, so the command was made to end. */
+  /** The guard's deadline passed before this process could extend it, so the command was made to end. */
   readonly hasStalled: boolean
 }
 
@@ -70,15 +73,17 @@ export class CommandRunner {
   }
 
   /** The command has been started when this returns its promise. @throws CannotRun */
-  async run([file = '', ...args]: readonly string[], { variable, input }: RunOptions): Promise<Outcome> {
+  async run([file = '', ...args]: readonly string[], { variable, input, leftMs }: RunOptions): Promise<Outcome> {
     const { graceMs, stallMs, sharesSession } = this.#options
     if (this.#guard?.isThere !== true) this.#guard = new Guard()
     if (!this.#guard.isThere) throw new CannotRun(file, 'no process to guard it')
     const stdin = input === undefined ? null : inputFile(input)
     for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
     const guard = this.#guard
-    const now = machineMs()
-    guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt: stallMs === undefined ? null : now + stallMs })
+    // The clock is read before `leftMs`, so that a freeze between the two makes the deadline earlier, not later.
+    const nextEndAt = () => (stallMs === undefined ? null : machineMs() + Math.min(stallMs, leftMs?.() ?? stallMs))
+    const endAt = nextEndAt()
+    guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt })
     try {
       const child = start(file, args, {
         detached: !sharesSession,
@@ -89,7 +94,7 @@ export class CommandRunner {
         const [{ code }] = (await once(child, 'error')) as [NodeJS.ErrnoException]
         throw new CannotRun(file, code)
       }
-      this.#run = new CommandRun(child, child.pid, guard, this.#options, now)
+      this.#run = new CommandRun(child, child.pid, guard, { ...this.#options, nextEndAt }, endAt)
       stdin?.feed(child)
       return await this.#run.outcome()
     } finally {
@@ -129,28 +134,37 @@ function start(file: string, args: readonly string[], options: SpawnOptions): Ch
   }
 }
 
-/** The guard hears so many times in `stallMs` that this process goes on. */
-const BEATS = 25
+/**
+ * How often the guard's deadline is extended within `stallMs`. For `lock` that is every 1 % of the TTL, since a renewal
+ * that is answered at the last moment must reach the guard within 2 %.
+ */
+const BEATS = 52
 /** After this time a person at a terminal wonders why the command line does not end. */
 const WONDER_MS = 2_000
+
+interface GuardedOptions extends RunnerOptions {
+  /** Returns the deadline that the guard should have as of now, by `machineMs`; null for none. */
+  readonly nextEndAt: () => number | null
+}
 
 /** One run of a command. It keeps the guard told which processes there are, and until when they may run. */
 class CommandRun {
   readonly #child: ChildProcess
   readonly #guard: Guard
-  readonly #options: RunnerOptions
+  readonly #options: GuardedOptions
   readonly #tree: ProcessTree
   /** Null until a signal has come. Resolves when all processes have ended. */
   #following: Promise<void> | null = null
   #left: readonly number[] = []
   /** Null unless the command has to end. */
   #ending: { readonly done: Promise<void>; readonly killAt: number } | null = null
-  #toldAt: number
+  /** When the guard sends SIGTERM unless it gets a new order in time; null for never. */
+  #endAt: number | null
   #hasStalled = false
 
-  /** @param toldAt when the guard has heard that the command is being started */
-  constructor(child: ChildProcess, pid: number, guard: Guard, options: RunnerOptions, toldAt: number) {
-    this.#toldAt = toldAt
+  /** @param endAt the deadline that the guard was given before the command started */
+  constructor(child: ChildProcess, pid: number, guard: Guard, options: GuardedOptions, endAt: number | null) {
+    this.#endAt = endAt
     this.#child = child
     this.#guard = guard
     this.#options = options
@@ -160,7 +174,13 @@ class CommandRun {
 
   async outcome(): Promise<Outcome> {
     const { stallMs } = this.#options
-    const beats = stallMs === undefined ? undefined : setInterval(() => this.#tellGuard(), stallMs / BEATS)
+    let stopBeats = () => {}
+    const beat = () => {
+      this.#tellGuard()
+      // Unlike `setInterval`, this timer lets the answer to a renewal be read first if it has already arrived.
+      if (stallMs !== undefined) stopBeats = systemClock.after(stallMs / BEATS, beat)
+    }
+    beat()
     const [code, how] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals | null]
     this.#tellGuard()
     // Somebody else may have killed the script, and not the job below it.
@@ -170,7 +190,7 @@ class CommandRun {
     this.#tellGuard()
     await this.#ending?.done
     clearTimeout(wonder)
-    clearInterval(beats)
+    stopBeats()
     return { exit: code ?? 128 + (how === null ? 0 : constants.signals[how]), hasStalled: this.#hasStalled }
   }
 
@@ -188,8 +208,10 @@ class CommandRun {
 
   end(): void {
     if (this.#ending !== null) return
-    const { graceMs } = this.#options
-    this.#ending = { killAt: machineMs() + graceMs, done: this.#tree.end(graceMs) }
+    const now = machineMs()
+    // If the guard's deadline has passed, the grace counts from then, or it could outlast the lock.
+    const killAt = Math.min(now, this.#endAt ?? now) + this.#options.graceMs
+    this.#ending = { killAt, done: this.#tree.end(Math.max(0, killAt - now)) }
     this.#follow()
   }
 
@@ -201,16 +223,18 @@ class CommandRun {
   }
 
   #tellGuard(): void {
-    const { graceMs, stallMs } = this.#options
+    const { graceMs, nextEndAt } = this.#options
     const { ids } = this.#tree
-    const now = machineMs()
     // If this process dies between SIGTERM and SIGKILL, the grace must not begin anew.
-    if (this.#ending !== null) this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
-    else this.#guard.tell({ ids, graceMs, endAt: stallMs === undefined ? null : now + stallMs })
-    // If this order was sent in time, the guard has not carried out the one before.
-    if (stallMs !== undefined && machineMs() - this.#toldAt >= stallMs) this.#hasStalled = true
-    this.#toldAt = now
+    if (this.#ending !== null) return this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
+    const endAt = nextEndAt()
+    // A deadline is already over after the machine has slept. The command then gets its signals from this process.
+    const isOver = endAt !== null && endAt <= machineMs()
+    if (!isOver) this.#guard.tell({ ids, graceMs, endAt })
+    // The clock is read after the write: only an order that was sent in time surely keeps the guard from acting.
+    this.#hasStalled = isOver || (this.#endAt !== null && this.#endAt <= machineMs())
     if (this.#hasStalled) this.end()
+    else this.#endAt = endAt
   }
 
   #explainWaiting(): void {

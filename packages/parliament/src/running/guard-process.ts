@@ -25,15 +25,17 @@ function lastOrder(): Promise<Order> {
   return new Promise((resolve) => {
     let order: Order = { ids: [], graceMs: 0, endAt: null }
     let timer: NodeJS.Timeout | undefined
-    const actIfDue = () => {
+    // The time is taken before stdin is read, so that no order is missed which was sent before the deadline.
+    const actIfDue = (firedAt: number) => {
       if (order.endAt === null) return
-      if (machineMs() >= order.endAt) return resolve(order)
+      if (firedAt >= order.endAt) return resolve(order)
       setTimer()
     }
     const setTimer = () => {
       clearTimeout(timer)
       // If this process stood still itself, newer orders are waiting. They are read before an immediate runs.
-      if (order.endAt !== null) timer = setTimeout(() => setImmediate(actIfDue), Math.max(0, order.endAt - machineMs()))
+      if (order.endAt !== null)
+        timer = setTimeout(() => setImmediate(actIfDue, machineMs()), Math.max(0, order.endAt - machineMs()))
     }
     createInterface({ input: process.stdin })
       .on('line', (line) => {

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
@@ -128,6 +129,20 @@ describe('nothing that a command has started runs beside the next holder', () =>
     expect((await end(holder)).code).toBe(3)
   })
 
+  test('when the command line is stopped while a renewal is unanswered; a late answer does not hide that', async () => {
+    const holder = hold('late', `trap 'exit 0' TERM; echo "job $$"; sleep 60 & wait`, ['--ttl', '4s'])
+    const job = await jobOf(holder)
+    process.kill(priest, 'SIGSTOP')
+    const silentSince = performance.now()
+    await sleep(2_600)
+    holder.kill('SIGSTOP')
+    // The answer waits in the socket, so the lock counts as renewed when the command line resumes.
+    process.kill(priest, 'SIGCONT')
+    await allEnd(job).finally(() => holder.kill('SIGCONT'))
+    expect(performance.now() - silentSince).toBeLessThan(4_000)
+    expect((await end(holder)).code).toBe(3)
+  })
+
   test('when the command line is killed while it waits for jobs whose script a signal has ended', async () => {
     const holder = hold('twice', 'echo "script $$"; setsid sh job.sh; echo done', ['--ttl', '3s'])
     const [script, job] = [await jobOf(holder, 'script'), await jobOf(holder)]
@@ -162,6 +177,15 @@ describe('nothing that a command has started runs beside the next holder', () =>
     finish(job)
     expect((await end(holder)).code).toBe(137)
   })
+})
+
+test('a command outlives its TTL, also if a renewal is answered late', async () => {
+  const holder = hold('healthy', 'echo "job $$"; sleep 4', ['--ttl', '3s'])
+  await jobOf(holder)
+  process.kill(priest, 'SIGSTOP')
+  await sleep(1_400)
+  process.kill(priest, 'SIGCONT')
+  expect(await end(holder)).toMatchObject({ code: 0, stderr: '' })
 })
 
 test('what a command that ends by itself leaves in the background goes on without the lock', async () => {
