@@ -70,6 +70,17 @@ test.each([
   expect(new Set(words())).toEqual(new Set(shown))
 })
 
+test.each([
+  ['brief', 'hears no president', 'alpha hears no president, and stands'],
+  ['brief', undefined, 'alpha stands'],
+  ['pretty', 'hears no president', 'alpha stands'],
+] as const)('in the format %s, a candidate with the reason %p logs "%s"', async (format, why, shown) => {
+  const { log, flush } = await openLog({ 'log-level': 'info', 'log-format': format }, { priest: 'alpha' }, path)
+  log.info({ event: 'stood', why }, 'stands')
+  flush()
+  expect(await eventually('the line', () => readFileSync(path, 'utf8') || null)).toContain(`INFO: ${shown}\n`)
+})
+
 describe("a priest's first 15 s in the format brief", () => {
   const missing = { present: 1, absent: ['beta', 'gamma'] }
   const LINES = {

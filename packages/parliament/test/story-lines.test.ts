@@ -69,6 +69,11 @@ test("the format brief has the candidate's steps of an election, without each pr
   expect(election.filter((event) => !isDetail({ event }))).toEqual(['stood', 'quorum', 'takes over', 'presides'])
 })
 
+test('the format brief skips all decrees of locks and leases', () => {
+  const kinds = ['lease', 'end', 'expire', 'lock', 'share', 'steal', 'unlock', 'free', 'put']
+  expect(kinds.filter((kind) => !isDetail({ event: 'decree passed', kind }))).toEqual(['put'])
+})
+
 describe('a short story', () => {
   function story(options: object) {
     const all: (StoryEvent | ChamberEvent)[] = []

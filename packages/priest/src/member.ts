@@ -283,6 +283,7 @@ export class Member implements LoopListener, MemberFacts {
       onEffects: (effects, event, now) => {
         if (this.lawKeeper.level === FIRST_LEVEL) this.raiseFormatBefore(effects)
         protocolLog.stepped(effects, event, now)
+        this.noticeLog.stepped(effects, event)
         this.presidentLog.stepped(effects, event)
       },
       onBroken: options.onBroken,

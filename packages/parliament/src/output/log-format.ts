@@ -37,7 +37,8 @@ const stackOf = (error: unknown): string =>
 
 /** Each priest logs these in an election. The lines of the candidate sum them up. */
 const ELECTION_ANSWERS = ['hears none', 'promises', 'refuses', 'refused', 'hears']
-const BOOKKEEPING = ['session', 'farewell', 'forget', 'presides', 'sweep', 'lease', 'lock', 'unlock']
+const LOCKS_AND_LEASES = ['lease', 'end', 'expire', 'lock', 'share', 'steal', 'unlock', 'free']
+const BOOKKEEPING = ['session', 'farewell', 'forget', 'presides', 'sweep', ...LOCKS_AND_LEASES]
 
 /**
  * What the format `brief` leaves out, so that one sees who is absent, how a president is elected and which writes pass.

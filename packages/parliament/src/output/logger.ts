@@ -110,7 +110,10 @@ async function formatInto(
   return {
     write(line) {
       const fields = JSON.parse(line)
-      if (!isDetail(fields) && !start?.hides(fields)) show(line)
+      if (isDetail(fields) || start?.hides(fields)) return
+      // This format hides `hears none`, so the candidate's line has to say why an election begins.
+      const { event, why, msg } = fields
+      show(event === 'stood' && why !== undefined ? JSON.stringify({ ...fields, msg: `${why}, and ${msg}` }) : line)
     },
   }
 }

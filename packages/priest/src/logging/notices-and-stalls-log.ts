@@ -30,12 +30,22 @@ export class NoticeLog {
   private readonly log: Log
   private caughtUp: Notice | null = null
   private caughtUpAt = Number.NEGATIVE_INFINITY
+  /** Whether the latest ballot began because this priest heard no president. */
+  private stoodForSilence = false
 
   constructor(log: Log) {
     this.log = log
   }
 
+  /** Notes why a ballot begins. A priest also stands when it is handed the presidency, or to outbid another ballot. */
+  stepped({ notices }: Effects, event: Event): void {
+    if (!notices.some((notice) => notice.event === 'stood')) return
+    const cause = event.type === 'Received' ? event.message.type : event.type
+    this.stoodForSilence = cause !== 'Handover' && cause !== 'Refused' && cause !== 'GoAbove'
+  }
+
   noticed(notice: Notice, now: number): void {
+    if (notice.event === 'stood' && this.stoodForSilence) return logNotice(this.log, notice, 'hears no president')
     if (notice.event !== 'caught up') return logNotice(this.log, notice)
     this.caughtUp = notice
     this.tick(now)
@@ -49,9 +59,9 @@ export class NoticeLog {
   }
 }
 
-function logNotice(log: Log, notice: Notice): void {
+function logNotice(log: Log, notice: Notice, why = 'why' in notice ? notice.why : null): void {
   const fields: Record<string, unknown> = { event: notice.event }
-  if ('why' in notice) fields.why = notice.why
+  if (why !== null) fields.why = why
   if ('by' in notice) fields.by = notice.by
   if ('heldTo' in notice) fields.decree = notice.heldTo
   if ('number' in notice) fields.decree = notice.number

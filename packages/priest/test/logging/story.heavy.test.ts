@@ -138,7 +138,7 @@ describe('an election', () => {
     expect(linesOf(two, 'promises')).toMatchObject([{ ...promise, votes: [] }])
     const voted = [one.name, two.name]
     expect(linesOf(next, 'stood', 'quorum', 'takes over', 'presides', 'decree passed')).toMatchObject([
-      { event: 'stood', ballot },
+      { event: 'stood', ballot, why: 'hears no president' },
       { event: 'quorum', ballot, quorum: voted, seats: 3 },
       { event: 'takes over', ballot, count: 2, decrees: [{ ...run, oliveDays: false }] },
       { event: 'presides', ballot },

@@ -116,6 +116,8 @@ test('a handover raises no alarm at a follower that hears of it from the success
   beta.lines.length = 0
   await island.done(citizen.preside('gamma'))
   expect(logged(beta, 'hears none')).toMatchObject([{ level: 'info' }])
+  // The successor was told to stand, so its line does not blame a silent president.
+  expect(logged(island.host('gamma'), 'stood').at(-1)).not.toHaveProperty('why')
   citizen.close()
 })
 
