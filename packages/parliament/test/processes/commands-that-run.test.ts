@@ -180,10 +180,11 @@ describe('nothing that a command has started runs beside the next holder', () =>
 })
 
 test('a command outlives its TTL, also if a renewal is answered late', async () => {
-  const holder = hold('healthy', 'echo "job $$"; sleep 4', ['--ttl', '3s'])
+  const holder = hold('healthy', 'echo "job $$"; sleep 9', ['--ttl', '8s'])
   await jobOf(holder)
   process.kill(priest, 'SIGSTOP')
-  await sleep(1_400)
+  // A renewal is due every 2 s, and the lock is lost after 6.4 s without one. That leaves a busy machine over a second.
+  await sleep(3_200)
   process.kill(priest, 'SIGCONT')
   expect(await end(holder)).toMatchObject({ code: 0, stderr: '' })
 })
