@@ -1,8 +1,8 @@
 import { type Legislator, legislatorText, parseLegislator, sameLegislator } from './names.js'
 
 /**
- * A ballot number (section 2.3). Ballots are ordered by round, then by the author's name, then by its incarnation. B1
- * holds since only the author may begin a ballot, and it never begins one twice.
+ * A ballot number (section 2.3 of the paper). Ballots are ordered by round, then by the author's name, then by its
+ * incarnation. They are unique (B1), since only the author may begin a ballot, and it never begins one twice.
  */
 export interface Ballot {
   /** A whole number from 1. */
@@ -29,10 +29,10 @@ export const sameBallot = (a: Ballot | null, b: Ballot | null): boolean =>
 export const higherBallot = <A extends Ballot | null, B extends Ballot | null>(a: A, b: B): A | B =>
   compareBallots(a, b) >= 0 ? a : b
 
-/** The text for people: `3:alpha.2`, and `-` for no ballot. */
+/** Formats a ballot for display: `3:alpha.2`, or `-` for no ballot. */
 export const ballotText = (b: Ballot | null): string => (b === null ? '-' : `${b.round}:${legislatorText(b.by)}`)
 
-/** The form in files and frames: `[3,"alpha.2"]`. */
+/** A ballot as encoded in files and network frames: `[3,"alpha.2"]`. */
 export type BallotJson = readonly [round: number, by: string]
 
 export const ballotJson = (b: Ballot): BallotJson => [b.round, legislatorText(b.by)]
@@ -44,7 +44,7 @@ export const ballotJson = (b: Ballot): BallotJson => [b.round, legislatorText(b.
 export const ballotJsonText = (b: Ballot | null): string =>
   b === null ? 'null' : `[${b.round},"${legislatorText(b.by)}"]`
 
-/** Reads {@link ballotJson} back; null when it is not a ballot. */
+/** Parses the result of {@link ballotJson}; returns null if it is invalid. */
 export function parseBallot(json: readonly [number, string]): Ballot | null {
   const by = parseLegislator(json[1])
   return by === null || !Number.isSafeInteger(json[0]) || json[0] < 1 ? null : { round: json[0], by }

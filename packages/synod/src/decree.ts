@@ -1,8 +1,8 @@
 import type { Ballot } from './ballot.js'
 
 /**
- * A decree. To the core it is opaque bytes, the same from the president that encoded it to every disk. The empty decree
- * is the olive-day decree (section 3.1), which fills a gap and changes nothing.
+ * A log entry: opaque bytes that the president encodes once and every ledger stores unchanged. The empty decree is the
+ * olive-day decree (section 3.1), a no-op that fills a gap.
  */
 export type Decree = Uint8Array
 
@@ -24,8 +24,8 @@ export interface Run {
 }
 
 /**
- * Calls back for each decree of a run in order, and once for all olive-days that follow one another. Thousands of them
- * follow a change of the roll, and are to cost no more than one decree.
+ * Calls `call` for each decree of a run in order, but only once for consecutive olive-days (no-ops). Thousands of them
+ * follow a roll change, and should cost no more than one decree.
  */
 export function forEachDecree({ from, decrees }: Run, call: (decree: Decree, from: number, to: number) => void): void {
   for (let i = 0; i < decrees.length; ) {
@@ -37,7 +37,7 @@ export function forEachDecree({ from, decrees }: Run, call: (decree: Decree, fro
   }
 }
 
-/** Adds a decree to a list as often as `count` says. */
+/** Appends `count` copies of `decree` to `decrees`. */
 export function addDecree(decrees: Decree[], decree: Decree, count = 1): void {
   if (count === 1) {
     decrees.push(decree)
@@ -48,13 +48,13 @@ export function addDecree(decrees: Decree[], decree: Decree, count = 1): void {
   decrees.fill(decree, end)
 }
 
-/** The decrees of a run from one of its numbers to another. */
+/** Returns the part of a run numbered `first` to `last`, inclusive. */
 export function partOf({ from, decrees }: Run, first: number, last: number): Run {
   const isWhole = first === from && last === from + decrees.length - 1
   return { from: first, decrees: isWhole ? decrees : decrees.slice(first - from, last - from + 1) }
 }
 
-/** The last number of a run; the one before its first where it has no decrees. */
+/** Returns the last number of a run, or `from - 1` if it is empty. */
 export const lastOf = ({ from, decrees }: Run): number => from + decrees.length - 1
 
 /** Votes in one ballot for consecutive numbers. */

@@ -1,35 +1,44 @@
-/** A disk is judged by so many of its last syncs, and by the one under way. */
+/** How many recent fsyncs the latency estimate uses, besides the one in flight. */
 const SYNCS_JUDGED = 4
-/** A sync says nothing about its disk after so many usual election times. */
+/** An fsync measurement expires after this many base election timeouts. */
 export const JUDGED_ELECTIONS = 8
-/** A vote waits for the sync under way and for its own. A third is allowed for its way, and for the clocks. */
+/** A vote waits for the fsync in flight and then its own. A third allows for network delay and clock error. */
 const SYNCS_PER_VOTE = 3
-/** No disk is waited for longer, since it may hang while another priest can reach a majority without it. */
+/**
+ * The longest wait for a disk, in election timeouts. The disk may be hung while another priest could reach a majority
+ * without it.
+ */
 export const DISK_ELECTIONS_MAX = 16
-/** After a priest has handed over for its pace, it takes no part in such a handover for this time, which doubles. */
+/**
+ * Cooldown after a handover caused by a slow disk, during which the priest joins no other such handover. Doubles each
+ * time.
+ */
 const REST_MS_FIRST = 60_000
 const REST_MS_MAX = 3_600_000
 
-/** How long a promise or a vote is waited for, if the disks that it needs take `paceMs` for a sync. */
+/** Returns the timeout for a promise or vote, given that the required disks take `paceMs` per fsync. */
 export const patienceMs = (electionMs: number, paceMs: number): number =>
   Math.min(electionMs + SYNCS_PER_VOTE * paceMs, DISK_ELECTIONS_MAX * electionMs)
 
-/** How long this priest's syncs take. */
+/** Tracks this priest's fsync latency. */
 export class DiskPace {
-  /** For how long each sync has taken at least a sixth of an election time. Quicker ones are not worth an election. */
+  /** How long every fsync has taken at least a sixth of the election timeout. Faster ones are not worth an election. */
   slowForMs = 0
   private readonly electionMs: number
   private readonly last = Array.from({ length: SYNCS_JUDGED }, () => ({ ms: 0, at: 0 }))
   private syncs = 0
-  /** How long the sync under way had taken at the last tick. */
+  /** Age of the fsync in flight, as of the last tick. */
   private stalledMs = 0
-  /** For how much of that the process stood still. A busy processor would be as busy at the next president. */
+  /**
+   * The part of `stalledMs` in which the process was paused. Not blamed on the disk: a busy CPU would slow the next
+   * president too.
+   */
   private lateMs = 0
   private slowSince: number | null = null
   private restMs = REST_MS_FIRST
   private restsUntil = Number.NEGATIVE_INFINITY
 
-  /** @param electionMs the usual election time */
+  /** @param electionMs the base election timeout */
   constructor(electionMs: number) {
     this.electionMs = electionMs
   }
@@ -49,17 +58,20 @@ export class DiskPace {
     this.lateMs = 0
   }
 
-  /** How long the next sync may be expected to take at worst. This is what priests tell their president. */
+  /** The longest recent fsync, including the one in flight. Followers report this to the president. */
   get longestMs(): number {
     return Math.ceil(this.last.reduce((longest, { ms }) => Math.max(longest, ms), this.stalledMs))
   }
 
-  /** The second longest of the last syncs, since a disk often falters once before it hangs. */
+  /** Typical fsync latency: the second longest recent one, since a disk often has one slow fsync before it hangs. */
   get usualMs(): number {
     return this.last.map(({ ms }) => ms).sort((a, b) => b - a)[1] ?? 0
   }
 
-  /** It neither hands over for its pace nor takes over, so that the presidency does not go back and forth. */
+  /**
+   * Whether the priest is in its cooldown. It then neither hands over nor takes over for a slow disk, so the presidency
+   * does not flap.
+   */
   rests(now: number): boolean {
     return now < this.restsUntil
   }

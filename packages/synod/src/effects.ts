@@ -7,7 +7,7 @@ import type { Birth, Name } from './names.js'
 import type { LedgerRecord } from './records.js'
 
 export interface Outgoing<M> {
-  /** A peer, or this priest itself: its own promises and votes reach it in the same way, after its own sync. */
+  /** The recipient. A priest also sends its promises and votes to itself, after its own fsync. */
   readonly to: Name
   readonly message: M
 }
@@ -20,12 +20,12 @@ export type Notice =
   | { readonly event: 'refused'; readonly ballot: Ballot; readonly promised: Ballot; readonly by: Name }
   | { readonly event: 'caught up'; readonly heldTo: number }
   | { readonly event: 'in doubt'; readonly why: string }
-  /** The president proposes to give the seat of this name to another ledger, as decree `number`. */
+  /** The president proposes, as decree `number`, to give priest `name`'s seat to its new ledger `birth`. */
   | { readonly event: 'readmits'; readonly name: Name; readonly birth: Birth; readonly number: number }
   /** The president proposes to raise the feature level of the parliament, as decree `number`. */
   | { readonly event: 'raises'; readonly level: number; readonly number: number }
   | { readonly event: 'cannot readmit'; readonly name: Name; readonly why: string }
-  /** The law has given this ledger the seat of a name that has had one before. */
+  /** A decree has given this new ledger the seat of the priest's earlier ledger. */
   | { readonly event: 'readmitted'; readonly incarnation: number; readonly from: number }
   | { readonly event: 'left' }
 
@@ -33,32 +33,33 @@ export type Notice =
 export interface Effects {
   /** Records to write, in this order. */
   readonly writes: LedgerRecord[]
-  /** Messages to send once all records so far are durable. Their type keeps them out of `now`. */
+  /** Messages to send once all records so far are durable. The type system keeps them out of `now`. */
   readonly afterSync: Outgoing<MessageAfterSync>[]
-  /** Messages to send at once. */
+  /** Messages to send immediately. */
   readonly now: Outgoing<MessageAtOnce>[]
   /**
-   * Decrees that have passed and are in this priest's synced ledger. The law carries them out in
-   * this order, without gaps.
+   * Decrees that have passed and are in this priest's synced ledger. The law must apply them in this order, without
+   * gaps.
    */
   readonly passed: { readonly number: number; readonly decree: Decree }[]
   /**
-   * Pages to send once all records so far are durable: passed decrees after a number, read from the ledger. One may be
-   * for this priest itself.
+   * Catch-up requests to serve once all records so far are durable: read passed decrees after `after` from the ledger
+   * and send them to `to`, which may be this priest.
    */
   readonly pages: { readonly to: Name; readonly after: number }[]
   /**
-   * The petition was proposed as this decree, which has not passed yet. This comes before anything else about the tag.
+   * Petitions (writes) that were assigned a decree number and have not passed yet. This precedes any other effect for
+   * the tag.
    */
   readonly proposed: { readonly tag: Tag; readonly number: number }[]
   /**
-   * `unproposed`: the petition will never pass. `abandoned`: it was proposed by a ballot that was given up,
-   * and may still pass.
+   * Failed petitions and inquiries. `unproposed`: it will never pass or be confirmed. `abandoned`: it was proposed in a
+   * ballot that was given up, and may still pass.
    */
   readonly failed: { readonly tag: Tag; readonly why: 'unproposed' | 'abandoned' }[]
-  /** The inquiry may be answered from the law once that has carried out the decrees up to this number. */
+  /** Inquiries (reads) that may be answered once the law has applied the decrees up to `atLeast`. */
   readonly confirmed: { readonly tag: Tag; readonly atLeast: number }[]
-  /** For the log: what this priest has proposed because the LastVotes bind its ballot to it (B3), or leave a gap. */
+  /** For logging: decrees proposed because earlier votes required them (B3), or to fill gaps. */
   readonly takenOver: Run[]
   readonly notices: Notice[]
 }

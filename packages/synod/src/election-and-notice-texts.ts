@@ -3,7 +3,7 @@ import type { Notice } from './effects.js'
 import type { ResignReason } from './election/resigning.js'
 import { IS_WANTED_AGAIN, NOT_ON_ROLL } from './membership/own-seat.js'
 
-/** Reasons that nobody would understand without the code. */
+/** User-facing wording for reasons that are too cryptic to show. */
 const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof NOT_ON_ROLL, string>([
   ['no majority answers its beats', 'it has no contact with a majority of the priests'],
   ['its disk or its loop stalled', 'its process was paused or busy, or its disk was slow'],
@@ -12,16 +12,22 @@ const PLAIN_REASONS: ReadonlyMap<string, string> = new Map<ResignReason | typeof
   [NOT_ON_ROLL, 'it has a new ledger, so it does not vote yet'],
 ])
 
-/** A reason as people are told it. In the field `why` of logs and of `status --json` it stays as it is. */
+/** Returns the user-facing wording of a reason. The field `why` in logs and `status --json` keeps the original. */
 export function whyText(why: string): string {
   if (isWantedAgain(why)) return 'it was removed, and begins a new ledger because it is added again'
   return PLAIN_REASONS.get(why) ?? why.replace(/^of birth (\w+): /, 'it has given up its ledger $1: ')
 }
 
-/** The one reason to give up a ledger that is no fault. The next ledger has it with the birth of the old one before it. */
+/**
+ * Whether a ledger was given up because its removed priest was added again, the only reason that is not a fault. Also
+ * matches the next ledger's copy, which is prefixed with the old ledger's id.
+ */
 export const isWantedAgain = (why: string): boolean => why.endsWith(IS_WANTED_AGAIN)
 
-/** For this reason a new ledger has no vote, whether its priest has lost the old one or was removed and comes back. */
+/**
+ * Whether `why` means that the priest cannot vote because its ledger is new, after losing the old one or being removed
+ * and added again.
+ */
 export const isNewLedger = (why: string): boolean => why === NOT_ON_ROLL || isWantedAgain(why)
 
 export function noticeText(notice: Notice): string {

@@ -1,3 +1,36 @@
+/*
+ * Package synod implements Multi-Paxos, after Lamport's "The Part-Time Parliament", whose sections and steps the
+ * comments cite. Priests (replicas) agree on a numbered sequence of decrees (log entries), despite crashes and lost
+ * messages. A president (leader) proposes each decree, which passes once a majority of the roll (membership) has voted
+ * for it. Every priest applies the passed decrees, in order, to its law (state machine).
+ *
+ * The package has no I/O, clock or randomness, so the server and the simulator run the same code.
+ *
+ * To drive it, create a `LegislatorCore` from the `DurableState` read from the ledger (on-disk log). Pass each `Event`
+ * to `step(event, now)`, and send a Tick by `dueAt`. Each step returns `Effects`:
+ *
+ * 1. Send the messages in `now`.
+ * 2. Append `writes` to the ledger, fsync, and report Synced.
+ * 3. Send `afterSync` and `pages` only once the writes of this and all earlier steps are durable. A promise or vote
+ *    sent sooner could be forgotten in a crash, letting two decrees pass under one number. Report messages to the
+ *    priest itself as Received.
+ * 4. Apply `passed` to the law, and report Applied.
+ *
+ * Writes enter as Petition events and show up in `proposed` or `failed`. Linearizable reads enter as Inquiry events and
+ * show up in `confirmed` or `failed`.
+ *
+ * `Founder` and `FoundingPriest` create a parliament. `Chronicle` records a run, to check it against the paper's
+ * invariants.
+ *
+ * Read messages.ts first, then voter.ts (acceptor), president/president.ts (proposer), decrees/decree-log.ts (log
+ * positions) and legislator.ts (dispatch). packages/priest/src/loop.ts is the real driver. See also:
+ *
+ * - docs/internals/PROTOCOL.md: where the rules differ from the paper, and why they are safe
+ * - docs/internals/PAPER-TO-CODE.md: the code for each section of the paper
+ * - docs/internals/ARCHITECTURE.md: how data flows around the core
+ * - docs/internals/README.md: the vocabulary
+ */
+
 export * from './ballot.js'
 export * from './conditions/chronicle.js'
 export * from './conditions/conditions.js'

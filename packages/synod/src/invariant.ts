@@ -4,8 +4,8 @@ export class BrokenInvariantError extends Error {
 }
 
 /**
- * Checks a rule on which safety rests, also in production. The step of the core ends before its effects are taken, so
- * nothing that follows from the mistake is written or sent.
+ * Asserts a safety rule, also in production. Throwing aborts the core's step before it returns its effects, so nothing
+ * that follows from the mistake is written or sent.
  * @param rule what must hold, as a sentence
  */
 export function invariant(holds: boolean, rule: string): asserts holds {

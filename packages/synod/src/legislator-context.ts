@@ -10,15 +10,14 @@ import type { LedgerRecord } from './records.js'
 import type { Bounds, Timing } from './timeouts-and-limits.js'
 import { NOTHING_IN_TRANSIT, type TransitOf } from './transit.js'
 
-/** The most connected peers that are remembered; of more, the one that connected first is forgotten. */
+/** Cap on tracked connected peers. Beyond it, the earliest to connect is forgotten. */
 const CONNECTED_MAX = 64
 /** How many records may wait for a stalled disk. */
 const STALLED_RECORDS_MAX = 16
 
 /**
- * What the parts of a legislator share: who it is, the time, what its ledger says of ballots, and the effects of the
- * step under way. Records and messages leave a legislator only through here, so that a message that rests on a write
- * cannot be sent before the write is durable.
+ * State shared by the parts of a legislator: identity, time, ballots, and the current step's effects. All records and
+ * messages go through here, so that a message that depends on a write cannot be sent before the write is durable.
  */
 export class LegislatorContext {
   readonly rolls: Rolls
@@ -27,43 +26,44 @@ export class LegislatorContext {
   readonly recentDecrees: RecentDecrees
   readonly transitOf: TransitOf
   readonly diskPace: DiskPace
-  /** This priest should preside only if no other can. */
+  /** Whether this priest should preside only if no other can. */
   readonly isLastResort: boolean
 
-  /** This priest. Its incarnation has no meaning until the law has given this birth a seat. */
+  /** This priest's identity. Its incarnation is meaningless until its ledger has a seat on the roll. */
   me: Identity
-  /** Monotonic ms, set at the beginning of each step. */
+  /** The time of the current step, monotonic ms. */
   now = 0
-  /** The last ballot that this priest tried, as its ledger has it. It never falls. */
+  /** The last ballot that this priest tried. Stored in the ledger; never decreases. */
   lastTried: Ballot | null
-  /** The highest ballot that this priest has promised, as its ledger has it. It never falls. */
+  /** The highest ballot that this priest has promised. Stored in the ledger; never decreases. */
   nextBal: Ballot | null
-  /** What `nextBal` was when it was last on disk, so that no crash takes it back. The protocol does not read it. */
+  /** The last `nextBal` known to be on disk, so a crash cannot undo it. The protocol does not read it. */
   syncedNextBal: Ballot | null
-  /** The position of the record that has raised `nextBal`. */
+  /** Write position of the record that last raised `nextBal`. */
   private promisedAt = 0
-  /** How many records were given to the ledger since the start. */
+  /** How many records were given to the ledger since startup. */
   position = 0
   /** How many of these records are durable. */
   synced = 0
-  /** The last synced batch. Peers are told of it, so that they can tell if this ledger is replaced by an older copy. */
-  batch: number
-  /** Since when this priest's law has answered nothing, monotonic ms; null while it answers. */
-  lawUnavailableSince: number | null = null
-  /** Its law carries out no more decrees, so it must not preside. */
-  isLawHalted = false
-  /** Since when this priest's disk has had no room for petitions, monotonic ms; null while it has. */
-  diskFullSince: number | null = null
-  /** How long the sync under way has taken, as of the last tick. */
-  stalledMs = 0
   /**
-   * How many passed decrees wait for this priest's law, which is slow or has just been given many at once by a page.
+   * Number of the last synced batch (group commit). Sent to peers, so that they can detect if this ledger is replaced
+   * by an older copy.
    */
+  batch: number
+  /** Since when this priest's law has been unavailable, monotonic ms; null while it is available. */
+  lawUnavailableSince: number | null = null
+  /** Whether the law has stopped applying decrees, so this priest must not preside. */
+  isLawHalted = false
+  /** Since when the disk has been too full for petitions, monotonic ms; otherwise null. */
+  diskFullSince: number | null = null
+  /** Age of the fsync in flight, as of the last tick. */
+  stalledMs = 0
+  /** Apply lag: passed decrees queued because the law is slow or a catch-up page just delivered many. */
   lawBehind = 0
-  /** The priest was told to leave: it finishes what is under way, and begins no change of the roll. */
+  /** Whether the priest is shutting down: it finishes decrees in flight, and begins no roll change. */
   isLeaving = false
 
-  /** What the law says of changes of the roll; null while the feature level allows none. */
+  /** The law's membership change state; null while the feature level allows no changes. */
   plan: RollPlan | null = null
 
   private readonly connected = new Set<Name>()
@@ -94,7 +94,7 @@ export class LegislatorContext {
     this.batch = options.batch
   }
 
-  /** How long the protocol waits at this moment. */
+  /** The current timeouts, including election backoff. */
   get timing(): Timing {
     return this.electionTime.timing
   }
@@ -110,7 +110,7 @@ export class LegislatorContext {
     return effects
   }
 
-  /** @returns the position of the record, which is durable once `synced` has reached it */
+  /** Queues a ledger record and returns its position. The record is durable once `synced` reaches that position. */
   write(record: LedgerRecord): number {
     if (record.type === 'LastTried') {
       invariant(compareBallots(record.ballot, this.lastTried) > 0, 'no ballot is tried twice')
@@ -126,7 +126,7 @@ export class LegislatorContext {
     return this.position
   }
 
-  /** The records up to this position are durable, and this is their batch. */
+  /** Marks the records up to `position`, ending with `batch`, as durable. */
   markSynced(position: number, batch: number): void {
     invariant(position >= this.synced && position <= this.position, 'only written records are synced, and they stay so')
     this.synced = position
@@ -139,8 +139,8 @@ export class LegislatorContext {
   }
 
   /**
-   * Sends the message once everything written so far is durable; the event loop of the priest holds it back until then.
-   * A priest sends its own promises and votes to itself too.
+   * Queues a message that the event loop holds back until everything written so far is durable. A priest also sends its
+   * promises and votes to itself this way.
    */
   sendAfterSync(to: Name, message: MessageAfterSync): void {
     const written = message.type === 'NextBallot' ? this.lastTried : this.nextBal
@@ -151,7 +151,7 @@ export class LegislatorContext {
     this.gathered.afterSync.push({ to, message })
   }
 
-  /** Sends the message to every other priest, with a seat or without. */
+  /** Sends the message to all other priests, including learners. */
   sendToAll(message: MessageAtOnce): void {
     for (const name of this.others()) this.send(name, message)
   }
@@ -161,7 +161,7 @@ export class LegislatorContext {
     return this.rolls.names().filter((name) => name !== this.me.name)
   }
 
-  /** The connected priests whose names are on no roll. They learn all decrees, and count nowhere. */
+  /** Returns the connected priests that are on no roll. They learn all decrees, but count in no quorum. */
   learners(): Name[] {
     return [...this.connected].filter((name) => !this.rolls.knows(name))
   }
@@ -185,15 +185,15 @@ export class LegislatorContext {
     this.gathered.notices.push(notice)
   }
 
-  /** As president this priest could serve citizens as well as any other. */
+  /** Whether this priest is fit to preside: its law is available, and its disk is neither full nor slow. */
   get canServeCitizens(): boolean {
     return this.lawUnavailableSince === null && this.diskFullSince === null && this.diskPace.longestMs < this.stallMs
   }
 
   /**
-   * A sync has taken so long that hardly anything is accepted that needs another write. Otherwise the records that wait
-   * for the disk could fill the memory. The others repeat what was not accepted. The limit does not grow with the
-   * election time, so that a president learns of other slow disks before it finds its own too slow.
+   * Whether the fsync in flight has taken so long that most messages needing a write are dropped; peers resend them.
+   * Otherwise queued records could exhaust memory. The threshold ignores election backoff, so that a president learns
+   * of other slow disks before judging its own too slow.
    */
   get isStalled(): boolean {
     return this.stalledMs >= this.stallMs
@@ -204,13 +204,13 @@ export class LegislatorContext {
   }
 
   /**
-   * Votes may still join the batch behind a stalled sync, while it is short. So a write waits for two syncs at most.
+   * Whether votes may be written. A few may queue behind a stalled fsync, so that a write waits for at most two fsyncs.
    */
   get hasRoomForVotes(): boolean {
     return !this.isStalled || this.position - this.synced < STALLED_RECORDS_MAX
   }
 
-  /** Which part of the buffer for decrees above a gap this many decrees with this many bytes fill; 1 is all of it. */
+  /** Returns the fraction of the buffer above `heldTo` that this many decrees and bytes would fill; 1 is full. */
   shareOfBuffer(decrees: number, bytes: number): number {
     const { bounds, rolls } = this
     return Math.max(decrees / (bounds.aheadWindows * rolls.alpha), bytes / bounds.aheadBytes)
@@ -218,13 +218,13 @@ export class LegislatorContext {
 }
 
 /**
- * Finds where the last `lagBytes` bytes of passed decrees begin. A priest that lacks more than these lags, even if they
- * are only a few large decrees.
+ * Tracks where the last `lagBytes` bytes of passed decrees begin. A priest missing more than that counts as lagging,
+ * even if it is only a few large decrees.
  */
 class RecentDecrees {
   /**
-   * The decrees after this number have at least `bytes` bytes together, and less than twice that if the last one is not
-   * counted. It is 0 until that many bytes have passed.
+   * The decrees after this number total at least `bytes` bytes, and less than twice that without the last one. 0 until
+   * that many bytes have passed.
    */
   startAfter = 0
   private mark = 0

@@ -27,46 +27,49 @@ import { BOUNDS, type Bounds, TIMING, type Timing } from './timeouts-and-limits.
 import type { TransitOf } from './transit.js'
 import { Voter } from './voter.js'
 
-/** From this feature level on, an answer to a beat says how quick its sender's disk is. */
+/** From this feature level on, heartbeat answers report fsync latency. */
 const DISK_PACE_LEVEL = 6
-/** From this feature level on, a priest tells its president at once when a citizen waits for its law. */
+/** From this feature level on, a follower immediately notifies the president when a citizen is waiting for its law. */
 const AWAITED_LEVEL = 7
 
 export interface LegislatorOptions {
   readonly me: Identity
   readonly founding: Founding
   readonly durableState: DurableState
-  /** Why this birth must never vote, where the founding has shown that it forgot its vote; default null. */
+  /** Why this ledger must never vote, if it was found to have lost its founding vote; default null. */
   readonly doubted?: string | null
-  /** The last synced batch. */
+  /** Number of the ledger's last synced batch (group commit). */
   readonly batch: number
-  /** The last decree that the law has carried out from the ledger; at most heldTo. */
+  /** The last decree that the law has applied; at most `heldTo`. */
   readonly lawAt: number
-  /** What the law says of rolls at that point: the one in force, and those that will be. */
+  /** The current and upcoming rolls, as of `lawAt`. */
   readonly rolls: readonly RollChange[]
-  /** Among these decrees was one that gave this birth a seat, which another ledger may have by now; default false. */
+  /** Whether a decree up to `lawAt` gave this ledger a seat, even if it has since lost it; default false. */
   readonly wasSeatedByLaw?: boolean
   readonly encodeReadmission: EncodeReadmission
-  /** What the law says of changes of the roll at that point, and how their steps are decreed. Default: there are none. */
+  /** The membership change state as of `lawAt`, and the encoder for its decrees. Default: no membership changes. */
   readonly rollChanges?: { readonly plan: RollPlan | null; readonly encode: EncodeRollStep }
   /** Default: the feature level never changes. */
   readonly featureLevel?: FeatureLevelOptions
-  /** Monotonic ms. */
+  /** The current time, monotonic ms. */
   readonly now: number
-  /** The core reads this during a step, like the time. Default: each message is delivered or lost at once. */
+  /**
+   * Reports transfers in flight to and from a peer; read during a step. Default: each message is delivered or lost
+   * instantly.
+   */
   readonly transitOf?: TransitOf
-  /** It should preside only if no other priest can; default false. */
+  /** Whether this priest should preside only if no other can; default false. */
   readonly isLastResort?: boolean
   readonly timing?: Partial<Timing>
   readonly bounds?: Partial<Bounds>
 }
 
 /**
- * One legislator of a founded parliament: the protocol of sections 2.3, 3.1 and 3.2 as a state machine. {@link step}
- * takes an event and the time, and returns what the caller must do: write records, send messages, carry out decrees.
- * The core itself does no I/O and has no clock.
+ * One legislator of a founded parliament: the protocol of the paper's sections 2.3, 3.1 and 3.2 as a state machine.
+ * {@link step} takes an event and the time, and returns what the caller must do: write records, send messages, apply
+ * decrees. The core does no I/O and has no clock.
  *
- * This class passes each event and message on to the part that handles it.
+ * This class dispatches each event and message to the part that handles it.
  */
 export class LegislatorCore {
   private readonly context: LegislatorContext
@@ -143,7 +146,10 @@ export class LegislatorCore {
     this.seat.take([])
   }
 
-  /** @param now monotonic ms, never falling */
+  /**
+   * Handles one event, and returns the effects that the caller must perform.
+   * @param now monotonic ms, never decreasing
+   */
   step(event: Event, now: number): Effects {
     if (this.left) return noEffects()
     this.context.now = now
@@ -155,9 +161,9 @@ export class LegislatorCore {
   // State that callers may read.
 
   /**
-   * When the core needs the next tick, unless an event comes first, monotonic ms. While it lacks a president or
-   * decrees, or something is overdue, that time is in the past, and it wants a few ticks in each beat. More ticks do no
-   * harm.
+   * When the core needs its next tick, unless an event comes first, monotonic ms. Already due while there is no
+   * president, decrees are missing or something is overdue; the caller should then tick a few times per heartbeat
+   * interval. Extra ticks are harmless.
    */
   get dueAt(): number {
     const { context, log } = this
@@ -165,7 +171,7 @@ export class LegislatorCore {
     if (context.isLeaving || this.isBehind) return context.now
     if (inHand === null) return Math.min(this.presidentWatch.silentAt, log.writeDueAt)
     const dueAt = this.office.dueAt(inHand, this.mayAwaitSuccess)
-    // The record of what has passed waits for the next proposal or beat, as Success does.
+    // While Success is held back for the next proposal or heartbeat, the PassedTo record waits too.
     return log.passedTo > inHand.announcedTo ? dueAt : Math.min(dueAt, log.writeDueAt)
   }
 
@@ -192,7 +198,7 @@ export class LegislatorCore {
     return this.log.knownTo
   }
 
-  /** It lacks decrees that have passed, and fetches them from others. */
+  /** Whether this priest is missing passed decrees and is fetching them. */
   get isBehind(): boolean {
     return this.catchingUp.isBehind
   }
@@ -201,12 +207,12 @@ export class LegislatorCore {
     return this.context.nextBal
   }
 
-  /** The promise that is on disk. `nextBal` is ahead of it during a sync. */
+  /** The promised ballot on disk. `nextBal` is ahead of it during an fsync. */
   get syncedNextBal(): Ballot | null {
     return this.context.syncedNextBal
   }
 
-  /** Those on whose LastVotes this priest's own ballot has last proposed; empty if it has none, or has not proposed. */
+  /** The priests whose LastVotes this priest's last proposal was based on; empty without a ballot or a proposal. */
   get quorum(): readonly Legislator[] {
     return this.president.inHand?.quorum ?? []
   }
@@ -223,50 +229,50 @@ export class LegislatorCore {
     return this.context.lastTried
   }
 
-  /** Why this priest neither promises, votes nor tries a ballot; null when it does. */
+  /** Why this priest may not promise, vote or try ballots; null if it may. */
   get learnerReason(): string | null {
     return this.seat.learnerReason
   }
 
-  /** This priest as the law knows it. */
+  /** This priest's identity, with the incarnation of its seat. */
   get me(): Identity {
     return this.context.me
   }
 
-  /** Whether this priest votes, was given a seat that does not count yet, or only learns. */
+  /** Whether this priest votes, has a seat that is not in effect yet, or only learns. */
   get state(): SeatState {
     return this.seat.state(this.log.knownTo > this.log.heldTo)
   }
 
-  /** This birth has no seat, and may be given one. */
+  /** Whether this ledger has no seat and is eligible for one. */
   get wantsSeat(): boolean {
     return this.seat.isWanted
   }
 
   /**
-   * The seat that a known roll gives this ledger. Its incarnation counts, not the one in the priest's handshake, which
-   * may have been before it had the seat.
+   * Returns the seat that a known roll gives `who`. Use the seat's incarnation, since the handshake may predate the
+   * seat.
    */
   seatOf(who: Identity): Seat | undefined {
     return this.context.rolls.seatOf(who)
   }
 
-  /** Whether a known roll gives this ledger a seat. */
+  /** Whether `who` has a seat on a known roll. */
   isSeated(who: Identity): boolean {
     return this.seatOf(who) !== undefined
   }
 
-  /** The roll for the decree after the last one that this priest's law has carried out. */
+  /** The roll for the next decree that this priest's law will apply. */
   get roll(): readonly Seat[] {
     return this.context.rolls.current.seats
   }
 
-  /** The last roll that this priest's law has made. It may count only from a later decree on. */
+  /** The newest roll that the law has decided. It may not be in effect yet. */
   get latestRoll(): readonly Seat[] {
     return this.context.rolls.latest.roll.seats
   }
 
-  /** The roll that decides on a decree which is being proposed. */
+  /** Returns the roll that votes on decree `number`, which is being proposed. */
   rollOf(number: number): Roll {
     return this.context.rolls.of(number)
   }
@@ -276,7 +282,7 @@ export class LegislatorCore {
     return this.context.rolls.after(number)
   }
 
-  /** This birth had a seat, and its name is on no roll any more. */
+  /** Whether this priest had a seat and was removed from the roll. */
   get isRemoved(): boolean {
     return this.seat.isRemoved
   }
@@ -286,24 +292,26 @@ export class LegislatorCore {
     return this.context.learners()
   }
 
-  /** Whether a priest could do its part on the wanted roll, or preside; null unless this priest presides. */
+  /**
+   * Returns whether a priest is ready to serve on the requested roll, or to preside; null unless this priest presides.
+   */
   readinessOf(name: Name): Readiness | null {
     return this.rollDecrees.readinessOf(name)
   }
 
-  /** This priest presides, so it takes petitions. */
+  /** Whether this priest is president. */
   get presides(): boolean {
     return this.president.presides
   }
 
-  /** The ballot of the priest that is heard to preside, this one included; null when nobody is. */
+  /** The ballot of the live president, which may be this priest; null if there is none. */
   get presidingBallot(): Ballot | null {
     return this.president.presides ? this.president.ballot : this.presidentWatch.presidingBallot()
   }
 
   /**
-   * The ballot for which this priest vouches when it forwards an inquiry now; null for none. It says as much as an
-   * answer to a beat, so it has the same conditions. It must be read after the inquiry came.
+   * The ballot to attach to a forwarded read, stating that this priest has promised nothing higher; null for none. This
+   * stands in for a heartbeat answer, so the same conditions apply. Must be read after the read request arrived.
    */
   get vouchedBallot(): Ballot | null {
     const ballot = this.presidentWatch.presidingBallot()
@@ -320,7 +328,7 @@ export class LegislatorCore {
     return this.context.batch
   }
 
-  /** How many records have been written in all steps so far. The position in a Synced event counts in these. */
+  /** How many records all steps so far have written. `position` in a Synced event uses the same count. */
   get position(): number {
     return this.context.position
   }
@@ -340,19 +348,19 @@ export class LegislatorCore {
     return this.departure.hasBegun ? 0 : this.office.room
   }
 
-  /** How many bytes these petitions may have together. The last of them may exceed it. */
+  /** The byte budget for further petitions. The last petition may exceed it. */
   get petitionRoomBytes(): number {
     return this.president.roomBytes
   }
 
-  /** As president it refuses petitions because disks are nearly full. */
+  /** Whether this president refuses petitions because disks are nearly full. */
   get refusesForDiskSpace(): boolean {
     return this.office.lacksDiskSpace
   }
 
   /**
-   * The decrees above this number, up to `to` if it is given, that have a vote or are learnt. They carry times that the
-   * parliament's time must not precede.
+   * Yields the buffered decrees, voted for or learnt, above `number` and up to `to` if given. The parliament's clock
+   * must not fall behind their timestamps.
    */
   *decreesAbove(number: number, to?: number): Generator<Uint8Array> {
     for (const { value } of this.log.entriesWithin(number + 1, to)) yield value.decree
@@ -487,22 +495,29 @@ export class LegislatorCore {
       context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo, ...forNewRoll })
     }
     if (compareBallots(message.ballot, context.nextBal) < 0) {
-      // A removed priest keeps its last promise. It would hear no president unless that one went above it.
+      // A removed priest refuses too: it keeps its last promise, and would ignore the president until that one tries a
+      // higher ballot.
       if (participation.mayVote() || seat.isRemoved) this.voter.refuse(from, message.ballot, 'Beat')
       return
     }
     this.presidentWatch.heardBeat(message)
     log.success(message.ballot, message.upTo)
-    // An answer confirms that no higher ballot was promised. A priest that may have forgotten a promise cannot say so.
+    // An answer confirms that no higher ballot was promised, so a priest that may have forgotten a promise must not
+    // send one.
     if (participation.mayVote()) this.answerBeat(from.name, message.ballot, message.beat)
   }
 
-  /** Tells the author of a ballot that the LastVote waits for this priest's disk. Beat 0 confirms no inquiry. */
+  /**
+   * Tells a candidate that our LastVote is delayed by a stalled disk. Uses heartbeat number 0, which confirms no read.
+   */
   private askForPatience(author: Identity, ballot: Ballot): void {
     if (compareBallots(ballot, this.context.nextBal) >= 0) this.answerBeat(author.name, ballot, 0)
   }
 
-  /** The president may be holding a Success back for its next message. */
+  /**
+   * Asks the president for its commit index if citizens are waiting here, since it may be holding Success back for its
+   * next message.
+   */
   private askForSuccess(): void {
     const ballot = this.presidentWatch.presidingBallot()
     if (
@@ -548,7 +563,7 @@ export class LegislatorCore {
     return { syncMs: diskPace.longestMs, canRelieve: isWilling && roll.isMajority(reached) }
   }
 
-  /** The author of this ballot, or of a higher one, is heard to preside or waited for. */
+  /** Whether a live president or candidate has `ballot` or a higher one. */
   private hearsPreside(ballot: Ballot): boolean {
     const { president, presidentWatch } = this
     const heard =
@@ -556,19 +571,19 @@ export class LegislatorCore {
     return heard !== null && compareBallots(heard, ballot) >= 0
   }
 
-  /** Called after each event, since any event may have made one of these steps possible or necessary. */
+  /** Runs after every event, since any event may make one of these actions possible or necessary. */
   private advance(): void {
     const { context, log, office, catchingUp, participation, departure } = this
     office.advance()
     const { isRemoved } = this.seat
     if (!departure.hasBegun && (participation.mayVoteNow() || isRemoved)) this.election.askOrStand(isRemoved)
     this.inquiries.advance()
-    // A page costs a write, so a priest whose disk is stalled would not accept it.
+    // Fetched decrees must be written, so a priest with a stalled disk would drop the reply.
     if (!context.isStalled) catchingUp.askForPage()
     if (catchingUp.isBehind) this.wasBehind = true
     else if (this.wasBehind && log.heldTo >= log.knownTo) {
       this.wasBehind = false
-      // A priest on no roll asks for each decree after it has passed, so it catches up all the time.
+      // A priest on no roll fetches every decree, so it catches up constantly. Log only the first time.
       if (!this.hasCaughtUp || this.context.rolls.knows(this.context.me.name))
         this.context.notice({ event: 'caught up', heldTo: log.heldTo })
       this.hasCaughtUp = true
@@ -584,8 +599,8 @@ export class LegislatorCore {
   }
 
   /**
-   * This ledger may have forgotten a promise or a vote, so this birth never votes again.
-   * @param why null when it has not
+   * Stops this ledger from ever voting again, because it may have lost a promise or a vote.
+   * @param why the reason; null does nothing
    */
   private doubt(why: string | null): void {
     if (why === null || !this.seat.doubt(why)) return

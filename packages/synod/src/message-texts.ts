@@ -5,23 +5,23 @@ import type { LastVote, Message } from './messages.js'
 import { type Legislator, legislatorText } from './names.js'
 import type { LedgerRecord } from './records.js'
 
-/** Short texts of decrees, messages and records, which are the same in logs, traces and tests. */
+/** Formats decrees, messages and records as short strings, shared by logs, traces and tests. */
 
-/** Longer decrees, and further decrees of a run, are not written out. */
+/** Display limits: the longest decree that is shown verbatim, and how many decrees of a run are shown. */
 const DECREE_CHARS = 40
 const RUN_DECREES = 4
 
-/** The decree itself if it is short printable ASCII, otherwise its length. */
+/** Formats a decree verbatim if it is short printable ASCII, otherwise as its length. */
 export function decreeText(decree: Decree): string {
   if (isOliveDay(decree)) return 'olive-day'
   const isShown = decree.length <= DECREE_CHARS && decree.every((byte) => byte >= 0x20 && byte < 0x7f)
   return isShown ? String.fromCharCode(...decree) : `${decree.length} bytes`
 }
 
-/** `3`, or `3-5`. */
+/** Formats a range of numbers as `3` or `3-5`. */
 export const numbersText = (from: number, to: number): string => (from === to ? `${from}` : `${from}-${to}`)
 
-/** `3 x`, `3-5 x, y, z`, or `3-1000 x, y, z, v, …`. */
+/** Formats consecutive decrees as `3 x`, `3-5 x, y, z` or `3-1000 x, y, z, v, …`. */
 export function runText(run: Run): string {
   const { from, decrees } = run
   if (decrees.length === 0) return 'nothing'

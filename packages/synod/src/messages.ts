@@ -3,9 +3,9 @@ import type { Run, VoteRun } from './decree.js'
 import type { Legislator } from './names.js'
 
 /**
- * What priests send each other. A {@link MessageAfterSync} depends on a record that is written in the same step, such
- * as a promise, so it is sent only once that record is durable. A {@link MessageAtOnce} depends on nothing, or on what
- * is durable already.
+ * A message between priests. A {@link MessageAfterSync} depends on a record written in the same step, such as a
+ * promise, so it is sent only once that record is durable. A {@link MessageAtOnce} depends on no unsynced record and is
+ * sent immediately.
  */
 export type Message = MessageAfterSync | MessageAtOnce
 export type MessageAfterSync = NextBallot | LastVote | Voted
@@ -23,7 +23,10 @@ export type MessageAtOnce =
   | Page
   | SeatWanted
 
-/** Step 1, for all decrees after the number `after` at once (section 3.1), which is the author's heldTo. */
+/**
+ * Prepare (the paper's step 1), for all decrees above `after` (section 3.1). `after` starts at the sender's `heldTo`,
+ * and is higher when it requests further pages of a LastVote.
+ */
 export interface NextBallot {
   readonly type: 'NextBallot'
   readonly ballot: Ballot
@@ -31,10 +34,10 @@ export interface NextBallot {
 }
 
 /**
- * Step 2, one page. It speaks for the numbers `from` to `to`, or all from `from` on where `to` is null. For those of
- * them above `passedTo` it lists the latest votes of its author in ballots below `ballot`; for a number that is not
- * listed the author has no such vote. `passed` lists decrees above `passedTo` that the author knows to have passed and
- * holds in its synced ledger.
+ * One page of a promise (the paper's step 2). It covers the decree numbers `from` to `to`, or all from `from` on if
+ * `to` is null. For those above `passedTo`, `votes` lists the sender's latest votes in ballots below `ballot`; an
+ * unlisted number has no such vote. `passed` lists decrees above `passedTo` that the sender knows to have passed and
+ * has in its synced ledger.
  */
 export interface LastVote {
   readonly type: 'LastVote'
@@ -47,7 +50,10 @@ export interface LastVote {
   readonly passed: readonly Run[]
 }
 
-/** Step 3. `quorum` names those whose LastVotes the decrees were chosen on. `upTo` is the same as in Success. */
+/**
+ * Accept request (the paper's step 3). `quorum` lists the priests whose LastVotes were used to choose the decrees.
+ * `upTo` is the commit index, as in Success.
+ */
 export interface BeginBallot extends Run {
   readonly type: 'BeginBallot'
   readonly ballot: Ballot
@@ -55,7 +61,7 @@ export interface BeginBallot extends Run {
   readonly upTo: number
 }
 
-/** Step 4, for the numbers `from` to `to`. */
+/** Accepted (the paper's step 4): the sender has voted for the decrees `from` to `to`. */
 export interface Voted {
   readonly type: 'Voted'
   readonly ballot: Ballot
@@ -63,7 +69,10 @@ export interface Voted {
   readonly to: number
 }
 
-/** Step 5: "passed up to `upTo`". It speaks only of numbers for which the receiver's latest vote was in this ballot. */
+/**
+ * Announces that all decrees up to `upTo` have passed (the paper's step 5). The receiver may mark as passed only those
+ * for which its latest vote was in this ballot.
+ */
 export interface Success {
   readonly type: 'Success'
   readonly ballot: Ballot
@@ -71,21 +80,22 @@ export interface Success {
 }
 
 /**
- * Steps 2 and 4, for a ballot below the promise. `hears`: whether the sender hears the author of `promised` preside.
+ * Rejects a ballot that is lower than the sender's promise (steps 2 and 4). `hears` is true if the sender sees the
+ * author of `promised` acting as president.
  */
 export interface Refused {
   readonly type: 'Refused'
   readonly ballot: Ballot
   /**
-   * What was refused. A beat is refused too: a priest may come back with a higher promise while nothing is proposed,
-   * and the president must go above it before it needs that priest's vote.
+   * The type of the rejected message. Heartbeats are rejected too: a priest may return with a higher promise while
+   * nothing is being proposed, and the president must move to a higher ballot before it needs that priest's vote.
    */
   readonly of: 'NextBallot' | 'BeginBallot' | 'Beat'
   readonly promised: Ballot
   readonly hears: boolean
 }
 
-/** The author has resigned this ballot. */
+/** Announces that the ballot's author has given it up. */
 export interface Failed {
   readonly type: 'Failed'
   readonly ballot: Ballot
@@ -95,47 +105,57 @@ export interface Failed {
 export interface Beat {
   readonly type: 'Beat'
   readonly ballot: Ballot
-  /** Rises with each beat. An answer repeats it, so that the president can tell to which beat it belongs. */
+  /** The heartbeat's sequence number. Answers echo it, so that the president can match them to heartbeats. */
   readonly beat: number
-  /** A majority answers the author's beats. Without one it is not heard as a president. */
+  /** Whether a majority is answering the sender's heartbeats. If not, receivers do not treat it as a live president. */
   readonly majority: boolean
-  /** The same as in Success. */
+  /** The commit index, as in Success. */
   readonly upTo: number
-  /** The author's last synced batch. */
+  /** The number of the last batch synced to the sender's ledger. */
   readonly batch: number
 }
 
 export interface BeatAnswer {
   readonly type: 'BeatAnswer'
   readonly ballot: Ballot
-  /** 0 answers a NextBallot, while the sender's disk is stalled. */
+  /** The heartbeat being answered. 0 if there is none, as when a priest with a stalled disk answers a NextBallot. */
   readonly beat: number
-  /** A sync of the sender has been under way for longer than half an election time. */
+  /** Whether an fsync of the sender has been running for more than half an election timeout. */
   readonly stalled: boolean
   readonly heldTo: number
-  /** How full the sender's buffer of decrees above heldTo is, per mille. With 1,000 it withholds votes. */
+  /** Fill level (per mille) of the sender's buffer for decrees above `heldTo`. At 1,000 it withholds votes. */
   readonly full: number
-  /** The sender's law may answer citizens. */
+  /** Whether the sender's law can serve citizens. */
   readonly answers: boolean
-  /** The sender's disk has room for petitions. */
+  /** Whether the sender has enough disk space for petitions. */
   readonly hasRoom: boolean
-  /** How many passed decrees wait for the sender's law, which is slow or has just been given many at once by a page. */
+  /**
+   * Apply lag: passed decrees that the sender's law has not applied yet, because it is slow or has just received many
+   * while catching up.
+   */
   readonly lawBehind: number
   readonly batch: number
-  /** While a change of the roll is not settled: the heldTo that the sender would have after a crash. */
+  /** The `heldTo` that the sender would have after a crash. Sent while a roll change is not yet settled. */
   readonly durableTo?: number
-  /** Citizens watch at the sender, so Success should not wait for another message to carry it. */
+  /**
+   * Whether citizens have watches on the sender. If so, the president sends it Success immediately instead of
+   * piggybacking it.
+   */
   readonly isWatched?: boolean
-  /** From feature level 6: the longest of the sender's last syncs, including the one under way. */
+  /** The duration of the sender's slowest recent fsync, including one in progress. Sent from feature level 6. */
   readonly syncMs?: number
-  /** From feature level 6: the sender reaches a majority without the president, and would take over from it. */
+  /**
+   * Whether the sender can reach a majority without the president and is willing to take over. Sent from feature
+   * level 6.
+   */
   readonly canRelieve?: boolean
   /** The sender should preside only if no other priest can. */
   readonly isLastResort?: boolean
 }
 
 /**
- * "Do you hear a president?", asked before a priest stands. `round` tells the answers from those to earlier questions.
+ * Pre-vote: before starting a ballot, a priest asks whether the others still hear from a president. `round`
+ * distinguishes the answers from those to earlier Asks.
  */
 export interface Ask {
   readonly type: 'Ask'
@@ -147,44 +167,44 @@ export interface AskAnswer {
   readonly type: 'AskAnswer'
   readonly round: number
   readonly role: 'legislator' | 'learner'
-  /** The ballot whose author the sender hears preside or waits for; null for none. */
+  /** The ballot of the president or candidate that the sender currently follows; null for none. */
   readonly hears: Ballot | null
   readonly promised: Ballot | null
   readonly heldTo: number
-  /** As in a BeatAnswer. */
+  /** The sender should preside only if no other priest can. */
   readonly isLastResort?: boolean
 }
 
-/** A president that resigns tells its successor, which may try a new ballot at once. */
+/** Leadership transfer: a resigning president sends this to its successor, which may start a new ballot immediately. */
 export interface Handover {
   readonly type: 'Handover'
   readonly ballot: Ballot
   readonly heldTo: number
 }
 
-/** A priest that catches up asks for the passed decrees after a number. */
+/** A lagging priest's request for the passed decrees above `after`. */
 export interface PageWanted {
   readonly type: 'PageWanted'
   readonly after: number
 }
 
 /**
- * The answer to a beat of a ledger that has never had a seat: its priest is new, or has lost the ledger that had one
- * (section 3.3.6). The optional fields are there once the sender's law has a feature level at which the roll may change.
+ * The answer to a heartbeat from a priest whose ledger has never been on the roll: the priest is new, or has lost its
+ * previous ledger (section 3.3.6). The optional fields are present once the sender's feature level allows roll changes.
  */
 export interface SeatWanted {
   readonly type: 'SeatWanted'
   readonly heldTo: number
-  /** The last decree that the sender's law has carried out. */
+  /** The last decree that the sender's law has applied. */
   readonly lawAt?: number
-  /** As in a BeatAnswer. */
+  /** `beat`, `answers` and `hasRoom` mean the same as in {@link BeatAnswer}. */
   readonly beat?: number
   readonly answers?: boolean
   readonly hasRoom?: boolean
 }
 
 /**
- * Passed decrees that the sender's synced ledger holds. All decrees up to `passedTo` are known to it to have passed.
+ * The answer to PageWanted: passed decrees from the sender's synced ledger. `passedTo` is the sender's commit index.
  */
 export interface Page extends Run {
   readonly type: 'Page'

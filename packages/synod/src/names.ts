@@ -1,14 +1,14 @@
-/** Who a legislator is: names, incarnations, births and seats (the paper, section 3.3.6). */
+/** The types that identify a legislator: names, incarnations, births and seats (section 3.3.6 of the paper). */
 
 declare const brand: unique symbol
-/** A string or number that the compiler tells apart from others. */
+/** A nominal type: a string or number that the compiler does not let mix with other strings or numbers. */
 export type Brand<T, B extends string> = T & { readonly [brand]: B }
 
 /** A priest's name, `[a-z][a-z0-9-]{0,30}`; names are ordered by bytes. */
 export type Name = Brand<string, 'Name'>
 /**
- * 64 random bits drawn when a ledger is made, as 16 hex digits. They tell a new ledger from a lost one
- * of the same name.
+ * A ledger's storage id: 64 random bits generated when it is created, as 16 hex digits. It distinguishes a priest's new
+ * ledger from a lost one.
  */
 export type Birth = Brand<string, 'Birth'>
 
@@ -18,7 +18,7 @@ const BIRTH = /^[0-9a-f]{16}$/
 export const isName = (text: string): text is Name => NAME.test(text)
 export const isBirth = (text: string): text is Birth => BIRTH.test(text)
 
-/** @throws RangeError when the text is no name. */
+/** @throws RangeError if `text` is not a valid name. */
 export function nameOf(text: string): Name {
   if (!isName(text))
     throw new RangeError(
@@ -30,29 +30,35 @@ export function nameOf(text: string): Name {
 const LETTERS =
   'alpha beta gamma delta epsilon zeta eta theta iota kappa lambda mu nu xi omicron pi rho sigma tau upsilon phi chi psi omega'
 
-/** The names of priests for which nobody has chosen any, in their order: the Greek letters. */
+/** The default names for priests: the Greek letters, in order. */
 export const ISLAND_NAMES: readonly Name[] = LETTERS.split(' ').map(nameOf)
 
-/** @throws RangeError when the text is no birth. */
+/** @throws RangeError if `text` is not 16 lower-case hex digits. */
 export function birthOf(text: string): Birth {
   if (!isBirth(text)) throw new RangeError(`"${text}" is not a valid birth: it must be 16 hex digits, in lower case.`)
   return text
 }
 
-/** A name and an incarnation, from 1. A priest that has lost its ledger comes back under the next incarnation. */
+/**
+ * A priest's name and incarnation number, which starts at 1. A priest that has lost its ledger rejoins with the next
+ * incarnation.
+ */
 export interface Legislator {
   readonly name: Name
   readonly incarnation: number
 }
 
-/** A legislator with the birth of its ledger. Both must agree with the roll before a promise or a vote counts. */
+/**
+ * A legislator together with its ledger's birth (storage id). A promise or vote counts only if name and birth match the
+ * roll.
+ */
 export interface Identity extends Legislator {
   readonly birth: Birth
 }
 
 /**
- * An entry of the roll. In a real parliament every seat has weight 1. Only the simulator's chamber sets another, to
- * show what a quorum that is too small does.
+ * An entry of the roll. In a real parliament every seat has weight 1. Only the simulator uses other weights, to
+ * demonstrate the effect of a quorum that is too small.
  */
 export interface Seat extends Identity {
   readonly weight: number
@@ -71,12 +77,12 @@ export const sameLegislators = (a: readonly Legislator[], b: readonly Legislator
 
 export const sameIdentity = (a: Identity, b: Identity): boolean => sameLegislator(a, b) && a.birth === b.birth
 
-/** `alpha`, and `alpha.2` for its second incarnation: the written form in logs, files and frames. */
+/** Formats a legislator for logs, files and frames: `alpha`, or `alpha.2` for its second incarnation. */
 export const legislatorText = (l: Legislator): string => (l.incarnation === 1 ? l.name : `${l.name}.${l.incarnation}`)
 
 const LEGISLATOR = /^([a-z][a-z0-9-]{0,30})(?:\.([1-9][0-9]{0,8}))?$/
 
-/** Reads {@link legislatorText} back; null when the text is not a legislator. */
+/** Parses the output of {@link legislatorText}. Returns null if `text` is invalid. */
 export function parseLegislator(text: string): Legislator | null {
   const parts = LEGISLATOR.exec(text)
   if (parts === null) return null

@@ -1,17 +1,17 @@
 const CAPACITY_MIN = 64
 const CAPACITY_MAX = 65_536
-/** The table grows only if more than one in this many places is taken. */
+/** The table grows only if more than `1 / FILLED_MIN` of its slots are in use. */
 const FILLED_MIN = 8
 const FREE = -1
 
 /**
- * A map from numbers that come and go in order, such as decrees under way, votes and requests. A `Map` under such
- * traffic allocates a new table again and again. Once an old table is in the old generation of the heap, it keeps the
- * next one, and all that was in it, from being collected for a while. This map keeps one table.
+ * A map for integer keys that are added and removed roughly in order, such as those of in-flight decrees, votes and
+ * requests. Under such churn a `Map` keeps allocating new tables. Once an old table reaches the heap's old generation,
+ * it delays garbage collection of the next table and all its values. This map reuses one table.
  *
- * A number's place in the table is the number modulo the capacity, so numbers that are close together never collide. If
- * two collide, the table grows. At its largest size, and while few places are taken, the later one goes into a `Map`:
- * two numbers that are 4,096 apart would collide in each table up to that size.
+ * A key's slot is the key modulo the capacity, so nearby keys never collide. On a collision the table grows, unless it
+ * is at its maximum size or mostly empty; then the new key goes into an overflow `Map`. Otherwise just two keys 4,096
+ * apart would grow the table to 8,192 slots.
  */
 export class NumberMap<T> implements Iterable<[number, T]> {
   #numbers: number[] = new Array<number>(CAPACITY_MIN).fill(FREE)
@@ -38,7 +38,7 @@ export class NumberMap<T> implements Iterable<[number, T]> {
     return this.#numbers[number & this.#mask] === number || (this.#collided.size > 0 && this.#collided.has(number))
   }
 
-  /** @param number a whole number from 0 */
+  /** @param number a non-negative integer */
   set(number: number, value: T): void {
     const place = number & this.#mask
     const there = this.#numbers[place]
@@ -67,17 +67,17 @@ export class NumberMap<T> implements Iterable<[number, T]> {
     this.#collided.clear()
   }
 
-  /** The numbers in order. Later changes of the map do not affect the array. */
+  /** Returns a sorted copy of the keys. */
   keys(): number[] {
     return [...this.#numbers.filter((number) => number !== FREE), ...this.#collided.keys()].sort((a, b) => a - b)
   }
 
-  /** The values in the order of their numbers. Later changes of the map do not affect the array. */
+  /** Returns the values in key order, as a new array. */
   values(): T[] {
     return this.keys().map((number) => this.get(number) as T)
   }
 
-  /** In the order of the numbers. Changes of the map during the iteration do not affect it. */
+  /** Iterates in key order. Changes to the map do not affect an iteration in progress. */
   [Symbol.iterator](): Iterator<[number, T]> {
     return this.keys()
       .map((number): [number, T] => [number, this.get(number) as T])

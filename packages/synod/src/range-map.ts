@@ -1,6 +1,6 @@
 import { NumberMap } from './number-map.js'
 
-/** Consecutive numbers with one value. */
+/** Consecutive numbers that map to the same value. */
 export interface ValueRange<T> {
   readonly from: number
   readonly to: number
@@ -10,25 +10,25 @@ export interface ValueRange<T> {
 const NONE = -1
 
 /**
- * A map from numbers to values in which a long range of numbers with one value costs as much as a single number. A
- * change of the roll is followed by thousands of olive-day decrees, which are voted for, pass and are reported
+ * A map from numbers to values that stores a long range with one value as cheaply as a single number. This matters
+ * because a roll change is followed by thousands of olive-days (no-ops), which are voted for, passed and reported
  * together.
  *
- * No two ranges share a value: where a range is cut, each part gets a copy. So the values that {@link cut} returns may
- * be changed in place.
+ * No two ranges share a value object: splitting a range copies its value. So the values that {@link cut} returns may be
+ * modified in place.
  */
 export class RangeMap<T extends object> implements Iterable<[number, T]> {
   readonly #singles = new NumberMap<T>()
-  /** No number above this one is in `#singles`. */
+  /** An upper bound on the keys in `#singles`. */
   #highestSingle = NONE
-  /** In order, and without overlaps among themselves or with the single numbers. */
+  /** Sorted. The ranges overlap neither each other nor the keys in `#singles`. */
   #ranges: ValueRange<T>[] = []
 
   constructor(entries: Iterable<readonly [number, T]> = []) {
     for (const [number, value] of entries) this.set(number, value)
   }
 
-  /** Another map with the same values. Neither must be used with {@link cut} from then on. */
+  /** Returns a shallow copy. The two maps share value objects, so do not use {@link cut} on either afterwards. */
   copy(): RangeMap<T> {
     const copy = new RangeMap<T>()
     for (const { from, to, value } of this.within()) copy.set(from, value, to)
@@ -52,7 +52,8 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
   }
 
   /**
-   * All numbers from this one to the result have the same value, or none has a value. There may be more of them.
+   * Returns the end of a range starting at `number` in which all numbers have the same value, or all have none. The
+   * range may not be the longest possible.
    */
   sameTo(number: number): number {
     if (this.#ranges.length === 0) return number <= this.#highestSingle ? number : Number.POSITIVE_INFINITY
@@ -62,7 +63,7 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
     return range === undefined ? Number.POSITIVE_INFINITY : range.from - 1
   }
 
-  /** Gives one value to the numbers from `number` to `to`; to none where `to` is below `number`. */
+  /** Maps all numbers from `number` to `to` to `value`. Does nothing if `to` is below `number`. */
   set(number: number, value: T, to = number): void {
     if (to < number) return
     if (this.#ranges.length > 0) this.#deleteFromRanges(number, to)
@@ -87,8 +88,8 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
   }
 
   /**
-   * The ranges and single numbers that have a value, in order. Of a range that goes beyond `from` or `to` it is the
-   * part between them.
+   * Returns the entries between `from` and `to`, in order. Ranges that extend beyond those bounds are clipped in the
+   * result.
    */
   within(from = 0, to = Number.POSITIVE_INFINITY): ValueRange<T>[] {
     if (from > to) return []
@@ -103,7 +104,7 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
     return singles === 0 || singles === found.length ? found : found.sort((a, b) => a.from - b.from)
   }
 
-  /** The same as {@link within}, after ranges that go beyond `from` or `to` were cut there. */
+  /** Like {@link within}, but first splits the stored ranges that extend beyond `from` or `to`. */
   cut(from: number, to: number): ValueRange<T>[] {
     if (this.#ranges.length > 0 && from <= to) {
       this.#cutBefore(from)
@@ -113,9 +114,9 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
   }
 
   /**
-   * Calls for each part that {@link cut} would return, and makes no object for a single number: each vote and each
-   * decree that passes comes here.
-   * @param call may change the value, and delete the numbers that it is given, but no others
+   * Calls `call` for each entry that {@link cut} would return. Avoids allocating for single numbers, because this runs
+   * for every vote and every passed decree.
+   * @param call may modify the value and delete the numbers that it is given, but no others
    */
   forEachCut(from: number, to: number, call: (value: T, from: number, to: number) => void): void {
     if (this.#ranges.length > 0 || to - from > this.#singles.size) {
@@ -129,7 +130,7 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
     }
   }
 
-  /** Each number in order. Changes of the map during the iteration do not affect it. */
+  /** Iterates over the individual numbers in order. Changes to the map do not affect an iteration in progress. */
   *[Symbol.iterator](): Iterator<[number, T]> {
     for (const { from, to, value } of this.within())
       for (let number = from; number <= to; number++) yield [number, value]
@@ -166,7 +167,8 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
       if (value !== undefined) found.push({ from: number, to: number, value })
     }
     const last = Math.min(to, this.#highestSingle)
-    // They may lie far apart, as the votes of a priest that is far behind.
+    // The keys may be sparse, like the votes of a priest that is far behind. If so, scan the entries instead of the
+    // range.
     if (last - from > this.#singles.size) {
       for (const [number, value] of this.#singles) if (number >= from && number <= last) add(number, value)
     } else for (let number = from; number <= last; number++) add(number, this.#singles.get(number))
@@ -178,7 +180,7 @@ export class RangeMap<T extends object> implements Iterable<[number, T]> {
     return range !== undefined && range.from <= number ? range : undefined
   }
 
-  /** The place in `#ranges` of the first range that ends at the number or above it. */
+  /** Returns the index in `#ranges` of the first range that ends at or above `number`. */
   #firstEndingAt(number: number): number {
     let low = 0
     let high = this.#ranges.length

@@ -4,72 +4,80 @@ import type { Founding, FoundingBallot } from './founding/founding.js'
 import type { Birth, Legislator, Name } from './names.js'
 
 /**
- * Where a priest is found. Peers and citizens may need different addresses, for example inside
- * and outside of containers.
+ * A priest's network addresses. Peers and citizens may need different ones, for example inside and outside of
+ * containers.
  */
 export interface Address {
   readonly peer: string
   readonly citizens: string
 }
 
-/** How far the ledger of a peer had got when it was last heard of. */
+/** The last known position of a peer's ledger, used to detect that it was restored from an older copy. */
 export interface PeerLedger {
   readonly birth: Birth
-  /** The last run of its process that was met, and how often the ledger had been opened by then. */
+  /** The id of the peer's last known process run, and how many times its ledger had been opened by then. */
   readonly life: string
   readonly start: number
-  /** The largest batch heard of in that run, and the largest one before it. */
+  /** The highest batch number reported during that run, and the highest reported in earlier runs. */
   readonly batch: number
   readonly before: number
 }
 
-/** The digests of all decrees up to a number and of the law's answers to them, which a majority has shared. */
+/** Checksums of all decrees up to `number` and of the law's answers to them, on which a majority has agreed. */
 export interface BindingDigest {
   readonly number: number
   readonly decrees: string
   readonly answers: string
 }
 
-/** A decree at which the law may have been changed, and the digest of an agreed snapshot that includes it. */
+/**
+ * A decree at which the law's code may have been changed, and the digest of a majority-agreed snapshot that includes
+ * that decree.
+ */
 export interface Boundary {
   readonly number: number
   readonly snapshot: string
 }
 
-/** What a law of the user's own is held to. The core only keeps it. */
+/**
+ * The agreed history that a user-defined law must be consistent with (docs/internals/LAWS.md). The core only stores it.
+ */
 export interface Agreed {
   readonly digest: BindingDigest | null
   readonly boundary: Boundary | null
 }
 
-/**
- * What a priest writes in its ledger, in indelible ink (section 2.2). The ledger keeps records in the order of writing.
- */
+/** A durable record in a priest's ledger (section 2.2 of the paper). The ledger keeps records in the order written. */
 export type LedgerRecord =
   /** Step 1: the last ballot that this priest tried. */
   | { readonly type: 'LastTried'; readonly ballot: Ballot }
   /** Step 2: the highest ballot that this priest has promised. */
   | { readonly type: 'NextBal'; readonly ballot: Ballot }
-  /** Step 4: votes for a run of numbers. They raise nextBal to their ballot. */
+  /** Step 4: votes for consecutive decrees. They also raise the promise (`nextBal`) to their ballot. */
   | ({ readonly type: 'Voted' } & VoteRun)
-  /** Step 6: passed decrees that this ledger did not hold, learnt from a page or a LastVote. */
+  /** Step 6: passed decrees that this ledger lacked, learnt from a Page or LastVote message. */
   | ({ readonly type: 'Learnt' } & Run)
-  /** All decrees up to the number have passed. Where this ledger holds one of them, it is the one that passed. */
+  /**
+   * All decrees up to `number` have passed. Any decree that this ledger holds for those numbers is the one that passed.
+   */
   | { readonly type: 'PassedTo'; readonly number: number }
-  /** From this number on the priest's own ballot rests on the LastVotes of this quorum. Audits of B3 need it. */
+  /**
+   * From decree `from` on, this priest's ballot chose its decrees from the LastVotes of `quorum`. Needed to audit rule
+   * B3.
+   */
   | { readonly type: 'Begun'; readonly ballot: Ballot; readonly from: number; readonly quorum: readonly Legislator[] }
   | { readonly type: 'FoundingPromised'; readonly ballot: FoundingBallot }
   | { readonly type: 'FoundingVoted'; readonly ballot: FoundingBallot; readonly founding: Founding }
   | { readonly type: 'Founded'; readonly founding: Founding }
   | { readonly type: 'Addresses'; readonly addresses: ReadonlyMap<Name, Address> }
   /**
-   * How far the ledgers of the peers have got, from feature level 2 on. If all priests are stopped and one ledger is
-   * put back from an older copy, the others can tell.
+   * The last known positions of the peers' ledgers, from feature level 2. They reveal a ledger that was restored from
+   * an older copy, even if all priests were stopped meanwhile.
    */
   | { readonly type: 'PeerLedgers'; readonly peers: readonly PeerLedger[] }
-  /** From feature level 6 on. */
+  /** The history on which a majority has agreed. Written from feature level 6. */
   | { readonly type: 'Agreed'; readonly agreed: Agreed }
-  /** The law has given this birth a seat, as this incarnation of its name. */
+  /** The law has given this ledger a seat on the roll, with this incarnation number. */
   | { readonly type: 'Seated'; readonly incarnation: number }
-  /** This ledger may have forgotten a promise or a vote, so this birth must never vote again. */
+  /** This ledger may have forgotten a promise or a vote, so it must never vote again. */
   | { readonly type: 'Doubted'; readonly why: string }

@@ -1,20 +1,21 @@
-/** How long the protocol waits, in ms. Safety depends on none of these. */
+/** The protocol's timeouts, in ms. Safety depends on none of them. */
 export interface Timing {
-  /** The interval of a president's heartbeats, and of repeats to those that have not answered. */
+  /** The interval between a president's heartbeats, and between retransmissions to priests that have not answered. */
   readonly beatMs: number
   /**
-   * How long a priest hears no president before it asks for one. Each draws its own time, from 1 to 1.25 times this.
+   * The election timeout: how long a priest goes without hearing from a president before it seeks an election. Each
+   * priest multiplies it by a random factor from 1 to 1.25.
    */
   readonly electionMs: number
-  /** How long a priest that has started waits for its peers at most before it promises and votes. */
+  /** The longest that a priest waits for its peers' handshakes after startup before it promises and votes. */
   readonly enterMs: number
-  /** passedTo is written together with other records. If there are none for this long, it is written alone. */
+  /** The longest delay before `passedTo` is written on its own. Normally it is written along with other records. */
   readonly passedToMs: number
-  /** How long a leaving president may take to finish what is under way. */
+  /** How long a president that is shutting down may take to finish the decrees in flight. */
   readonly leaveMs: number
-  /** How long a priest that may stand waits for each one that should stand before it. */
+  /** How long a candidate delays its ballot for each better-ranked candidate. */
   readonly rankMs: number
-  /** After a priest has said that it lacks a page, the next one is asked this much later than that one was. */
+  /** If a priest answers that it lacks the requested decrees, another is asked this long after the first request. */
   readonly pageMs: number
 }
 
@@ -28,30 +29,33 @@ export const TIMING: Timing = {
   pageMs: 200,
 }
 
-/** Limits of what the core keeps, and of what it sends at once. docs/internals/BOUNDS.md has the defaults. */
+/** Limits on how much the core buffers and sends at a time. See docs/internals/BOUNDS.md for the defaults. */
 export interface Bounds {
-  /** Bytes of decrees in one LastVote page or one repeated BeginBallot. */
+  /** Maximum bytes of decrees in one LastVote page or one retransmitted BeginBallot. */
   readonly pageBytes: number
-  /** Bytes of decrees in the pages of a LastVote that are sent at once. At least one page is. */
+  /** Bytes of decrees after which a voter sends no more LastVote pages until asked again. At least one page is sent. */
   readonly lastVoteBytes: number
-  /** Bytes of decrees under way. */
+  /** Maximum bytes of decrees in flight. */
   readonly underWayBytes: number
-  /** Bytes under way of decrees that lower ballots bind a new president to. At least one decree is proposed. */
+  /**
+   * Maximum bytes in flight when a new president re-proposes decrees from lower ballots. At least one decree is
+   * proposed.
+   */
   readonly chosenBytes: number
   /**
-   * The buffer for decrees above heldTo, in windows of α decrees and in bytes. While it is full, a priest votes for
-   * nothing above the next window.
+   * The size of the buffer for decrees above `heldTo`, in multiples of α (the pipeline depth) and in bytes. While it is
+   * full, a priest votes for nothing above `heldTo` + α.
    */
   readonly aheadWindows: number
   readonly aheadBytes: number
   /**
-   * A priest lags if it lacks more than this many windows of α decrees, or more than this many bytes. The bytes are
-   * counted in steps, so it may lack up to twice as many. It is sent no new decrees while there is a majority without
-   * it.
+   * A priest counts as lagging if it is more than `lagWindows` × α decrees or `lagBytes` bytes behind. Bytes are
+   * counted coarsely, so it may be up to twice that far behind. A lagging priest is sent no new decrees while there is
+   * a majority without it.
    */
   readonly lagWindows: number
   readonly lagBytes: number
-  /** Inquiries that wait for a majority to confirm them. */
+  /** The maximum number of inquiries waiting for a majority to confirm them. */
   readonly inquiries: number
 }
 

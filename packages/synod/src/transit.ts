@@ -2,20 +2,20 @@ import type { Name } from './names.js'
 import type { Timing } from './timeouts-and-limits.js'
 
 /**
- * What the messenger knows of the bytes between this priest and one peer, in monotonic ms. It is the only answer to
- * "is my message still on its way?". Safety does not depend on it.
+ * The transport's view of the data in transit between this priest and one peer. Times are monotonic ms. This is the
+ * single source for whether a message is still in transit. Safety does not depend on it.
  */
 export interface Transit {
   /**
-   * When the oldest decrees or forwarded bytes were sent that are still on their way to the peer; null if there are
-   * none. All that was sent earlier is delivered, or is lost with its connection.
+   * The send time of the oldest decrees or forwarded data still in transit to the peer; null if there are none.
+   * Everything sent earlier was delivered, or lost with its connection.
    */
   readonly oldestSentAt: number | null
-  /** When the peer last reported that many bytes have reached it. */
+  /** When the peer last acknowledged receiving a sizable amount of data. */
   readonly takenAt: number
-  /** When many bytes had last come from the peer. */
+  /** When a sizable amount of data last arrived from the peer. */
   readonly arrivedAt: number
-  /** When the frame began that is still coming from the peer; null if there is none. */
+  /** When the partially received frame from the peer began to arrive; null if there is none. */
   readonly frameBeganAt: number | null
 }
 
@@ -28,27 +28,32 @@ export const NOTHING_IN_TRANSIT: Transit = {
   frameBeganAt: null,
 }
 
-/** Bytes that are quicker than this hold nothing up, ms. */
+/** A transfer that takes less than this many ms is not considered to delay other messages. */
 const HOLDING_MS = 100
-/** A frame of which nothing has come for so long has stopped, ms. */
+/** An incoming frame counts as stalled after this many ms without data. */
 const STOPPED_MS = 600
-/** No wait is extended by more than this, ms, so that a peer which only ever sends bytes is given up. */
+/** The maximum extension of a timeout, in ms, so that a peer that sends bytes but never answers still times out. */
 const EXTENDED_MS_MAX = 60_000
 
-/** A copy of what was sent at this time would only wait behind it. */
+/** Whether a message sent at `sentAt` may still be in transit, so that a retransmission would only queue behind it. */
 export const isOnItsWay = ({ oldestSentAt }: Transit, sentAt: number): boolean =>
   oldestSentAt !== null && oldestSentAt <= sentAt
 
-/** Bytes to the peer have been on their way for long, so it cannot vote soon. */
+/** Whether data for the peer has been in transit for at least `HOLDING_MS`, so that the peer cannot vote soon. */
 export const isLeaving = (transit: Transit, now: number): boolean => isOnItsWay(transit, now - HOLDING_MS)
 
-/** A long frame is coming from the peer. An answer may be in it or behind it, so this time is not spent waiting. */
+/**
+ * Whether a long frame is arriving from the peer. An answer may be in it or behind it, so this time does not count
+ * towards timeouts.
+ */
 export const isArriving = ({ frameBeganAt, arrivedAt }: Transit, now: number): boolean =>
   frameBeganAt !== null && now - frameBeganAt >= HOLDING_MS && now - arrivedAt < STOPPED_MS
 
-/** The wait for a peer's next message. It is extended while bytes move that this message may have to wait for. */
+/**
+ * A liveness timer for a peer's next message. It is extended during transfers that the message may be queued behind.
+ */
 export class Wait {
-  /** The last sign of life: the beginning of the wait, or moving bytes. */
+  /** The peer's last sign of life: the timer's start, or the latest progress of a transfer. */
   aliveAt: number
   private since: number
 
@@ -62,18 +67,24 @@ export class Wait {
     this.aliveAt = now
   }
 
-  /** This process stood still for so long, and has not read yet what came meanwhile. */
+  /** Discounts a pause of this process that lasted `ms`, since messages that arrived meanwhile are still unread. */
   leaveOut(ms: number, now: number): void {
     this.aliveAt = Math.min(now, this.aliveAt + ms)
   }
 
-  /** Bytes that were sent long after the wait began do not count, or copies of a message would extend it for ever. */
+  /**
+   * Extends the timer while the peer acknowledges our data. Data sent long after the timer started does not count, or
+   * retransmissions would extend it forever.
+   */
   followOutgoing({ oldestSentAt, takenAt }: Transit, now: number, timing: Timing): void {
     if (oldestSentAt !== null && oldestSentAt <= Math.min(this.since + timing.electionMs, now - HOLDING_MS))
       this.extend(takenAt)
   }
 
-  /** Bytes that come after a silence do not count, since they do not explain it. */
+  /**
+   * Extends the timer while data arrives from the peer. Data that follows an election timeout of silence does not
+   * count, since it does not explain that silence.
+   */
   followIncoming({ arrivedAt }: Transit, timing: Timing): void {
     if (arrivedAt - this.aliveAt < timing.electionMs) this.extend(arrivedAt)
   }

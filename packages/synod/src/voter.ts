@@ -7,34 +7,37 @@ import type { Identity, Name } from './names.js'
 import { isOnItsWay } from './transit.js'
 
 /**
- * How many requests of one author are answered within a beat. Its NextBallots count, and its BeginBallots above the
- * promise: each costs a write, or sends all votes again.
+ * How many requests from one priest are answered per heartbeat interval. Counts NextBallots, and BeginBallots above the
+ * promised ballot, since each costs a disk write or resends all votes.
  */
 const REQUESTS_PER_BEAT_MAX = 8
 
 interface SentLastVote {
   readonly ballot: Ballot
-  /** The last number that it speaks for. */
+  /** The last decree number that the sent pages cover. */
   readonly to: number
-  /** It leaves once the ledger is durable up to here. */
+  /** The ledger position that must be durable before the LastVote is sent. */
   readonly position: number
-  /** When it had left at the latest, monotonic ms; null until that is needed. */
+  /** A time by which the LastVote had been sent, monotonic ms; null until first needed. */
   leftBy: number | null
 }
 
-/** The voter's half of a legislator: steps 2 and 4 (sections 2.3 and 3.1). */
+/** The acceptor of Paxos: steps 2 and 4 of the paper (sections 2.3 and 3.1). */
 export class Voter {
   /**
-   * Called when this priest has promised a ballot or votes in it, so that it gives its author time to preside.
-   * `proposes`: the author has got as far as to propose decrees.
+   * Called when this priest promises or votes in a ballot, so that it gives the ballot's author time to become
+   * president. `proposes` is true if the author is already proposing decrees.
    */
   onPromised: (ballot: Ballot, proposes: boolean) => void = () => {}
-  /** Says whether the author of this ballot is heard to preside. Those whose ballots are refused are told. */
+  /**
+   * Reports whether this priest sees the author of `ballot` acting as president. The result is included in Refused
+   * messages.
+   */
   hearsPresident: (ballot: Ballot) => boolean = () => false
 
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
-  /** How many requests each author has made since `countedSince`, which is at most a beat ago. */
+  /** The number of requests from each priest since `countedSince`, which is reset every heartbeat interval. */
   private readonly requests = new Map<Name, number>()
   private countedSince = Number.NEGATIVE_INFINITY
   private lastSent: SentLastVote | null = null
@@ -44,37 +47,37 @@ export class Voter {
     this.log = log
   }
 
-  // Step 2.
+  // Phase 1b, promise (step 2).
 
   /**
-   * Answers a NextBallot. A ballot above nextBal is promised, the same one is answered again without a write, and a
-   * lower one is refused. The promise is in the ledger before the LastVote is sent.
+   * Answers a NextBallot. Promises a ballot above `nextBal` (the highest promised so far), answers an equal one again
+   * without a write, and refuses a lower one. The promise is synced to the ledger before the LastVote is sent.
    */
   nextBallot(from: Identity, message: NextBallot): void {
     const order = compareBallots(message.ballot, this.context.nextBal)
     if (order < 0) return this.refuse(from, message.ballot, 'NextBallot')
     const sent = this.lastSent !== null && sameBallot(this.lastSent.ballot, message.ballot) ? this.lastSent : null
-    // Over a slow network the author asks again long before the answer can have arrived. It would
-    // get nothing but copies.
+    // On a slow network the candidate retries long before our answer can arrive. Ignore such retries, or it would
+    // receive nothing but duplicates.
     if (sent !== null && message.after < sent.to && this.isUnderWay(sent, from.name)) return
     if (this.exceedsRequestRate(from.name)) return
     if (order > 0) this.writePromise(message.ballot)
-    // An author that asks for the next pages makes progress with its ballot, so it is given more time.
+    // A candidate that requests further pages is making progress, so give it more time too.
     if (order > 0 || (sent !== null && message.after >= sent.to)) this.onPromised(message.ballot, false)
     for (const page of this.lastVote(message)) this.context.sendAfterSync(from.name, page)
   }
 
   /**
-   * Writes the promise to vote in no lower ballot. What is sent with {@link LegislatorContext.sendAfterSync} from here
-   * on waits until the promise is durable.
+   * Writes the promise not to vote in any lower ballot. Messages sent later with
+   * {@link LegislatorContext.sendAfterSync} wait until the promise is durable.
    */
   private writePromise(ballot: Ballot): void {
     this.context.write({ type: 'NextBal', ballot })
   }
 
   /**
-   * Counts a request of this author. If there are too many, it gets no answer, and repeats a beat later what still
-   * matters.
+   * Counts a request and reports whether `author` is over the rate limit. Excess requests are dropped; the author
+   * retries a heartbeat interval later if it still needs an answer.
    */
   private exceedsRequestRate(author: Name): boolean {
     const { now, timing } = this.context
@@ -88,10 +91,10 @@ export class Voter {
   }
 
   /**
-   * The LastVote for a NextBallot, in pages: this priest's votes in lower ballots, and what it holds as passed.
-   * Each page names the range that it speaks for, since the next one may be made when passedTo has moved. Only
-   * the first pages are sent at once, or a slow network would carry nothing else; the author asks for the others
-   * when these have arrived.
+   * Builds the pages of the LastVote that answers `message`: this priest's votes in lower ballots, and the decrees that
+   * it holds as passed. Each page states the range that it covers, since `passedTo` may advance before the next page is
+   * built. Only the first pages are returned, so as not to saturate a slow network; the candidate requests the rest
+   * when these arrive.
    */
   private lastVote(message: NextBallot): LastVote[] {
     const { bounds } = this.context
@@ -139,31 +142,31 @@ export class Voter {
     this.context.send(from.name, { type: 'Refused', ballot, of, promised, hears: this.hearsPresident(promised) })
   }
 
-  // Step 4.
+  // Phase 2b, accepted (step 4).
 
   /**
-   * Votes in a ballot that is not below nextBal. The record of a vote also raises nextBal. Otherwise this priest could
-   * vote in a higher ballot and then promise or vote in one below it.
+   * Votes in the ballot unless it is below `nextBal`, the highest one promised. The vote's record also raises
+   * `nextBal`; otherwise this priest could vote in a higher ballot and later promise or vote in a lower one.
    */
   beginBallot(from: Identity, message: BeginBallot): void {
     const { ballot } = message
     const order = compareBallots(ballot, this.context.nextBal)
     if (order < 0) return this.refuse(from, ballot, 'BeginBallot')
     if (order > 0 && this.exceedsRequestRate(from.name)) return
-    // The author has the LastVotes of a majority. It is given more time, since it may have to propose large decrees
-    // first.
+    // The ballot's author has LastVotes from a majority. Give it more time, since it may have to re-propose large
+    // decrees before it presides.
     this.onPromised(ballot, true)
     for (const run of this.vote(ballot, this.withinBuffer(message))) {
       this.context.sendAfterSync(from.name, { type: 'Voted', ballot, from: run.from, to: run.to })
     }
-    // Where there was nothing to vote for, no vote has raised nextBal.
+    // If there was nothing to vote for, no vote has raised `nextBal`, so write the promise explicitly.
     if (order > 0 && compareBallots(ballot, this.context.nextBal) > 0) this.writePromise(ballot)
   }
 
   /**
-   * The part of the run that this priest may vote for. With a full buffer above a gap it withholds votes, which the
-   * president asks for again, until the gap is closed. It always votes for the next window: the decrees that it lacks
-   * may be known only to their voters, and then they pass again only with its votes.
+   * Returns the part of `run` that this priest may vote for. While its buffer for decrees above a gap is full, it
+   * withholds votes until the gap is closed, and the president retransmits. It always votes for the alpha decrees after
+   * `heldTo`: the missing decrees may be known only to their voters, and then need this priest's votes to pass again.
    */
   private withinBuffer(run: Run): Run {
     if (!this.log.isBufferFull) return run
@@ -172,8 +175,8 @@ export class Voter {
   }
 
   /**
-   * Writes votes for those numbers of the run that are not known to have passed.
-   * @returns the numbers that this priest has voted for in this ballot, now or before, in unbroken runs
+   * Writes votes for the decrees of `run` that are not known to have passed.
+   * @returns the contiguous ranges that this priest has voted for in this ballot, including earlier votes
    */
   vote(ballot: Ballot, run: Run): { from: number; to: number }[] {
     const voted: { from: number; to: number }[] = []
@@ -205,10 +208,12 @@ export class Voter {
   }
 }
 
-/** What a number counts in a page beside its decree. It limits how many olive-days a page has. */
+/**
+ * The overhead counted for each decree in a LastVote page. It limits how many olive-days (empty decrees) fit in a page.
+ */
 const NUMBER_BYTES = 8
 
-/** A page of a LastVote while it is put together. */
+/** Builds one page of a LastVote. */
 class LastVotePage {
   bytes = 0
   private readonly from: number
@@ -220,8 +225,8 @@ class LastVotePage {
   }
 
   /**
-   * Adds a decree as the numbers from `from` on: up to `to`, or fewer where these would fill the page.
-   * @param ballot in which this priest voted for the decree; null for a decree that has passed
+   * Adds `decree` for the numbers `from` to `to`, stopping early if the page fills up.
+   * @param ballot the ballot in which this priest voted for the decree; null if the decree has passed
    * @returns how many numbers were added
    */
   add(from: number, to: number, ballot: Ballot | null, decree: Decree, pageBytes: number): number {
@@ -241,7 +246,7 @@ class LastVotePage {
     return count
   }
 
-  /** @param to the last number that the page speaks for; null for all that follow */
+  /** @param to the last decree number that the page covers; null if it covers all higher numbers */
   close(message: NextBallot, passedTo: number, to: number | null): LastVote {
     return {
       type: 'LastVote',

@@ -14,7 +14,7 @@ import {
 } from './conditions.js'
 
 export interface ChronicleOptions {
-  /** The name under which the chronicle knows this legislator, by the roll for this number. */
+  /** Returns the chronicle's name for a legislator on the roll of decree `number`. */
   readonly seatOf: (number: number, legislator: Legislator) => string
   /** Whether these priests are a majority of the roll for this number. */
   readonly isMajority: (number: number, priests: ReadonlySet<string>) => boolean
@@ -22,19 +22,19 @@ export interface ChronicleOptions {
   readonly mayBegin?: (priest: string, ballot: Ballot) => boolean
   /** The decree numbers to keep records of; all by default. */
   readonly numbers?: ReadonlySet<number>
-  /** The chronicle is told everything in the order in which it happened, not priest by priest. Default false. */
+  /** Whether events are reported in global order, not priest by priest. Default false. */
   readonly isInOrder?: boolean
   /**
-   * The chronicle is not told of the messages that priests send to themselves. The LastVote of a ballot's own author is
-   * then taken to be true. Default false.
+   * Whether messages that priests send to themselves go unreported. The LastVote of a ballot's own author is then
+   * assumed to be correct. Default false.
    */
   readonly omitsOwnMessages?: boolean
 }
 
 /**
- * Records what the priests of a parliament send, receive and write, and presents it for one decree number in the terms
- * of the paper's appendix ({@link asOf}). It judges nothing: the predicates of `conditions.ts` do. Priests are named by
- * any text. A priest that has lost its ledger counts as another priest.
+ * Records what priests send, receive and write, and presents it per decree number in the terms of the paper's appendix
+ * ({@link asOf}), for the predicates of `conditions.ts` to check. Priest names are arbitrary strings. A priest that has
+ * lost its ledger counts as another priest.
  */
 export class Chronicle {
   private readonly options: ChronicleOptions
@@ -42,21 +42,21 @@ export class Chronicle {
   private readonly byNumber = new Map<number, NumberRecord>()
   private readonly owners = new Map<string, string>()
   private readonly nextBallots = new Map<string, NextBallot>()
-  /** The pages of LastVotes, by author and ballot. An author sends new ones when it is asked again. */
+  /** LastVote pages by sender and ballot. A repeated NextBallot produces further pages. */
   private readonly lastVotes = new Map<string, SentPage[]>()
-  /** How many messages were sent and received so far. It serves as a clock. */
+  /** Logical clock: the number of messages sent and received so far. */
   private count = 0
 
   constructor(options: ChronicleOptions) {
     this.options = options
   }
 
-  /** The numbers for which a ballot was begun. */
+  /** The decree numbers for which a ballot was begun. */
   get numbers(): number[] {
     return [...this.byNumber.keys()].filter((number) => this.hasBegun(number)).sort((a, b) => a - b)
   }
 
-  /** The ballots begun for this number, in their order. */
+  /** Returns the ballots begun for this decree number, lowest first. */
   ballotsOf(number: number): BallotOnRecord[] {
     const record = this.byNumber.get(number)
     if (record === undefined) return []
@@ -65,14 +65,14 @@ export class Chronicle {
       .sort((a, b) => compareBallots(a.ballot, b.ballot))
   }
 
-  /** A priest sends a message, to others or to itself. */
+  /** Records that priest `by` sent a message, possibly to itself. */
   sent(by: string, message: Message): void {
     const p = this.priest(by)
     this.count += 1
     switch (message.type) {
       case 'NextBallot': {
-        // A NextBallot that waited for a sync may be sent after its ballot was given up. No ballot is
-        // taken in hand twice.
+        // A NextBallot that waited for an fsync may be sent after its ballot was abandoned. That must not make the
+        // ballot active again.
         if (compareBallots(message.ballot, p.takenUp) > 0) this.takesUp(p, message.ballot)
         const text = ballotText(message.ballot)
         const before = this.nextBallots.get(text)
@@ -104,7 +104,7 @@ export class Chronicle {
     }
   }
 
-  /** A priest receives a message. */
+  /** Records that priest `to` received a message. */
   received(to: string, from: string, message: Message): void {
     const { inHand } = this.priest(to)
     this.count += 1
@@ -118,7 +118,7 @@ export class Chronicle {
     }
   }
 
-  /** A record of this priest's ledger is durable. */
+  /** Records that a ledger record of priest `by` is durable. */
   recordDurable(by: string, record: LedgerRecord): void {
     const p = this.priest(by)
     switch (record.type) {
@@ -132,7 +132,7 @@ export class Chronicle {
         return
       case 'Voted': {
         p.nextBal = record.ballot
-        // If BeginBallot reached nobody else, only the author's own ledger says that the ballot was begun.
+        // If BeginBallot reached nobody else, the author's ledger is the only evidence of the ballot.
         if (p.noted !== null && sameBallot(p.noted.ballot, record.ballot))
           this.begun(record.ballot, record, p.noted.quorum)
         const text = ballotText(record.ballot)
@@ -152,25 +152,25 @@ export class Chronicle {
   }
 
   /**
-   * Records are missing in this priest's ledger before the next one. So the quorum that it noted last is not known.
+   * Reports a gap in the priest's ledger. The gap may hide a Begun record, so the last recorded quorum is forgotten.
    */
   missing(by: string): void {
     this.priest(by).noted = null
   }
 
-  /** The priest's law carries the decree out, or its ledger holds it as passed. */
+  /** Records that the priest applied the decree, or stored it as passed. */
   passed(by: string, number: number, decree: Decree): void {
     if (this.options.numbers?.has(number) !== false) this.priest(by).outcomes.set(number, decree)
   }
 
-  /** The priest's ledger was read, and has this latest vote for the number; null for none. */
+  /** Sets the priest's latest vote for `number`, as read from its ledger; null for none. */
   setPrevVote(by: string, number: number, vote: Vote | null): void {
     const { prevVotes } = this.priest(by)
     if (vote === null) prevVotes.delete(number)
     else prevVotes.set(number, vote)
   }
 
-  /** The priest has stopped, or has given its ballot up, so its slips are lost. */
+  /** Records that the priest stopped or abandoned its ballot, losing that ballot's in-memory state. */
   stopped(by: string): void {
     const p = this.priest(by)
     if (p.inHand !== null) p.earlier.push(p.inHand)
@@ -225,7 +225,9 @@ export class Chronicle {
     return { status: 'polling', prevVotes, quorum, voters: record.heard.get(text) ?? new Set(), decree: begun.decree }
   }
 
-  /** By saying "passed up to n" in a ballot, a priest also says that its own proposals up to n have passed. */
+  /**
+   * Returns the priest's own proposal for `number` if it announced "passed up to n", with n ≥ `number`, in that ballot.
+   */
   private saidToHavePassed(p: PriestRecord, number: number, record: NumberRecord | undefined): Decree | null {
     return record?.begun.find(({ text }) => (p.passedIn.get(text) ?? 0) >= number)?.decree ?? null
   }
@@ -243,7 +245,10 @@ export class Chronicle {
     return messages
   }
 
-  /** A LastVote that was sent before its author was asked to vote in the ballot was sent before it voted there. */
+  /**
+   * Returns the LastVotes for `number`. One sent before its sender was asked to vote in the ballot must predate that
+   * vote.
+   */
   private lastVotesIn(number: number, pages: readonly SentPage[], record: NumberRecord | undefined): MessageOnRecord[] {
     return pages.flatMap(({ by, page, at }) =>
       lastVoteFor(number, by, page).map((lastVote) => {
@@ -267,7 +272,10 @@ export class Chronicle {
     p.inHand = { ballot, text: ballotText(ballot), lastVotes: [] }
   }
 
-  /** A ballot of the same number with another decree or quorum is recorded as another ballot, which breaks B1. */
+  /**
+   * Records a begun ballot. Reusing its ballot number with another decree or quorum adds a second entry, which violates
+   * B1.
+   */
   private begun(ballot: Ballot, run: Run, quorum: readonly Legislator[]): void {
     const text = ballotText(ballot)
     for (const [place, decree] of run.decrees.entries()) {
@@ -289,7 +297,7 @@ export class Chronicle {
     })
   }
 
-  /** A priest that tells others that decrees have passed takes them as passed itself. */
+  /** Records decrees that a priest reported as passed, which makes them its own outcomes too. */
   private toldAsPassed(p: PriestRecord, { from, decrees }: Run): void {
     for (const [place, decree] of decrees.entries()) {
       const record = this.recordOf(from + place)
@@ -320,7 +328,7 @@ export class Chronicle {
     }
   }
 
-  /** Null when no records are kept of this number. */
+  /** Returns or creates the record for `number`; null if `options.numbers` excludes it. */
   private recordOf(number: number): NumberRecord | null {
     const known = this.byNumber.get(number)
     if (known !== undefined) return known
@@ -340,8 +348,8 @@ export class Chronicle {
 }
 
 /**
- * What one page of a LastVote says of one number, in the terms of the appendix.
- * @returns an empty list when the page does not speak for the number, or says that it has passed
+ * Extracts the vote for one decree number from a LastVote page.
+ * @returns an empty list if the page does not cover the number, or reports it as passed
  */
 function lastVoteFor(number: number, by: string, page: LastVote): LastVoteOnRecord[] {
   if (number < page.from || (page.to !== null && number > page.to) || number <= page.passedTo) return []
@@ -360,7 +368,7 @@ interface BegunBallot {
   readonly text: string
   readonly decree: Decree
   readonly quorum: readonly Legislator[]
-  /** When it was recorded first. */
+  /** Logical time (`count`) at which it was first recorded. */
   readonly at: number
   /** The quorum under the names that the chronicle uses; null until it is needed. */
   members: ReadonlySet<string> | null
@@ -370,13 +378,13 @@ interface BegunBallot {
 interface NumberRecord {
   readonly begun: BegunBallot[]
   readonly voters: Map<string, Set<string>>
-  /** Those that received the BeginBallot, and when first. */
+  /** The priests that received the BeginBallot, with the logical time of first receipt. */
   readonly asked: Map<string, Map<string, number>>
-  /** Those that sent Voted to the author. */
+  /** The priests that sent Voted. */
   readonly told: Map<string, Set<string>>
-  /** Those whose Voted the author received while it had the ballot in hand. */
+  /** The priests whose Voted reached the author while the ballot was active. */
   readonly heard: Map<string, Set<string>>
-  /** Decrees that a priest told others have passed. */
+  /** Decrees that some priest reported as passed. */
   readonly passed: Decree[]
 }
 
@@ -387,7 +395,7 @@ interface SentPage {
   readonly at: number
 }
 
-/** The slips of paper of a ballot in hand: the LastVotes that its author has received. */
+/** An active ballot's in-memory state (the paper's slips of paper): the LastVotes received. */
 interface BallotSlips {
   readonly ballot: Ballot
   readonly text: string
@@ -400,14 +408,14 @@ interface PriestRecord {
   nextBal: Ballot | null
   readonly prevVotes: Map<number, Vote>
   readonly outcomes: Map<number, Decree>
-  /** The highest "passed up to" that the priest said in each ballot. */
+  /** The highest commit index that the priest announced in each ballot. */
   readonly passedIn: Map<string, number>
-  /** The last quorum that its ledger notes, and the ballot. */
+  /** The latest Begun record in the priest's ledger. */
   noted: { readonly ballot: Ballot; readonly quorum: readonly Legislator[] } | null
-  /** The highest ballot that it has had in hand. */
+  /** The highest ballot for which the priest sent NextBallot. */
   takenUp: Ballot | null
   inHand: BallotSlips | null
-  /** Ballots that it gave up, or lost when it stopped. */
+  /** Ballots that the priest abandoned, or lost when it stopped. */
   readonly earlier: BallotSlips[]
 }
 

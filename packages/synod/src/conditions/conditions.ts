@@ -3,23 +3,22 @@ import { type Decree, sameDecree, type Vote } from '../decree.js'
 import { decreeText } from '../message-texts.js'
 
 /**
- * The paper's conditions as predicates: B1 to B3 of section 2.1, and I1 to I7, the parts of the invariant by which the
- * appendix proves that the basic protocol is consistent. Each judges the records of one decree number, made by somebody
- * who sees everything.
+ * The paper's conditions as predicates: B1 to B3 of section 2.1, and the invariants I1 to I7 with which the appendix
+ * proves the basic protocol consistent. Each checks the global history of one decree number.
  */
 
 /**
- * A ballot for one decree number (section 2.1). Priests are named by any text that tells them apart. Incarnations of
- * one name are different priests.
+ * A ballot for one decree number (section 2.1). Priest names are arbitrary unique strings. Incarnations of one name are
+ * different priests.
  */
 export interface BallotOnRecord {
   readonly ballot: Ballot
   readonly decree: Decree
   /**
-   * Those whose LastVotes it rests on. Null when it is not recorded; conditions that need it are then not judged.
+   * The priests whose LastVotes the ballot is based on. Null if not recorded; conditions that need it are then skipped.
    */
   readonly quorum: ReadonlySet<string> | null
-  /** Those who voted in it, in the quorum or not. */
+  /** The priests that voted in the ballot, in the quorum or not. */
   readonly voters: ReadonlySet<string>
 }
 
@@ -30,7 +29,7 @@ export interface Breach {
   readonly text: string
 }
 
-/** B1 (section 2.1): every ballot has a number of its own. The condition holds when no breach is returned. */
+/** Returns the violations of B1 (section 2.1): every ballot has a unique number. */
 export function breachesOfB1(ballots: readonly BallotOnRecord[]): Breach[] {
   return pairs(ballots)
     .filter(([a, b]) => sameBallot(a.ballot, b.ballot))
@@ -99,15 +98,15 @@ function pairs(ballots: readonly BallotOnRecord[]): [BallotOnRecord, BallotOnRec
   return inOrder.flatMap((a, i) => inOrder.slice(i + 1).map((b): [BallotOnRecord, BallotOnRecord] => [a, b]))
 }
 
-/** What a LastVote says: its author's latest vote below the ballot that it answers, null for none. */
+/** The content of a LastVote: its sender's latest vote below the ballot being answered, null for none. */
 export interface LastVoteOnRecord {
   readonly by: string
   readonly vote: Vote | null
-  /** Whether the author may have voted in the ballot itself before it sent this; true by default. */
+  /** Whether the sender may already have voted in the ballot being answered; default true. */
   readonly mayHaveVoted?: boolean
 }
 
-/** What a priest has on slips of paper about the ballot `lastTried`. */
+/** A priest's in-memory state (the paper's slips of paper) for the ballot `lastTried`. */
 export type SlipOnRecord =
   | { readonly status: 'idle' }
   | { readonly status: 'trying'; readonly prevVotes: readonly LastVoteOnRecord[] }
@@ -120,15 +119,15 @@ export type SlipOnRecord =
     }
 
 /**
- * The variables of one priest in the appendix. All but the slip are in indelible ink. prevVote is the
- * paper's prevBal and prevDec.
+ * One priest's variables in the paper's appendix. All but `slip` are durable. `prevVote` combines the paper's prevBal
+ * and prevDec.
  */
 export interface PriestOnRecord {
   readonly name: string
   readonly lastTried: Ballot | null
   readonly nextBal: Ballot | null
   readonly prevVote: Vote | null
-  /** The decree that has passed; null when it is blank. */
+  /** The decree that the priest knows to have passed; null for none. */
   readonly outcome: Decree | null
   readonly slip: SlipOnRecord
 }
@@ -145,11 +144,11 @@ export type MessageOnRecord =
 export interface SynodOnRecord {
   /** All ballots that were ever begun: the history variable of the proof. */
   readonly ballots: readonly BallotOnRecord[]
-  /** The priests whose ledgers are known. LastVotes and votes of other priests are not judged. */
+  /** The priests whose ledgers are known. LastVotes and votes of other priests are not checked. */
   readonly priests: readonly PriestOnRecord[]
   /**
-   * Priests as they were with each earlier ballot in hand; only lastTried and the slip of these are used. What I4 and
-   * I5 say of a ballot in hand stays true for ever, since promises only rise and votes are never taken back.
+   * Each priest's state during its earlier ballots; only `lastTried` and `slip` are used. I4 and I5 must still hold for
+   * these, since promises only rise and votes are never retracted.
    */
   readonly earlier?: readonly PriestOnRecord[]
   /** All messages that were ever sent. */
@@ -176,8 +175,8 @@ export const breachesOfI1 = ({ ballots, priests, isMajority }: SynodOnRecord): B
   })
 
 /**
- * I2: lastTried is the priest's own ballot. It has begun no higher one, and not lastTried itself while
- * it still collects LastVotes.
+ * I2: `lastTried` is the priest's own ballot. The priest has sent BeginBallot for no higher ballot, nor for `lastTried`
+ * while still collecting LastVotes.
  */
 export const breachesOfI2 = ({ ballots, priests, owner }: SynodOnRecord): BrokenInvariant[] =>
   priests.flatMap(({ name, lastTried, slip }) => {
@@ -205,9 +204,9 @@ export const breachesOfI3 = ({ ballots, priests }: SynodOnRecord): BrokenInvaria
   })
 
 /**
- * I4: each LastVote that a priest has collected is still true, and its author has kept the promise in it. If the author
- * had already voted in the ballot when it sent the LastVote again, it may leave out earlier votes, because the decree
- * of the ballot has been chosen by then (see docs/internals/PROTOCOL.md, "Ballots and votes").
+ * I4: each LastVote that a priest has collected is still true, and its sender has kept the promise. A LastVote resent
+ * after voting in the ballot may omit earlier votes, because the ballot's decree is already chosen (see
+ * docs/internals/PROTOCOL.md, "Ballots and votes").
  */
 export const breachesOfI4 = (synod: SynodOnRecord): BrokenInvariant[] =>
   withBallotsInHand(synod).flatMap(({ name, lastTried, slip }) => {
@@ -219,8 +218,8 @@ export const breachesOfI4 = (synod: SynodOnRecord): BrokenInvariant[] =>
   })
 
 /**
- * I5: a priest that is polling has the LastVotes of its whole quorum, and its ballot is recorded, with all votes that
- * it has counted.
+ * I5: a priest that is polling (collecting votes) has the LastVotes of its whole quorum, and its ballot is recorded
+ * with all the votes it has counted.
  */
 export const breachesOfI5 = (synod: SynodOnRecord): BrokenInvariant[] =>
   withBallotsInHand(synod).flatMap(({ name, lastTried, slip }) => {
@@ -302,7 +301,7 @@ function lastVoteIsWrong(ballot: Ballot, lastVote: LastVoteOnRecord, { ballots, 
 
 const broken = (invariant: BrokenInvariant['invariant'], text: string): BrokenInvariant[] => [{ invariant, text }]
 
-/** All priests with the ballots that they have in hand, and with those that they had. */
+/** Returns every priest's state for its current ballot and for each earlier one. */
 const withBallotsInHand = ({ priests, earlier = [] }: SynodOnRecord): readonly PriestOnRecord[] => [
   ...priests,
   ...earlier,

@@ -4,14 +4,14 @@ import { legislatorText } from '../names.js'
 import { type BallotOnRecord, succeeded } from './conditions.js'
 
 /**
- * Each option replaces a default: the short texts of ballots and decrees, and that a ballot has succeeded
+ * Overrides for {@link figureOf}. By default ballots and decrees are shown in short form, and a ballot has succeeded
  * once its quorum voted.
  */
 export interface FigureOptions {
   readonly ballotText?: (ballot: BallotOnRecord) => string
   readonly decreeText?: (ballot: BallotOnRecord) => string
   readonly hasSucceeded?: (ballot: BallotOnRecord) => boolean
-  /** The columns, in this order. Other priests that take part follow in the order of the alphabet. */
+  /** The first priest columns, in order. Other participants follow alphabetically. */
   readonly priests?: readonly string[]
 }
 

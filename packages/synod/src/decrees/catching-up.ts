@@ -5,19 +5,20 @@ import type { Identity, Name } from '../names.js'
 import { isArriving } from '../transit.js'
 import type { DecreeLog } from './decree-log.js'
 
-/** A page that has been asked for. */
+/** An outstanding request for a page (a chunk of passed decrees). */
 interface Request {
   readonly after: number
-  /** Who was asked last, and when. */
+  /** The priest that was asked last, and when. */
   readonly from: Name
   readonly at: number
-  /** After this time the page is asked for again. Time in which a long frame arrives from that priest is added. */
+  /** The request is retried after this long. Extended while a large frame is arriving from that priest. */
   timeoutMs: number
 }
 
 /**
- * Fetches decrees that this priest lacks (section 3.3.2, without sending the law). It asks for one page at a time, and
- * asks another priest if none comes. Decrees that its own ledger holds behind damaged ones are read from there.
+ * Fetches passed decrees that this priest is missing (section 3.3.2, without sending the law). Requests one page
+ * (chunk) at a time, and tries another priest on timeout. Decrees that survive after a damaged part of the local ledger
+ * are read from there.
  */
 export class CatchingUp {
   private readonly context: LegislatorContext
@@ -25,19 +26,22 @@ export class CatchingUp {
   private readonly presidentWatch: PresidentWatch
   private request: Request | null = null
   private tickedAt = 0
-  /** Priests that cannot be reached: a question to one of them would be waited for in vain. */
+  /** Unreachable priests, skipped in the round-robin. */
   private readonly lost = new Set<Name>()
-  /** Which of the other priests is asked next, when they are asked in turn. */
+  /** Round-robin index of the next priest to ask. */
   private nextIndex = 0
-  /** Who sent the last page, or last said that it holds more. It is asked first while no president is heard. */
+  /** The last priest to send a page or report having more decrees. Asked first while there is no president. */
   private lastGiver: Name | null = null
-  /** The president, if it could not give a decree that has passed since this priest fell behind, as after a cut. */
+  /**
+   * The president, if it could not supply a passed decree during this catch-up, for example after compacting its
+   * ledger.
+   */
   private lacking: Name | null = null
-  /** The last number that this priest's own ledger holds but could not read, so that others are asked for it. */
+  /** The last decree number that could not be read from the local ledger, and must come from peers. */
   private unreadable = 0
   /**
-   * The last position in the ledger after the last page was learnt, and after the page before it. The next page is
-   * asked for only once the latter is synced.
+   * Ledger write positions after storing the last page and the one before it. The next page is requested only once
+   * `previous` is synced.
    */
   private learntAt = { last: 0, previous: 0 }
 
@@ -47,21 +51,21 @@ export class CatchingUp {
     this.presidentWatch = presidentWatch
   }
 
-  /** A decree is known to have passed that this priest does not have. */
+  /** Whether this priest is missing a decree that is known to have passed. */
   get isBehind(): boolean {
     return this.log.knownTo > this.log.missingAfter
   }
 
-  /** Asks for the next page if one is lacking and none is on its way. */
+  /** Requests the next page if decrees are missing and no request is in flight. */
   askForPage(): void {
     if (!this.isBehind) {
       this.request = this.lacking = null
       return
     }
-    // The election may need this priest's promise, which would wait behind pages in the socket, the loop and the disk.
+    // An election may need this priest's promise, which would queue behind pages in the socket, event loop and disk.
     if (this.presidentWatch.expectsSuccessor) return
     const { now, me, synced, effects } = this.context
-    // Pages that arrive faster than the disk takes them would stall it, and the priest could not vote any more.
+    // Wait for the disk: pages arriving faster than it can write would stall it and block voting.
     if (this.request === null && synced < this.learntAt.previous) return
     if (this.request !== null && now - this.request.at < this.request.timeoutMs) return
     const after = this.log.missingAfter
@@ -81,12 +85,12 @@ export class CatchingUp {
     this.tickedAt = now
   }
 
-  /** A priest has answered this one, so it can be reached in both directions. */
+  /** Records the `heldTo` from a peer's reply. A reply shows that the peer is reachable in both directions. */
   heldBy(name: Name, heldTo: number): void {
     if (heldTo > this.log.missingAfter && name !== this.context.me.name) this.lastGiver = name
   }
 
-  /** Whom to ask: the president, then who gave the last page; after a timeout the others in turn. */
+  /** Picks the priest to ask: the president, else `lastGiver`; after a timeout, the others round-robin. */
   private nextGiver(): Name | null {
     const president = this.presidentWatch.president()
     const otherPresident = president === this.context.me.name || president === this.lacking ? null : president
@@ -96,7 +100,7 @@ export class CatchingUp {
   private nextInTurn(): Name | null {
     const { context } = this
     const possible = context.others().filter((name) => !this.lost.has(name))
-    // The rolls that a priest knows while it catches up may have only names that are long gone.
+    // Prefer connected priests: while catching up, the known rolls may list only priests removed long ago.
     const connected = possible.filter((name) => context.isConnected(name))
     const others = connected.length > 0 ? connected : possible
     const name = others[this.nextIndex % Math.max(1, others.length)]
@@ -104,10 +108,7 @@ export class CatchingUp {
     return name ?? null
   }
 
-  /**
-   * The connection to a priest is new, or is lost. A page that was asked for over the old one may never come, so it is
-   * not waited for.
-   */
+  /** Handles a new or lost connection. Drops a pending request to that priest, since its reply may never arrive. */
   linkChanged(name: Name, isLost: boolean): void {
     if (!isLost) this.lost.delete(name)
     else if (this.context.rolls.knows(name)) this.lost.add(name)
@@ -115,16 +116,15 @@ export class CatchingUp {
     if (this.request?.from === name) this.request = null
   }
 
-  /** Another priest asks for a page. */
   pageWanted(from: Identity, message: PageWanted): void {
-    // The ledger gives only what its PassedTo records say has passed.
+    // Flush `passedTo` first: the ledger serves only decrees covered by a PassedTo record.
     this.log.writePassedTo(true)
     this.context.effects.pages.push({ to: from.name, after: message.after })
   }
 
   /**
-   * A page has come, from another priest or from this one's own ledger. An empty page means that its sender does not
-   * have the decrees. Another priest is then asked after a short time, or at once if the page was of the own ledger.
+   * Handles a page from a peer or the local ledger. An empty page means that the source does not have the decrees.
+   * Another priest is then asked after `pageMs`, or immediately if the source was the local ledger.
    */
   page(from: Identity, message: Page): void {
     if (message.passedTo > this.log.knownTo) this.log.knownTo = message.passedTo
@@ -132,13 +132,13 @@ export class CatchingUp {
     if (message.decrees.length === 0) {
       if (from.name === this.presidentWatch.president() && message.passedTo >= message.from) this.lacking = from.name
       if (isOwn) this.cannotRead(message.from)
-      // No page is on its way that a copy could delay.
+      // Shorten the timeout: no page is in flight that a retry could delay.
       else if (this.request?.from === from.name)
         this.request = { ...this.request, timeoutMs: this.context.timing.pageMs }
       return
     }
     if (!isOwn) this.lastGiver = from.name
-    // With a full buffer only a page that closes the gap is of use.
+    // With a full buffer, accept only a page that starts at or before the first missing decree.
     if (this.log.isBufferFull && message.from > this.log.missingAfter + 1) return
     this.log.learn(message)
     this.learntAt = { last: this.context.position, previous: this.learntAt.last }

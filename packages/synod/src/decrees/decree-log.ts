@@ -5,51 +5,70 @@ import type { LegislatorContext } from '../legislator-context.js'
 import { RangeMap, type ValueRange } from '../range-map.js'
 import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-state.js'
 
-/** Per mille. */
+/** A full buffer, in per mille. */
 const FULL = 1_000
 
-/** What this priest has for a number above heldTo: its latest vote, or a decree that it learnt without one. */
+/** An entry above `heldTo`: this priest's latest vote, or a passed decree learnt from a peer. */
 export type LogEntry = Entry & {
-  /** The position of the record that holds it. */
+  /** Write position of the entry's ledger record; durable once `context.synced` reaches it. */
   readonly position: number
   passed: boolean
 }
 
 /**
- * Which decrees have passed, and which of them this priest's ledger holds (step 6). These are two numbers: all decrees
- * up to `passedTo` are known to have passed, and all up to `heldTo` are in the synced ledger without a gap. The law
- * carries out decrees up to `heldTo`.
+ * Tracks which decrees have passed, and which of them are in this priest's ledger (step 6 of the protocol). Positions
+ * are inclusive decree numbers:
+ *
+ *     1 ....... durableTo ..... heldTo ..... missingAfter ..... passedTo ..... knownTo
+ *     |-------------|  known as passed even after a crash
+ *     |---------------------------|  synced without gaps; the law may apply these
+ *     |-------------------------------------------|  present, in the ledger or in memory
+ *     |-------------------------------------------------------------|  passed (commit index)
+ *                                                 |---------- to be fetched ------|
+ *
+ * Between steps, these always hold:
+ *
+ *     durableTo <= heldTo <= missingAfter <= passedTo <= knownTo
+ *     durableTo <= passedToSynced <= passedToWritten <= passedTo <= highestPassed
+ *     lostTo <= passedTo
+ *
+ * `missingAfter` equals `passedTo` unless damage has destroyed decrees, which affects only numbers up to `lostTo`.
+ *
+ * `writtenTo` belongs to the on-disk {@link DurableState}, where `heldToOf(state) <= writtenTo <= state.passedTo`. The
+ * live `heldTo` can be below it (damage) or above it (PassedTo records are written lazily).
+ *
+ * `Rolls.knownTo` is unrelated: it is the last number whose roll is known.
  */
 export class DecreeLog {
   passedTo: number
   heldTo: number
   /**
-   * The largest number that any priest is known to have as passed. What this priest lacks up to there
-   * has to be fetched.
+   * The highest `passedTo` or `heldTo` known of any priest, including this one. Missing decrees up to here must be
+   * fetched.
    */
   knownTo: number
-  /** Called when another priest says that these numbers passed as this decree, before it is written. */
+  /** Called when a peer reports that `decree` passed for numbers `from` to `to`, before it is written. */
   onLearnt: (decree: Decree, from: number, to: number) => void = () => {}
 
   private readonly context: LegislatorContext
   /** Votes and learnt decrees above heldTo. */
   private readonly entries = new RangeMap<LogEntry>()
-  /** The bytes of the decrees in `entries`. */
+  /** Total size of the decrees in `entries`. */
   private entryBytes = 0
   /** The largest number that was learnt from another priest. */
   private learntTo = 0
-  /** The highest ballot of which a "passed up to" was heard, and the number that it said. */
+  /** The highest ballot that has announced a commit index, and that index. */
   private announced: { ballot: Ballot; to: number } | null = null
   /** The number in the last PassedTo record. */
   private passedToWritten: number
-  /** The same for the records that are not synced yet, with their positions, and for the last one that is. */
+  /** PassedTo records awaiting fsync. `passedToSynced` is the number in the last synced one. */
   private readonly passedToUnsynced: { readonly number: number; readonly position: number }[] = []
   private passedToSynced: number
-  /** Since when the last record has lagged behind `passedTo`, monotonic ms; null while it does not. */
+  /** Since when `passedToWritten` has lagged behind `passedTo`, monotonic ms; null if they are equal. */
   private unwrittenSince: number | null = null
-  /** The `passedTo` of the ledger when it was opened. Up to there damage may have taken decrees away. */
+  /** `passedTo` when the ledger was opened. Decrees up to here may have been lost to damage. */
   private readonly openedPassedTo: number
-  /** What the pages of the ledger held when it was opened. */
+  /** Which decrees the ledger's files held when it was opened. */
   private readonly pages: Pick<DurableState, 'writtenTo' | 'holes'>
 
   constructor(context: LegislatorContext, durableState: DurableState) {
@@ -80,7 +99,7 @@ export class DecreeLog {
     return bytes
   }
 
-  // Looking things up.
+  // Lookups.
 
   entry(number: number): LogEntry | undefined {
     return this.entries.get(number)
@@ -97,7 +116,10 @@ export class DecreeLog {
     return this.entries.within(from, to)
   }
 
-  /** What {@link hasPassed} says of this number holds for all up to the result. There may be more of them. */
+  /**
+   * Returns the end of a range, starting at `number`, over which {@link hasPassed} is constant. The range need not be
+   * maximal.
+   */
   sameTo(number: number): number {
     return number <= this.passedTo ? this.passedTo : this.entries.sameTo(number)
   }
@@ -113,7 +135,7 @@ export class DecreeLog {
     return highest
   }
 
-  /** What `heldTo` would be after a crash at this moment. The record of what has passed is written a little late. */
+  /** The `heldTo` that would survive a crash. It can lag because PassedTo records are written lazily. */
   get durableTo(): number {
     return Math.min(this.heldTo, this.passedToSynced)
   }
@@ -123,14 +145,14 @@ export class DecreeLog {
     return Math.min(FULL, Math.floor(FULL * this.context.shareOfBuffer(this.entries.size, this.entryBytes)))
   }
 
-  /** The buffer is full: until the gap below it is closed, this priest votes for nothing above the next window. */
+  /** Whether the buffer is full. Until it drains, this priest votes for nothing above `heldTo` + α. */
   get isBufferFull(): boolean {
     return this.bufferFill === FULL
   }
 
   // Gaps, and decrees lost to damage.
 
-  /** This priest has every passed decree up to here. What has to be fetched comes after it. */
+  /** This priest has every decree up to this number; fetching starts after it. */
   get missingAfter(): number {
     for (let number = this.heldTo + 1; number <= this.lostTo; number++) {
       if (!this.entries.has(number)) return number - 1
@@ -144,8 +166,8 @@ export class DecreeLog {
   }
 
   /**
-   * The decree has passed, and this priest does not have it in memory: it was lost to damage, or it follows a lost one
-   * in the ledger and has not been read yet.
+   * Whether a passed decree still has to be loaded: it was lost to damage, or follows a lost one in the ledger and has
+   * not been read yet.
    * @param number at most {@link lostTo}
    */
   isLost(number: number): boolean {
@@ -153,8 +175,8 @@ export class DecreeLog {
   }
 
   /**
-   * The ledger already held the passed decree when it was opened, so it need not be written again. One behind a lost
-   * decree is read from the pages once the lost one has been learnt.
+   * Whether the ledger held this passed decree when it was opened, so it need not be written again. A decree after a
+   * lost one is read from disk once the lost one has been fetched.
    */
   isInPages(number: number): boolean {
     return holdsDecree(this.pages, number)
@@ -162,16 +184,16 @@ export class DecreeLog {
 
   // Votes, and what is known to have passed.
 
-  /** Step 4: this priest's votes, written at `position`. It never votes for a number that is known to have passed. */
+  /** Step 4: records this priest's votes, written at ledger `position`. The run must start above `passedTo`. */
   recordVotes(run: Run, ballot: Ballot, position: number): void {
     invariant(run.from > this.passedTo, 'nobody votes for a number that has passed')
     forEachDecree(run, (decree, from, to) => this.setEntry(from, { ballot, decree, position, passed: false }, to))
-    // The "passed up to" of this ballot may have overtaken its BeginBallot.
+    // This ballot's commit index may have arrived before its BeginBallot.
     if (this.announced !== null && run.from <= this.announced.to && sameBallot(this.announced.ballot, ballot))
       this.pass(run.from, Math.min(lastOf(run), this.announced.to))
   }
 
-  /** The decrees that this priest has voted for as these numbers have passed. */
+  /** Marks the entries numbered `from` to `to` as passed. */
   pass(from: number, to: number): void {
     this.entries.forEachCut(from, to, (value) => {
       value.passed = true
@@ -179,8 +201,8 @@ export class DecreeLog {
   }
 
   /**
-   * Step 6: "passed up to `to`", said in this ballot. It speaks only of numbers for which this priest's latest vote is
-   * of the same ballot. Its vote of another ballot may be for another decree.
+   * Step 6: handles the commit index `to` announced in `ballot`. Marks as passed only entries that this priest voted
+   * for in that same ballot, since a vote in another ballot may be for a different decree.
    */
   success(ballot: Ballot, to: number): void {
     if (to > this.knownTo) this.knownTo = to
@@ -195,7 +217,7 @@ export class DecreeLog {
     this.advance()
   }
 
-  /** Another priest holds these decrees as passed. They are written unless this ledger has them already. */
+  /** Stores decrees that a peer reports as passed, skipping the write for those already in the ledger. */
   learn(run: Run): void {
     let unwritten = run.from
     const write = (to: number) => {
@@ -220,7 +242,10 @@ export class DecreeLog {
     this.advance()
   }
 
-  /** This ledger has the decree for these numbers already, which are the same to it. */
+  /**
+   * Returns whether the ledger already has `decree` for these numbers, and if so marks them as passed. The range must
+   * end within `sameToWhenLearning(from)`.
+   */
   private isWrittenBefore(decree: Decree, from: number, to: number): boolean {
     const [range] = this.entries.cut(from, to)
     if (from <= this.heldTo) return true
@@ -235,13 +260,13 @@ export class DecreeLog {
     return true
   }
 
-  /** For all numbers up to here the ledger has the same, or nothing. */
+  /** Returns the end of a range, starting at `number`, that `isWrittenBefore` can treat as one unit. */
   private sameToWhenLearning(number: number): number {
     if (number <= this.heldTo) return this.heldTo
     return number <= this.pages.writtenTo ? number : this.entries.sameTo(number)
   }
 
-  /** More records are durable. */
+  /** Called after an fsync has advanced `context.synced`. */
   synced(): void {
     const unsynced = this.passedToUnsynced
     while (unsynced[0] !== undefined && unsynced[0].position <= this.context.synced) {
@@ -251,7 +276,10 @@ export class DecreeLog {
     this.advance()
   }
 
-  /** Moves `passedTo` over what has passed and `heldTo` over what is synced too, and gives the law what is now held. */
+  /**
+   * Advances `passedTo` over passed entries and `heldTo` over those also synced, and emits the newly held decrees for
+   * the law to apply.
+   */
   advance(): void {
     while (this.entries.get(this.passedTo + 1)?.passed === true) this.passedTo = this.entries.sameTo(this.passedTo + 1)
     if (this.passedTo > this.knownTo) this.knownTo = this.passedTo
@@ -269,20 +297,20 @@ export class DecreeLog {
         this.context.effects.passed.push({ number, decree })
       }
     }
-    // A page may bring more than the law can keep up with. This counts them until the law itself says how
-    // far behind it is.
+    // A fetched page may bring more decrees than the law can keep up with. Count them as apply lag until the law
+    // reports its own.
     if (this.learntTo > heldBefore) this.context.lawBehind += this.heldTo - heldBefore
   }
 
-  /** When `passedTo` is to be written alone. */
+  /** Deadline for writing the PassedTo record on its own, monotonic ms. */
   get writeDueAt(): number {
     return (this.unwrittenSince ?? Number.POSITIVE_INFINITY) + this.context.timing.passedToMs
   }
 
   /**
-   * Writes `passedTo` if it has changed: together with other records where there are some, and
-   * alone only after `passedToMs`.
-   * @param atOnce writes it alone without waiting
+   * Writes `passedTo` if it has changed: with this step's other records if there are any, otherwise only after
+   * `passedToMs`.
+   * @param atOnce write without waiting
    */
   writePassedTo(atOnce: boolean): void {
     if (this.passedTo === this.passedToWritten) return

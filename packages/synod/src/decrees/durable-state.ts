@@ -12,22 +12,22 @@ import type { Address, Agreed, LedgerRecord, PeerLedger } from '../records.js'
 export type Entry = Vote | { readonly ballot: null; readonly decree: Decree }
 
 /**
- * What a priest must not forget: the state after all records of its ledger. Each page begins with a checkpoint of it.
- * Decrees up to writtenTo are not part of it, since they are read from the pages.
+ * A priest's persistent state: the result of applying all its ledger records. Each ledger page (segment file) begins
+ * with a checkpoint of it. Decrees up to `writtenTo` are not included, since they are read from the pages.
  */
 export interface DurableState {
   lastTried: Ballot | null
   nextBal: Ballot | null
-  /** All decrees up to here are known to have passed. It never falls. */
+  /** Commit index: all decrees up to here are known to have passed. Never decreases. */
   passedTo: number
   /**
-   * All decrees up to here have passed and were written. They are in the pages, except for `holes`. It
-   * is at most passedTo.
+   * All decrees up to here have passed and were written to the ledger's files, though `holes` are since lost. At most
+   * `passedTo`.
    */
   writtenTo: number
   /**
-   * Numbers up to writtenTo that were lost to damage, as sorted ranges with gaps between. They are
-   * learnt again from peers.
+   * Numbers up to `writtenTo` that were lost to damage, as sorted, non-adjacent ranges. They are fetched again from
+   * peers.
    */
   holes: { from: number; to: number }[]
   /** Votes and learnt decrees above writtenTo. */
@@ -40,7 +40,8 @@ export interface DurableState {
   peerLedgers: readonly PeerLedger[]
   agreed: Agreed
   /**
-   * The incarnation under which the law gave this birth a seat; null if it has had none, or only that of the founding.
+   * The incarnation under which a decree gave this ledger a seat on the roll; null if it has had no seat, or only a
+   * founder's.
    */
   incarnation: number | null
   /** Why this ledger must never vote again; null when it may. */
@@ -65,7 +66,7 @@ export const emptyDurableState = (): DurableState => ({
   doubted: null,
 })
 
-/** Applies one record to the state. Promises, votes and passedTo never fall, whatever the order of the records. */
+/** Applies one record to the state. Promises, votes and `passedTo` never regress, whatever the order of the records. */
 export function applyRecord(state: DurableState, record: LedgerRecord): void {
   switch (record.type) {
     case 'LastTried':
@@ -127,9 +128,9 @@ function raisePromise(state: DurableState, ballot: Ballot): void {
 }
 
 /**
- * Whether a vote in this ballot, or a learnt decree where the ballot is null, changes what is held for the number. A
- * vote never replaces a learnt decree or a vote in a higher ballot. It is ignored for a number that is known to have
- * passed, since a vote in an older ballot may be for another decree.
+ * Whether a vote in `ballot`, or a learnt decree if `ballot` is null, replaces the entry for `number`. A vote never
+ * replaces a learnt decree or a vote in a higher ballot. It is ignored for a number known to have passed, since a vote
+ * in an older ballot may be for another decree.
  */
 export function replacesEntry(state: DurableState, number: number, ballot: Ballot | null): boolean {
   if (number <= state.writtenTo) return ballot === null && !holdsDecree(state, number)
@@ -140,7 +141,7 @@ export function replacesEntry(state: DurableState, number: number, ballot: Ballo
 }
 
 /**
- * Splits a run into parts for which {@link replacesEntry} says the same.
+ * Splits a run into parts over which {@link replacesEntry} is constant, and calls `call` for each.
  * @param call may change the state for the numbers of its part
  */
 export function forEachReplaced(
@@ -160,7 +161,7 @@ export function forEachReplaced(
   }
 }
 
-/** The ledger holds the same for all numbers up to here: one entry, or none. */
+/** Returns the end of a range, starting at `number`, that shares one entry (or none) and does not cross `passedTo`. */
 function sameTo({ writtenTo, passedTo, entries }: DurableState, number: number): number {
   if (number <= writtenTo) return number
   return Math.min(entries.sameTo(number), number <= passedTo ? passedTo : Number.POSITIVE_INFINITY)
@@ -187,7 +188,7 @@ function raiseWrittenTo(state: DurableState): void {
   }
 }
 
-/** The decree of this number, which damage had taken, was learnt again. */
+/** Removes `number` from `holes` after its lost decree was fetched again. */
 function fillHole(state: DurableState, number: number): void {
   const index = state.holes.findIndex((hole) => hole.from <= number && number <= hole.to)
   const hole = state.holes[index]
@@ -199,7 +200,7 @@ function fillHole(state: DurableState, number: number): void {
   state.holes.splice(index, 1, ...rest)
 }
 
-/** All decrees up to here have passed and are in this ledger, without a gap. */
+/** Returns the number up to which the ledger holds all passed decrees without a gap. */
 export const heldToOf = (state: DurableState): number => {
   const first = state.holes[0]
   return first === undefined ? state.writtenTo : first.from - 1

@@ -3,25 +3,27 @@ import type { LegislatorContext } from '../legislator-context.js'
 import { Wait } from '../transit.js'
 
 /**
- * While this priest tries a ballot, learning passed decrees counts as progress only if it lacks at most this many, and
- * only for this many election times. A priest that lacks more should leave the presidency to one with a fuller ledger.
+ * For a candidate, learning passed decrees counts as progress only if it is missing at most `DECREES_LEARNT_MAX`, and
+ * only for `LEARNING_ELECTIONS_MAX` election timeouts. A priest further behind should leave the presidency to one with
+ * a fuller ledger.
  */
 const DECREES_LEARNT_MAX = 64
 const LEARNING_ELECTIONS_MAX = 2
 
-/** When things have happened in the ballot in hand, in monotonic ms. The president reports them, and reads none. */
+/** Timestamps of the current ballot, in monotonic ms. `President` updates them but never reads them. */
 export class BallotClock {
   /**
-   * The wait for the next progress: a new LastVote, a vote for the first decree under way, a decree learnt or passed.
+   * Timer that restarts on progress: a new LastVote, a vote for the oldest decree in flight, or a decree learnt or
+   * passed.
    */
   readonly progressWait: Wait
-  /** When the ballot was tried, or began to preside. */
+  /** When the ballot was started, or when its author began to preside. */
   phaseStartedAt: number
   nextBallotSentAt: number
-  /** While presiding: when it last looked for what has to be repeated. */
+  /** When the president last checked for messages to resend. */
   repeatedAt: number
   lastBeatAt: number
-  /** When the names on the roll in force last changed while this ballot presided. */
+  /** When the current roll's membership last changed during this presidency. */
   rollChangedAt = Number.NEGATIVE_INFINITY
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
@@ -41,12 +43,12 @@ export class BallotClock {
     this.nextBallotSentAt = this.context.now
   }
 
-  /** A new page of a LastVote has come. A repeated one is no progress, since this ballot may be stuck. */
+  /** Records a new LastVote page. Not called for duplicates, since a stuck ballot receives those too. */
   promised(): void {
     if (!this.isFarBehind) this.progressed()
   }
 
-  /** More decrees are known to have passed, while the ballot is tried. */
+  /** Records that `passedTo` advanced while this priest is a candidate. */
   learnt(): void {
     const { now, timing } = this.context
     if (!this.isFarBehind && now - this.phaseStartedAt < LEARNING_ELECTIONS_MAX * timing.electionMs) this.progressed()

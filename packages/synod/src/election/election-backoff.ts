@@ -1,17 +1,17 @@
 import type { Timing } from '../timeouts-and-limits.js'
 
-/** The election time grows to this many times the usual one at most. */
+/** The election timeout grows to at most this multiple of its base value. */
 const FACTOR_MAX = 4
-/** It falls again after this many election times in which no ballot came to nothing. */
+/** The timeout halves after this many election timeouts without a failed ballot. */
 const CALM_ELECTIONS = 8
 
 /**
- * Fits the election time to slow machines and to long ways. A ballot that comes to nothing may have had too little
- * time, so every priest that tried or promised it doubles its own election time. Once presidents work again, the time
- * falls back in steps. Priests need not agree on it, since it only says how long each of them waits.
+ * Adapts the election timeout to slow machines and networks. A failed ballot may have had too little time, so every
+ * priest that tried or promised it doubles its own timeout. With a working president, the timeout shrinks again in
+ * steps. Priests need not agree on it, since it only controls how long each waits.
  */
 export class ElectionTime {
-  /** With the election time of this moment. */
+  /** The timing settings, with the current election timeout. */
   timing: Timing
   changedAt = Number.NEGATIVE_INFINITY
   readonly usualMs: number
@@ -21,12 +21,12 @@ export class ElectionTime {
     this.usualMs = timing.electionMs
   }
 
-  /** A ballot has ended, and its author did not get to preside for long enough. */
+  /** Doubles the timeout after a ballot whose author did not preside for long enough. */
   ballotFailed(now: number): void {
     this.change(2 * this.timing.electionMs, now)
   }
 
-  /** A president works. */
+  /** Called while a president is working; gradually undoes the backoff. */
   presidentHeard(now: number): void {
     const { electionMs } = this.timing
     if (electionMs > this.usualMs && now - this.changedAt >= CALM_ELECTIONS * electionMs)

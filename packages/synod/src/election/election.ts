@@ -7,25 +7,25 @@ import type { President } from '../president/president.js'
 import type { Heartbeats } from './heartbeats.js'
 import type { PresidentWatch } from './president-watch.js'
 
-/** For this part of an election time, a priest that is marked as a last resort lets the others stand. */
+/** Extra delay, in election timeouts, before a last-resort priest becomes a candidate. */
 const LAST_RESORT_ELECTIONS = 3 / 4
 
-/** What another priest has answered to Ask. */
+/** A peer's answer to Ask, the pre-vote request. */
 interface Answer {
   readonly who: Identity
   readonly hearsPresident: boolean
-  /** It may vote; a learner may not. */
+  /** Whether the peer may vote; false for a learner. */
   readonly isLegislator: boolean
   readonly heldTo: number
   readonly isLastResort: boolean
-  /** Monotonic ms. */
+  /** Arrival time, monotonic ms. */
   readonly at: number
 }
 
 /**
- * Picks a president (sections 2.4 and 3.3.1). A priest that hears none for its election time asks the others, and
- * stands once a majority says that it hears none either. Priests that hold more decrees wait less, then those with
- * later names, so that one usually stands alone. To stand means to try a ballot. None of this is needed for safety.
+ * Elects a president (sections 2.4 and 3.3.1). A priest that hears none for its election timeout sends Ask, like Raft's
+ * pre-vote. Once a majority hears none either, it stands: it tries a new ballot. Priests with more decrees wait less,
+ * then those with later names, so there is usually one candidate. Safety depends on none of this.
  */
 export class Election {
   private readonly context: LegislatorContext
@@ -36,13 +36,11 @@ export class Election {
   /** Priests whose addresses refuse connections: their processes are gone, so they need not be waited for. */
   private readonly gone = new Set<Name>()
   private readonly answers = new Map<Name, Answer>()
-  /** How often this priest has asked; an answer names it. */
+  /** Sequence number of the last Ask; answers echo it. */
   private round = 0
-  /** Set while this priest asks. `majoritySince`: since when a majority has heard no president. */
+  /** Set during a pre-vote. `majoritySince`: since when a majority has heard no president. */
   private asking: { lastAskedAt: number; majoritySince: number | null } | null = null
-  /**
-   * The random part of this priest's waiting times, in [0, 1). A new one is drawn whenever a president has been heard.
-   */
+  /** Jitter for this priest's timeouts, in [0, 1). Regenerated whenever a president is heard. */
   private chance = 0.5
   private chanceDrawnFor: number | null = null
 
@@ -60,7 +58,10 @@ export class Election {
     this.heartbeats = heartbeats
   }
 
-  /** @param lateMs time in which this priest has read nothing, not even the NextBallot of one that it waits for */
+  /**
+   * @param lateMs how long the process was paused. Not counted as waiting, since another candidate's NextBallot may be
+   * unread.
+   */
   tick(chance: number, lateMs: number): void {
     const { asking } = this
     if (asking !== null && asking.majoritySince !== null)
@@ -71,9 +72,9 @@ export class Election {
   }
 
   /**
-   * Asks the others when no president has been heard for this priest's election time, and stands when it is its turn.
-   * @param isRemoved it never stands, and asks all the same. Its question tells how far it is, and those who have taken
-   * over the seats may not know of them yet.
+   * Starts a pre-vote after an election timeout without a president, and tries a ballot when it is this priest's turn.
+   * @param isRemoved a removed priest never tries a ballot, but still sends Ask: its `heldTo` prompts its replacements
+   * to fetch the decree that seats them.
    */
   askOrStand(isRemoved: boolean): void {
     const { now, timing, rolls, me, canServeCitizens, isLastResort } = this.context
@@ -104,7 +105,7 @@ export class Election {
     }
     this.asking.majoritySince ??= now
     const otherAnswersMs = roll.isAll(withoutPresident | gone) ? 0 : timing.beatMs * (1 + this.chance)
-    // A priest that could not serve citizens first gives the others an election time to stand.
+    // A priest that is unfit to serve citizens, or a last resort, gives the others a head start.
     const fitterPriestsMs = timing.electionMs * (!canServeCitizens ? 1 : isLastResort ? LAST_RESORT_ELECTIONS : 0)
     const waitMs = this.rank() * timing.rankMs + otherAnswersMs + fitterPriestsMs
     if (now - this.asking.majoritySince < waitMs) return
@@ -118,14 +119,14 @@ export class Election {
     this.context.sendToAll({ type: 'Ask', round: this.round, heldTo: this.log.heldTo })
   }
 
-  /** The answer is recent, and is that of a legislator that hears no president. */
+  /** Whether the answer is recent and from a legislator that hears no president. */
   private isWithoutPresident({ hearsPresident, isLegislator, at }: Answer): boolean {
     return !hearsPresident && isLegislator && this.context.now - at < this.context.timing.electionMs
   }
 
   /**
-   * How many priests should stand before this one: those that hold more, then those later in the alphabet. Only priests
-   * with the same mark are compared, since a last resort has a longer wait of its own.
+   * Returns how many priests should stand before this one: those with more decrees, then those with later names. Only
+   * priests with the same `isLastResort` are compared, since a last resort has its own extra delay.
    */
   private rank(): number {
     const { me, isLastResort } = this.context
@@ -139,9 +140,9 @@ export class Election {
   }
 
   /**
-   * Answers a priest that hears no president. This priest learns from the question how far the other one is: perhaps
-   * only that one holds the decree that gives this one its seat. The question does not count as an answer to this
-   * priest's own, since it does not show whether messages from here reach the other priest.
+   * Answers a pre-vote request, and notes the sender's `heldTo`: only the sender may hold the decree that gives this
+   * priest its seat. The request does not count towards this priest's own pre-vote, since it does not show that our
+   * messages reach the sender.
    */
   asked(from: Identity, message: Ask, role: 'legislator' | 'learner'): void {
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
@@ -158,7 +159,8 @@ export class Election {
   }
 
   /**
-   * This priest's own ballot while it is trying it, or presides with a majority; otherwise the one that it waits for.
+   * Returns this priest's own ballot if it is a candidate or presides with a majority; otherwise the ballot it is
+   * waiting on.
    */
   private awaitedBallot(): Ballot | null {
     const { ballot, presides } = this.president
@@ -167,8 +169,8 @@ export class Election {
   }
 
   answered(from: Identity, message: AskAnswer): void {
-    // With a round trip longer than a beat the answer comes after the next question has left. It counts
-    // for an election time.
+    // If the round trip exceeds a heartbeat interval, the answer arrives after the next Ask was sent. Accept answers up
+    // to an election timeout old.
     const lateMs = (this.round - message.round) * this.context.timing.beatMs
     if (lateMs < 0 || lateMs >= this.context.timing.electionMs) return
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)
@@ -187,7 +189,7 @@ export class Election {
     this.gone.delete(name)
   }
 
-  /** @param refused its address refuses connections, so its process is gone */
+  /** @param refused the peer refuses connections, so its process has exited */
   peerLost(name: Name, refused: boolean): void {
     this.answers.delete(name)
     this.presidentWatch.suspect(name)

@@ -6,10 +6,10 @@ import type { President } from '../president/president.js'
 import type { Office } from './office.js'
 
 /**
- * Decides whether this priest may promise, vote and try ballots. It needs a seat, and a ledger that is not in doubt.
- * After a start it also waits for its peers: if somebody has put an old copy of its ledger in place, a peer remembers
- * more of the ledger than the copy holds, and says so in the handshake. The priest waits until a majority of its roll
- * has shaken hands, every address has answered or refused, or `enterMs` has gone by.
+ * Decides whether this priest may promise, vote and try ballots. It needs a seat and a trustworthy ledger. After
+ * startup it also waits for its peers, whose handshakes reveal if its ledger was replaced by an old copy. The wait ends
+ * when a majority of the roll has completed the handshake, every peer has done so or was reported unreachable, or
+ * `enterMs` has elapsed.
  */
 export class Participation {
   private readonly context: LegislatorContext
@@ -17,7 +17,7 @@ export class Participation {
   private readonly startedAt: number
   private hasEntered = false
   private readonly met = new Map<Name, Identity>()
-  /** Those that have shaken hands, or whose addresses refuse connections. */
+  /** Peers that completed the handshake or were reported unreachable. */
   private readonly answered = new Set<Name>()
 
   constructor(context: LegislatorContext, seat: OwnSeat) {
@@ -36,17 +36,17 @@ export class Participation {
     if (this.context.rolls.knows(name)) this.answered.add(name)
   }
 
-  /** It may promise, vote and try ballots. */
+  /** Whether this priest may promise, vote and try ballots. */
   mayVote(): boolean {
     return this.enter() && this.seat.learnerReason === null
   }
 
-  /** {@link mayVote}, and its disk is not stalled. */
+  /** Like {@link mayVote}, but false while the disk is stalled. */
   mayVoteNow(): boolean {
     return !this.context.isStalled && this.mayVote()
   }
 
-  /** @returns whether it has entered. Once it has, that stays so. */
+  /** Returns whether the startup wait for peers is over. Once true, it stays true. */
   private enter(): boolean {
     if (this.hasEntered) return true
     const { rolls, me, now, timing } = this.context
@@ -62,8 +62,8 @@ export class Participation {
 }
 
 /**
- * How a priest leaves of its own will. It takes no more petitions, finishes what is under way for at most `leaveMs`,
- * and hands the presidency over.
+ * Graceful shutdown: the priest stops accepting petitions, waits at most `leaveMs` for decrees in flight, and hands
+ * over the presidency.
  */
 export class Departure {
   private readonly context: LegislatorContext
@@ -79,7 +79,7 @@ export class Departure {
     this.office = office
   }
 
-  /** @param everyoneLeaves so that no successor is named */
+  /** @param everyoneLeaves the whole parliament is stopping, so no successor is named */
   begin(everyoneLeaves: boolean): void {
     this.begun ??= { at: this.context.now, everyoneLeaves }
     this.context.isLeaving = true
@@ -89,7 +89,7 @@ export class Departure {
     return this.begun !== null
   }
 
-  /** Hands over once nothing is under way or time is up. @returns whether the priest has left */
+  /** Hands over once nothing is in flight or `leaveMs` has elapsed. Returns whether the priest has left. */
   advance(): boolean {
     if (this.begun === null) return false
     const isLate = this.context.now - this.begun.at >= this.context.timing.leaveMs

@@ -7,12 +7,15 @@ import type { Identity } from '../names.js'
 import { announcePassedTo, type BallotInHand } from '../president/ballot-in-hand.js'
 import type { President } from '../president/president.js'
 
-/** A parliament in which nothing passes sends one beat in this many, since each beat wakes every priest. */
+/** An idle president sends heartbeats this many times less often, since each one wakes every priest. */
 const QUIET_BEATS = 3
-/** Unanswered beats are counted up to this number, which is far more than a third of any election time has. */
+/**
+ * Cap on `countedBeats`. A follower counts as delayed after a third of an election timeout, which is far fewer
+ * heartbeats.
+ */
 const COUNTED_BEATS_MAX = 128
 
-/** A president's heartbeats (section 3.3.1). Their answers keep it in office, and confirm inquiries. */
+/** A president's heartbeats (section 3.3.1). Their answers keep it in office and confirm linearizable reads. */
 export class Heartbeats {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
@@ -25,7 +28,7 @@ export class Heartbeats {
     president.onPresides = () => this.sendBeat()
   }
 
-  /** A beat is due a beat after the last one, and less often once nothing has passed for an election time. */
+  /** Whether a heartbeat is due: every `beatMs`, or every `quietMs` after an election timeout of idleness. */
   isBeatDue(inHand: BallotInHand): boolean {
     const { now, timing } = this.context
     const isBusy = this.president.inFlight > 0 || this.needsAnswers(inHand)
@@ -33,13 +36,19 @@ export class Heartbeats {
     return now >= inHand.clock.lastBeatAt + (isQuiet ? this.quietMs : timing.beatMs)
   }
 
-  /** The longest time between two beats. While decrees pass in time, the beats between leave with other messages. */
+  /**
+   * The longest interval between heartbeats. While decrees pass promptly, more frequent ones are sent along with other
+   * messages.
+   */
   get quietMs(): number {
     const { beatMs, electionMs } = this.context.timing
     return Math.max(beatMs, Math.min(QUIET_BEATS * beatMs, electionMs / 4))
   }
 
-  /** Whether something waits for the answers to the next beat. */
+  /**
+   * Whether the president urgently needs heartbeat answers: its ballot has passed no decree, it has no majority, or it
+   * is throttling.
+   */
   needsAnswers({ hasPassedDecree, progress }: BallotInHand): boolean {
     return !hasPassedDecree || !this.hasMajority() || progress.throttle.isActive
   }
@@ -55,8 +64,8 @@ export class Heartbeats {
   }
 
   /**
-   * Sends a beat that only confirms inquiries. Many of these are on their way at once, so they are no measure of time:
-   * a priest that is several of them behind neither lags nor is held up. The regular beats go on between them.
+   * Sends a heartbeat that only confirms reads, in addition to the regular ones. Many can be in flight together, so
+   * they are not used to measure time: a follower several of them behind does not count as lagging or delayed.
    */
   sendExtraBeat(): void {
     const { inHand } = this.president
@@ -79,13 +88,14 @@ export class Heartbeats {
     inHand.progress.onPace(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
-    // An answer to no beat says that a citizen has begun to wait at that priest.
+    // `beat` 0 marks an unsolicited answer: a citizen is waiting at that follower, so send the commit index
+    // immediately.
     if (message.beat === 0 && message.isWatched) this.president.announce(inHand)
   }
 
   /**
-   * A majority of the roll, this priest included, has answered this ballot within an election time. A new roll has a
-   * whole election time for that, since its newcomers gave no such answers as learners.
+   * Whether a majority, including this priest, has answered this ballot within the election timeout. A new roll gets
+   * one timeout of grace, since its new members sent no such answers as learners.
    */
   hasMajority(): boolean {
     const { inHand } = this.president
@@ -94,26 +104,29 @@ export class Heartbeats {
     return inHand.progress.isMajorityHeard(rolls.current) || now - inHand.clock.rollChangedAt < timing.electionMs
   }
 
-  /** The number of the last beat sent. */
+  /** Sequence number of the last heartbeat sent. */
   get lastBeat(): number {
     return this.president.inHand?.lastBeat ?? 0
   }
 
   /**
-   * A majority of the roll has answered this beat or a later one, and so had promised no higher ballot when it did.
-   * This priest counts itself unless it has promised a higher one.
+   * Whether a majority of `roll` has answered heartbeat `beat` or a later one, showing that it had promised no higher
+   * ballot then. This priest counts itself unless it has promised a higher one.
    */
   isAnsweredSince(beat: number, roll: Roll): boolean {
     return this.president.inHand?.progress.isMajoritySince(beat, roll, this.keepsBallot) ?? false
   }
 
-  /** This priest has a ballot in hand, and has promised no higher one. */
+  /** Whether this priest has an active ballot and has promised no higher one. */
   get keepsBallot(): boolean {
     const { ballot } = this.president
     return ballot !== null && compareBallots(this.context.nextBal, ballot) <= 0
   }
 
-  /** When a roll with other names comes into force, its newcomers learn of it from a beat, and can answer only then. */
+  /**
+   * Sends a heartbeat when a membership change takes effect. New members learn of the change from it, and cannot answer
+   * before.
+   */
   followRoll(inHand: BallotInHand): void {
     const { rolls, plan, now } = this.context
     if (inHand.roll === rolls.current) return

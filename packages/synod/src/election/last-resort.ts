@@ -1,16 +1,17 @@
 import type { Name } from '../names.js'
 
-/** A marked president hands over once another priest has been fit for this time, ms. */
+/** A last-resort president hands over once another priest has been fit to preside for this long, ms. */
 const FIT_MS_FIRST = 5_000
-/** The time doubles up to this one. It is the first one again once the office has stayed away for as long. */
+/** Cap on the doubling wait. The wait resets after this long out of office. */
 const FIT_MS_MAX = 3_600_000
 
 /**
- * When a priest that should preside only if no other can gives the office away. If the others cannot keep it, as with
- * slow disks or bad links, it returns. So each handover doubles the wait, and the office settles.
+ * Decides when a last-resort president (one that should preside only if no other can) hands over. If the others cannot
+ * keep the presidency, for example with slow disks or bad links, it comes back. Each handover therefore doubles the
+ * wait, to stop flapping.
  */
 export class LastResort {
-  /** The priest that has been fit for long enough; null while there is none. */
+  /** The priest that has been fit to preside for long enough; null if none. */
   successor: Name | null = null
   private candidate: { readonly name: Name; readonly since: number } | null = null
   private fitMs = FIT_MS_FIRST
@@ -19,8 +20,8 @@ export class LastResort {
 
   /**
    * Called at each tick while this priest presides.
-   * @param isFit whether a priest without the mark could preside
-   * @param best the best of these
+   * @param isFit whether a priest could preside and is not a last resort
+   * @param best returns the best such priest
    */
   tick(now: number, isFit: (name: Name) => boolean, best: () => Name | null): void {
     if (this.handedOverAt !== null && now - this.handedOverAt > FIT_MS_MAX) this.fitMs = FIT_MS_FIRST
@@ -38,7 +39,7 @@ export class LastResort {
     this.fitMs = Math.min(2 * this.fitMs, FIT_MS_MAX)
   }
 
-  /** A citizen has asked for this priest as president, which holds until it loses the office. */
+  /** Suspends handovers for the rest of this presidency, because a citizen explicitly asked for this president. */
   override(): void {
     this.isWanted = true
     this.successor = null

@@ -12,10 +12,10 @@ import type { Heartbeats } from './heartbeats.js'
 import { LastResort } from './last-resort.js'
 import { type ResignReason, type Standing, whoShouldPreside, whyResign } from './resigning.js'
 
-/** An election time has proved to be enough once a president has lasted for this many of them. */
+/** The election timeout has proved long enough once a president has lasted this many timeouts. */
 const LASTING_ELECTIONS = 4
 
-/** Decides when the president acts: when it takes petitions, repeats its messages, and gives way by `resigning.ts`. */
+/** Decides when the president accepts petitions, resends messages, and steps down (by the rules in `resigning.ts`). */
 export class Office {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
@@ -40,7 +40,7 @@ export class Office {
     this.rollDecrees = rollDecrees
   }
 
-  /** Called after each step, since any event may have made the next thing possible. */
+  /** Drives the current ballot forward. Called after every event, since any event may unblock it. */
   advance(): void {
     const { president } = this
     const { inHand } = president
@@ -52,7 +52,7 @@ export class Office {
 
   // Petitions.
 
-  /** Proposes citizens' petitions, at most {@link room} of them. The others fail as certainly not proposed. */
+  /** Proposes at most {@link room} of the petitions. The rest fail as `unproposed`. */
   petition(petitions: readonly { decree: Decree; tag: Tag }[]): void {
     const { inHand } = this.president
     const room = Math.min(this.room, petitions.length)
@@ -62,9 +62,8 @@ export class Office {
   }
 
   /**
-   * How many more petitions may be proposed now. There are none while the roll is about to change, while another
-   * priest should preside, while replicas or laws that a majority needs are too far behind, and while many of this
-   * priest's own votes wait for its stalled disk.
+   * How many more petitions may be proposed. Zero while the roll is about to change, a handover is pending, priests
+   * needed for a majority lag in replicating or applying, or many local votes await a stalled disk.
    */
   get room(): number {
     const { inHand } = this.president
@@ -80,8 +79,8 @@ export class Office {
   }
 
   /**
-   * Petitions are refused because disks are nearly full: a majority would soon have no room for its votes and stop, or
-   * this priest has no room itself and nobody who has could preside.
+   * Whether petitions are refused for lack of disk space: either a majority would soon be unable to store votes, or
+   * this priest's disk is full and no priest with space could take over.
    */
   get lacksDiskSpace(): boolean {
     const { inHand } = this.president
@@ -90,11 +89,12 @@ export class Office {
     return !inHand.progress.majorityMayHaveDiskRoom(this.context.rolls.current)
   }
 
-  // What is due by the clock.
+  // Timers.
 
   /**
-   * When the ballot needs the next tick: for the next beat, or to repeat a decree. In trouble that is at once.
-   * @param mayAwaitSuccess some priests cannot say that a citizen waits there
+   * Returns when the next tick is needed, for a heartbeat or a resend. Outside the steady state, returns the current
+   * time.
+   * @param mayAwaitSuccess whether a citizen may be waiting at a priest that cannot report it
    */
   dueAt(inHand: BallotInHand, mayAwaitSuccess: () => boolean): number {
     const { president, heartbeats, context } = this
@@ -111,13 +111,13 @@ export class Office {
     return Math.min(repeatAt, inHand.clock.lastBeatAt + heartbeats.quietMs)
   }
 
-  /** @param lateMs how much later than it was due this tick comes */
+  /** @param lateMs how long this tick is overdue */
   tick(lateMs: number): void {
     const { president, context } = this
     const { inHand } = president
     if (inHand === null) return
     if (context.isLawHalted) return president.resign('its law answers nothing')
-    // While this process stood still, answers may have come that it has not counted yet.
+    // Do not count a process pause as waiting: answers may have arrived that are still unread.
     inHand.clock.progressWait.leaveOut(lateMs, context.now)
     this.followTransit(inHand)
     const reason = whyResign(this.standingOf(inHand, lateMs))
@@ -135,7 +135,7 @@ export class Office {
   private tickAsLastResort({ progress }: BallotInHand): void {
     const { now, rolls } = this.context
     const isFit = (name: Name) => progress.unmarkedSuccessor(rolls.current, (each) => each === name) !== null
-    // One that reaches a majority only with this priest may reach no other.
+    // Prefer a successor that reaches a majority without this priest; any other may reach nobody else.
     const best = () => progress.reliever(rolls.current) ?? progress.unmarkedSuccessor(rolls.current, () => true)
     this.lastResort.tick(now, isFit, best)
   }
@@ -149,10 +149,11 @@ export class Office {
   private tickPresiding(inHand: BallotInHand): void {
     const { clock } = inHand
     const isBeatDue = this.heartbeats.isBeatDue(inHand)
-    // A beat also says what has passed. Success goes first, or a quiet parliament would never show that message.
+    // Send Success before the heartbeat, which also carries the commit index. Otherwise an idle parliament would never
+    // show a Success message.
     if (this.context.now >= clock.lastBeatAt + this.heartbeats.quietMs) this.president.announce(inHand)
     if (isBeatDue) this.heartbeats.sendBeat()
-    // Inquiries send beats too, so under many reads none is ever due.
+    // Resends need their own timer: reads send heartbeats too, so under read load `isBeatDue` is never true.
     if (isBeatDue || this.msSince(Math.max(clock.repeatedAt, clock.phaseStartedAt)) >= this.context.timing.beatMs) {
       clock.repeatedAt = this.context.now
       this.president.repeat(inHand)
@@ -181,9 +182,9 @@ export class Office {
   }
 
   /**
-   * Moving bytes are progress if the ballot waits for them: those to and from a priest whose vote is missing, and while
-   * the ballot is tried also LastVotes and a few passed decrees. What a priest sends while it answers beats in time
-   * holds up no vote.
+   * Extends the ballot's progress timeout while data that it depends on is being transferred: traffic with a priest
+   * whose vote is missing and, for a candidate, LastVotes and a few passed decrees. Data from a priest that answers
+   * heartbeats promptly is not delaying its vote, so it does not count.
    */
   private followTransit({ status, progress, clock, countedBeats }: BallotInHand): void {
     const { president, context } = this
@@ -203,9 +204,9 @@ export class Office {
   }
 
   /**
-   * A longer election time does not help a president whose process stood still, since the others have not waited for
-   * it. Nor does it help one that was cut off, which is likely if it hears nobody after the present time has long been
-   * enough.
+   * Whether a longer election timeout might have avoided this resignation. Not if the process was paused, since the
+   * others did not wait for it. Nor if it was partitioned, which is likely when it loses its majority after the current
+   * timeout has long sufficed.
    */
   private mayHaveLackedTime({ status, clock }: BallotInHand, reason: ResignReason, lateMs: number): boolean {
     const { now, timing, electionTime } = this.context
@@ -215,7 +216,10 @@ export class Office {
     return lateMs < timing.electionMs && !(hasLasted && reason === 'no majority answers its beats')
   }
 
-  /** Goes above a promise that is left over, once in an election time, unless this president has lost its majority. */
+  /**
+   * Tries a ballot above `promised`, a promise left over from a failed ballot. Does so at most once per election
+   * timeout, and not if this president has lost its majority.
+   */
   goAbove(promised: Ballot): void {
     if (!this.hasLastedElectionTime(this.lastRaisedAt)) return
     if (this.president.presides && !this.heartbeats.hasMajority()) return
@@ -225,7 +229,7 @@ export class Office {
 
   // Handing over.
 
-  /** Resigns, and tells the successor that it may stand at once. */
+  /** Resigns, and tells the successor, if any, to try a ballot immediately. */
   handOver(successor: Name | null, why: ResignReason): void {
     const { ballot, inHand } = this.president
     if (ballot !== null && successor !== null) {
@@ -236,8 +240,8 @@ export class Office {
   }
 
   /**
-   * The one to hand over to when this priest leaves: if possible one whose law answers and whose disk has room. Null
-   * when nobody else is present.
+   * Returns the priest to hand over to, preferring one with a working law and free disk space. Null if no other is
+   * present.
    */
   successor(): Name | null {
     return this.bestSuccessor('has room') ?? this.bestSuccessor('answers') ?? this.bestSuccessor('present')
@@ -247,7 +251,7 @@ export class Office {
     return this.president.inHand?.progress.bestSuccessor(this.context.rolls.current, fitness) ?? null
   }
 
-  /** @returns whether it has handed over */
+  /** Hands over to a fitter priest once nothing is in flight. Returns whether it did. */
   private handOverIfUnfit(inHand: BallotInHand): boolean {
     const [successor, why] = this.fitterPresident(inHand)
     if (successor === null || this.president.inFlight > 0) return false
@@ -258,9 +262,8 @@ export class Office {
   }
 
   /**
-   * A removed president goes on sending beats until somebody of the new roll is ready to succeed it, for an election
-   * time at most. The beats tell the newcomers that they have seats.
-   * @returns whether it has given its ballot up
+   * Hands over if this president was removed from the roll, and returns whether it did. It first waits up to an
+   * election timeout for a ready successor, since its heartbeats tell the new members that they have seats.
    */
   private handOverIfRemoved(inHand: BallotInHand): boolean {
     if (this.context.rolls.knows(this.context.me.name)) return false
@@ -270,16 +273,19 @@ export class Office {
     return true
   }
 
-  /** A citizen asks for another president. The wish lapses after an election time, so that it holds up nothing. */
+  /**
+   * Records a citizen's request that `name` preside. The request expires after an election timeout, so that it cannot
+   * block petitions.
+   */
   askToHandOver(name: Name): void {
     const { me, now } = this.context
     if (this.president.inHand?.status !== 'presiding') return
     this.president.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
-    // A citizen repeats its wish until that priest answers, so the wish reaches it after a handover too.
+    // The citizen retries until the requested priest answers, so its request also arrives here after a handover.
     if (name === me.name) this.lastResort.override()
   }
 
-  /** The priest that was asked for, while it has a seat in force and is ready. */
+  /** Returns the successor that a citizen requested, if it is on the current roll and ready. */
   private askedSuccessor(): Name | null {
     const asked = this.president.inHand?.askedSuccessor ?? null
     if (asked === null || this.hasLastedElectionTime(asked.at)) return null

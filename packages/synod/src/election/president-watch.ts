@@ -7,29 +7,26 @@ import { Wait } from '../transit.js'
 
 interface Heard {
   readonly ballot: Ballot
-  /** For the next message of its author. */
+  /** Liveness timer for the ballot's author. */
   readonly wait: Wait
-  /** Its author has probably restarted or given up, so it gets no extra time. */
+  /** The author has probably restarted or given up, so its timeout is not extended. */
   isSuspect?: boolean
 }
 
 /**
- * Knows which president this priest hears, by its heartbeats, and which ballot it gives time because it has promised it
- * (section 3.3.1).
+ * A follower's failure detector (section 3.3.1). Tracks the president whose heartbeats it receives, and the candidate
+ * whose ballot it has promised.
  */
 export class PresidentWatch {
   private readonly context: LegislatorContext
-  /** The last beat of a president with a majority. */
+  /** The last heartbeat from a president with a majority. */
   private beat: Heard | null = null
-  /** When that beat came, also after its author is lost. */
+  /** When that heartbeat arrived. Kept after `beat` is cleared. */
   private beatAt = Number.NEGATIVE_INFINITY
   private promise: (Heard & { readonly proposes: boolean }) | null = null
-  /** The last ballot that was promised in vain. */
+  /** The last promised ballot that `findsPromiseInVain` reported as failed. */
   private lastInVain: Ballot | null = null
-  /**
-   * When a president was last heard, or this priest last had a reason to wait for one. An election is
-   * due some time later.
-   */
+  /** Start of the election timer: when a president was last heard, or there was last a reason to wait for one. */
   waitingSince = Number.NEGATIVE_INFINITY
 
   constructor(context: LegislatorContext) {
@@ -37,7 +34,8 @@ export class PresidentWatch {
   }
 
   /**
-   * A long message from the author of a ballot is no silence, and neither is its wait for a long LastVote from here.
+   * Extends the timers while a large message is arriving from a ballot's author, or our large LastVote is being sent to
+   * it.
    */
   tick(): void {
     const { now, timing, transitOf } = this.context
@@ -52,7 +50,7 @@ export class PresidentWatch {
     }
   }
 
-  /** A beat of a ballot that is not below this priest's promise. */
+  /** Records a heartbeat whose ballot is not below this priest's promise. */
   heardBeat(message: Beat): void {
     if (!message.majority) {
       if (this.beat !== null && compareBallots(this.beat.ballot, message.ballot) <= 0) this.beat = null
@@ -64,15 +62,15 @@ export class PresidentWatch {
     this.context.electionTime.presidentHeard(this.context.now)
   }
 
-  /** This priest has promised the ballot, or voted in it: its author is given time to preside. */
+  /** Restarts the election timer after a promise or vote, giving the ballot's author time to become president. */
   promised(ballot: Ballot, proposes: boolean): void {
     this.promise = { ballot, wait: new Wait(this.context.now), proposes }
     this.waitingSince = this.context.now
   }
 
   /**
-   * Whether the author of the ballot promised last has not got as far as to propose decrees or to preside. Says so once
-   * for each ballot.
+   * Whether the last promised ballot failed: its author neither proposed nor presided. Returns true at most once per
+   * ballot.
    */
   findsPromiseInVain(): boolean {
     const { promise, beat, lastInVain } = this
@@ -82,14 +80,14 @@ export class PresidentWatch {
     return true
   }
 
-  /** This priest has given its own ballot up, and leaves others the time to stand. */
+  /** Restarts the election timer after this priest abandons its ballot, giving others time to try theirs. */
   ownBallotFailed(): void {
     this.lost(this.context.me.name, null)
     this.waitingSince = this.context.now
   }
 
   /**
-   * The priest has resigned or its process is gone, so nobody need wait for it.
+   * Stops waiting for a priest that has resigned or exited.
    * @param ballot the highest ballot that it has given up; null for all
    */
   lost(name: Name, ballot: Ballot | null): void {
@@ -105,17 +103,17 @@ export class PresidentWatch {
     }
   }
 
-  /** The priest has probably restarted or given up, so a ballot of its own gets no extra time. */
+  /** Stops extending timeouts for a priest that has probably restarted or given up. */
   suspect(name: Name): void {
     for (const heard of [this.beat, this.promise]) if (heard?.ballot.by.name === name) heard.isSuspect = true
   }
 
-  /** The ballot whose author is heard to preside; null when nobody is. A promise alone does not count. */
+  /** Returns the live president's ballot, or null. A promise alone does not count. */
   presidingBallot(): Ballot | null {
     return this.isCurrent(this.beat) ? this.beat.ballot : null
   }
 
-  /** When the president counts as silent, unless it is heard again. */
+  /** When the president times out unless it is heard again, monotonic ms. */
   get silentAt(): number {
     return this.isCurrent(this.beat) ? this.beat.wait.aliveAt + this.context.timing.electionMs : this.context.now
   }
@@ -124,22 +122,22 @@ export class PresidentWatch {
     return this.presidingBallot()?.by.name ?? null
   }
 
-  /** The president was lost a moment ago, and another priest is about to follow it. */
+  /** Whether the president was lost recently and another priest is expected to succeed it. */
   get expectsSuccessor(): boolean {
     const { now, timing, nextBal, me } = this.context
     return this.president() === null && nextBal?.by.name !== me.name && now - this.beatAt < 2 * timing.electionMs
   }
 
-  /** The ballot whose author is heard to preside, or is waited for because of a promise; null for none. */
+  /** Returns the live president's ballot, else a promised ballot that has not timed out, else null. */
   awaitedBallot(): Ballot | null {
     const { context, promise } = this
-    // If this priest's promise took long to write, those of the others may too, and the author is waiting for them.
+    // If our promise was slow to fsync, others may be too, so give the candidate longer to collect them.
     const isPatient = promise?.proposes === false && promise.isSuspect !== true
     const paceMs = isPatient ? context.diskPace.longestMs : 0
     return this.presidingBallot() ?? (this.isCurrent(promise, paceMs) ? promise.ballot : null)
   }
 
-  /** It was heard within an election time, and no higher ballot has been promised since. */
+  /** Whether `heard` has not timed out and no higher ballot has been promised. */
   private isCurrent(heard: Heard | null, paceMs = 0): heard is Heard {
     const { now, timing, nextBal } = this.context
     if (heard === null || compareBallots(heard.ballot, nextBal) < 0) return false

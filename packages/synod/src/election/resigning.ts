@@ -1,23 +1,23 @@
 import { DISK_ELECTIONS_MAX, patienceMs } from '../disk-pace.js'
 import type { Name } from '../names.js'
 
-/** Why a priest gives up its ballot. The texts are logged. */
+/** Why a priest gives up its ballot. These strings are logged. */
 export type ResignReason =
-  // Paxos demands it, since there is a higher ballot (president.ts).
+  // Required by Paxos, because a higher ballot exists (president.ts).
   | 'it promised a higher ballot'
   | 'another presides'
   | 'another decree passed than it had proposed'
-  // It may not take part any more, or was told to stop (legislator.ts).
+  // The priest may no longer take part, or is shutting down (legislator.ts).
   | 'its ledger is in doubt'
   | 'another ledger has its seat'
   | 'it leaves'
-  // It makes no progress: see `whyResign`.
+  // The ballot makes no progress: see `whyResign`.
   | 'its ballot was not answered'
   | 'its disk or its loop stalled'
   | 'no majority answers its beats'
   | 'decrees are under way and none passes'
-  // Another priest should preside: see `whoShouldPreside`. With a halted law it resigns at once, and after its removal
-  // as soon as a successor is ready, or an election time later.
+  // Another priest should preside: see `whoShouldPreside`. A president with a halted law resigns immediately; a removed
+  // one when a successor is ready, or after an election timeout.
   | 'it was asked to hand over'
   | 'its law answers nothing'
   | 'its disk is nearly full'
@@ -25,69 +25,72 @@ export type ResignReason =
   | 'it presides only as a last resort'
   | 'it was removed from the roll'
 
-/** A president hands over if its disk has been slow for so long, ms, and the others are so many times as quick. */
+/**
+ * A president hands over if its disk has been slow for `SLOW_FOR_MS` and the others are `QUICKER_FACTOR` times faster.
+ */
 const SLOW_FOR_MS = 3_000
 const QUICKER_FACTOR = 4
 
-/** How a ballot stands at a tick. All times are durations in ms. */
+/** The state of a ballot at a tick, as input to `whyResign`. All times are durations in ms. */
 export interface Standing {
-  /** After this time without a president, the others look for a new one. */
+  /** The current election timeout. */
   readonly electionMs: number
-  /** How long it has presided; null while it collects LastVotes. */
+  /** How long this priest has presided; null while it collects LastVotes. */
   readonly presidedMs: number | null
-  /** How long it has waited for the next LastVote or vote; 0 if it waits for none. */
+  /** How long the ballot has waited for the next LastVote or vote; 0 if none is expected. */
   readonly waitedMs: number
-  /** How long this process has just stood still. */
+  /** How long this process was just paused. */
   readonly lateMs: number
-  /** How long its own sync under way has taken. */
+  /** Age of the local fsync in flight. */
   readonly stalledMs: number
-  /** A majority has answered its beats within an election time. */
+  /** Whether a majority answered heartbeats within the election timeout. */
   readonly hasMajority: boolean
-  /** For how long each majority has included a stalled disk. Nothing is proposed meanwhile. */
+  /** How long every majority has included a stalled disk. Nothing is proposed meanwhile. */
   readonly blockedMs: number
-  /** A fit follower says that it reaches a majority without this priest, and would take over. */
+  /** Whether a fit follower reports that it reaches a majority without this priest and would take over. */
   readonly canBeRelieved: boolean
-  /** How long its own syncs have taken lately. */
+  /** This priest's typical recent fsync latency. */
   readonly usualSyncMs: number
-  /** The longest sync within the quickest majority, and within the quickest one that does without this priest. */
+  /** The slowest fsync within the fastest majority. `othersPaceMs` is the same without this priest. */
   readonly paceMs: number
   readonly othersPaceMs: number
 }
 
 /**
- * Why a ballot must be given up by the clock; null while it need not. Slow disks that every majority needs are no
- * reason: another president would need them too, and its election would cost two more syncs.
+ * Returns why this priest must give up its ballot after a timeout, or null. Slow disks that every majority needs are
+ * not a reason: another president would need them too, and electing it would cost two more fsyncs.
  */
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
   const { canBeRelieved, usualSyncMs, paceMs, othersPaceMs } = standing
-  // A slow priest may have to write the decrees that it lacks, and begin a page, before its first vote. The next
-  // candidate would need the same disk for as many syncs again.
+  // A candidate waits for twice as many fsyncs: a slow priest may have to write missing decrees and start a ledger file
+  // before its first vote. The next candidate would face the same delay.
   if (presidedMs === null) return waitedMs >= patienceMs(electionMs, 2 * paceMs) ? 'its ballot was not answered' : null
-  // A new president has heard from the others only after an election time.
+  // Give a new president one election timeout to hear from the others.
   const isSettled = presidedMs >= electionMs
-  // An election costs the others two syncs. A disk that is usually as slow as theirs gets twice that, for its outliers.
+  // Resign for a stalled fsync only if it outlasts an election, which costs the others two fsyncs. A disk usually as
+  // slow as theirs gets twice that, to allow for outliers.
   const isSlowest =
     isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
   if (waitedMs >= patienceMs(electionMs, paceMs)) return 'decrees are under way and none passes'
-  // A follower may reach good disks that this priest is cut off from. If none does, a short wait would depose each
-  // president before a slow disk has voted, and nothing would pass.
+  // Yield early only to a follower that may reach healthy disks this priest cannot. Without one, a short timeout would
+  // depose each president before a slow disk had voted, and nothing would pass.
   const givesWay = canBeRelieved && blockedMs >= 2 * Math.max(electionMs, othersPaceMs)
   return givesWay || blockedMs >= DISK_ELECTIONS_MAX * electionMs ? 'no majority answers its beats' : null
 }
 
-/** What decides whether another priest would serve citizens better. Each successor is null if there is none. */
+/** Input to `whoShouldPreside`. Each successor is null if no priest qualifies. */
 export interface Rivals {
   readonly electionMs: number
-  /** For how long the president's law has answered nothing, and its disk has had no room, ms. */
+  /** How long the president's law has been unavailable, and its disk full, ms. */
   readonly lawSilentMs: number
   readonly diskFullMs: number
   readonly disk: { readonly slowForMs: number; readonly usualMs: number }
-  /** The one that a citizen has asked for, if it is ready. */
+  /** The successor that a citizen requested, if it is ready. */
   readonly asked: Name | null
-  /** If the president is marked as a last resort: a priest without that mark that has been fit for a while. */
+  /** For a last-resort president: a regular priest that has been fit to preside for a while. */
   readonly unmarked: Name | null
   readonly withLaw: () => Name | null
   readonly withRoom: () => Name | null
@@ -95,8 +98,9 @@ export interface Rivals {
 }
 
 /**
- * To whom a president hands over, once nothing is under way. It bears a trouble of its own for an election time, in
- * which the others say whether they are any better. If none is, it goes on presiding, so that decrees pass.
+ * Returns the priest to hand over to once nothing is in flight, and why. The president tolerates its own trouble for an
+ * election timeout, during which the others report their health. If none is better, it keeps presiding so that decrees
+ * pass.
  */
 export function whoShouldPreside(rivals: Rivals): readonly [successor: Name | null, why: ResignReason] {
   const { electionMs, asked, unmarked, lawSilentMs, diskFullMs, disk } = rivals

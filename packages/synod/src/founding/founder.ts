@@ -2,12 +2,14 @@ import { type Identity, type Name, type Seat, sameIdentity } from '../names.js'
 import { compareFoundingBallots, type Founding, type FoundingBallot, type FoundingMessage } from './founding.js'
 
 export interface FounderOptions {
-  /** The priests to found a parliament of, each name once. All of them together are the only quorum. Without any, it
-   * founds nothing and joins the parliament that it meets. */
+  /**
+   * The founding priests, without duplicates. The only quorum is all of them. If empty, god (the supervisor) founds
+   * nothing and joins the parliament that it meets.
+   */
   readonly names: readonly Name[]
   /** Whether a founding may begin yet; default: always. */
   readonly mayFound?: () => boolean
-  /** A random id of this start of god, so that no two starts begin the same ballot. */
+  /** A random id of this supervisor process, so that no two runs begin the same ballot. */
   readonly god: string
   /** The id for the parliament if no founding was voted for before: 16 random bytes as 32 hex digits. */
   readonly parliament: string
@@ -21,31 +23,31 @@ export interface FounderMessage {
   readonly message: FoundingMessage
 }
 
-/** How far the founding has come, for the log and for callers that wait for it. */
+/** Progress of the founding, for the log and for callers that wait for it. */
 export type FoundingStatus =
   | { readonly state: 'waiting'; readonly missing: readonly Name[] }
   | { readonly state: 'trying' | 'polling'; readonly ballot: FoundingBallot; readonly silent: readonly Name[] }
   | { readonly state: 'founded'; readonly founding: Founding }
   /**
-   * The parliament was founded, and all its priests came back without their ledgers. Another one is founded only by
-   * another start of god, so that a person knows of the loss.
+   * The parliament was founded, but all its priests came back without their ledgers. Founding another requires
+   * restarting god, so that an operator notices the loss.
    */
   | { readonly state: 'lost'; readonly founding: Founding }
-  /** Nothing was founded, and a person must act. `why` says so in one sentence. */
+  /** Nothing was founded, and an operator must act. `why` explains in one sentence. */
   | { readonly state: 'stopped'; readonly why: string }
 
-/** What a priest says of its parliament, and whether this birth has ever had a seat there. */
+/** The parliament that a priest reports, and whether its ledger has ever had a seat there. */
 type SeatedHello = Pick<FoundingHello, 'name' | 'founding'> & { readonly seated: boolean }
 
-/** Of a god without names: how many priests count when it decides to which parliament it belongs. */
+/** How many priests a god with empty `names` considers when choosing which parliament to join. */
 const SEATED_MAX = 64
 
 type LastVote = { readonly ballot: FoundingBallot; readonly founding: Founding } | null
 
 type Phase =
   /**
-   * It waits for all named priests, or for the next beat after a refusal, so that two gods do not outbid each
-   * other at full speed.
+   * Waiting for all named priests, or for the next `beat` after a refusal, so that two gods do not outbid each other at
+   * full speed.
    */
   | { readonly state: 'waiting' }
   | { readonly state: 'trying'; readonly ballot: FoundingBallot; readonly heard: Map<Name, LastVote> }
@@ -59,9 +61,9 @@ type Phase =
   | { readonly state: 'stopped'; readonly why: string }
 
 /**
- * God's half of decree 0, which founds a parliament: steps 1, 3 and 5 of the protocol, with all named priests as the
- * only quorum. God keeps nothing on disk. If it dies at any point, the next one asks all priests again, and by B3
- * carries on with the founding that one of them has voted for.
+ * The proposer of decree 0, which founds a parliament. Runs in god (the supervisor): steps 1, 3 and 5 of the protocol,
+ * with all named priests as the only quorum. God keeps nothing on disk. If it dies, the next god asks all priests again
+ * and, by B3, continues any founding they voted for.
  */
 export class Founder {
   private readonly options: FounderOptions
@@ -69,9 +71,9 @@ export class Founder {
   private readonly connectedNames = new Set<Name>()
   /** The parliament of each connected priest, named or not, whose ledger holds one. */
   private readonly ledgers = new Map<Name, string>()
-  /** The parliament in which each named priest says that it has a seat. Priests that were turned away count too. */
+  /** The parliament in which each named priest claims a seat. Includes rejected priests. */
   private readonly seated = new Map<Name, string>()
-  /** Connected priests with a parliament whose present roll they do not know yet. It may have one of the names. */
+  /** Connected priests that do not know their parliament's current roll yet. That roll may include one of `names`. */
   private readonly undecided = new Set<Name>()
   private phase: Phase = { state: 'waiting' }
   /** The highest round begun, or heard of in a refusal. */
@@ -92,13 +94,13 @@ export class Founder {
   }
 
   /**
-   * A priest says to which parliament it belongs. Must be called before {@link strangerReason}, whose answer depends on
-   * it. God joins the parliament of the first priest that it meets, but that priest may have the ledger of another one
-   * in its folder. So if more of the named priests have seats in another parliament, god changes to that one.
+   * Records which parliament a priest belongs to. Must be called before {@link strangerReason}, which depends on it.
+   * God joins the parliament of the first priest it meets, but that priest may have another parliament's ledger. So god
+   * switches if more of the named priests have seats in another one.
    */
   toldParliament({ name, founding, seated }: SeatedHello): void {
     const { names } = this.options
-    // A learner has only joined what a god told it, which proves nothing.
+    // Ignore learners: they only joined the parliament that some god named, which proves nothing.
     const counts = names.length === 0 ? this.seated.size < SEATED_MAX : names.includes(name)
     if (founding === null || !seated || !counts) return
     this.seated.set(name, founding.parliament)
@@ -108,8 +110,8 @@ export class Founder {
   }
 
   /**
-   * Why a priest, named or not, does not belong to the parliament that was founded or joined here, as one sentence;
-   * null when it may stay.
+   * Returns a sentence explaining why a priest does not belong to the parliament founded or joined here; null if it may
+   * stay.
    */
   strangerReason(hello: FoundingHello): string | null {
     if (this.phase.state !== 'founded') return null
@@ -122,7 +124,8 @@ export class Founder {
   }
 
   /**
-   * A priest has connected, or says hello again. One that is not named has no part in a founding, but may belong to a parliament already.
+   * Handles a priest's first or repeated handshake. A priest outside `names` takes no part in founding, but may already
+   * belong to a parliament.
    */
   priestConnected(hello: FoundingHello): FounderMessage[] {
     if (hello.founding === null) this.ledgers.delete(hello.name)
@@ -139,14 +142,14 @@ export class Founder {
     const objection = objectionToLaw(hello, this.connected())
     if (objection !== null) return this.stop(objection)
     if (this.phase.state === 'waiting') return this.begin()
-    // The priest has a new ledger. Its old promise does not count, and the roll to found is another one.
+    // The priest has a new ledger, so start over: its old promise is void, and the founding roll differs.
     if (before !== undefined && !sameIdentity(before, hello)) return this.begin()
     return this.toSilent([hello.name])
   }
 
   /**
-   * If a named priest has or had a seat in the parliament of this one, that parliament is joined: the named one may have
-   * lost its ledger, and must not be founded again.
+   * Handles a priest outside `names`. Joins its parliament if a named priest has or had a seat there: that priest may
+   * have lost its ledger, and must not found a second parliament.
    */
   private metUnnamed(hello: FoundingHello): FounderMessage[] {
     const { founding } = hello
@@ -154,14 +157,14 @@ export class Founder {
     return objectionToJoining(hello, founding, this.options.names) === null ? this.join(founding, hello) : []
   }
 
-  /** The connection has ended. The promises and votes of the priest still count. */
+  /** Handles a closed connection. The priest's promises and votes still count. */
   priestDisconnected(name: Name): void {
     this.connectedNames.delete(name)
     this.ledgers.delete(name)
     this.undecided.delete(name)
   }
 
-  /** A message from the priest that is connected under this name. */
+  /** Handles a message from priest `from`, and returns the messages to send. */
   received(from: Name, message: FoundingMessage): FounderMessage[] {
     const { phase } = this
     if (!this.connectedNames.has(from) || phase.state === 'stopped') return []
@@ -169,7 +172,8 @@ export class Founder {
       case 'FoundingSuccess':
         this.ledgers.set(from, message.founding.parliament)
         if (phase.state === 'founded') return []
-        // A priest that has just learnt of a parliament knows only its first roll. Others may be about to tell more.
+        // A priest that just learnt of a parliament knows only its first roll. Undecided priests may soon report a
+        // later one.
         return this.join(message.founding, { name: from, roll: this.undecided.size > 0 ? null : undefined })
       case 'LastFoundingVote':
         if (phase.state !== 'trying' || compareFoundingBallots(message.ballot, phase.ballot) !== 0) return []
@@ -192,14 +196,14 @@ export class Founder {
   }
 
   /**
-   * Called at intervals that are partly random. Repeats the last message to those that have not answered, and tries
-   * again after a refusal.
+   * Resends the last message to priests that have not answered, and retries after a refusal. Called at jittered
+   * intervals.
    */
   beat(): FounderMessage[] {
     return this.phase.state === 'waiting' ? this.begin() : this.toSilent(this.options.names)
   }
 
-  /** Step 1, with a ballot above every one heard of. */
+  /** Step 1 (prepare): starts a ballot above every one seen. */
   private begin(): FounderMessage[] {
     const { names, god } = this.options
     this.phase = { state: 'waiting' }
@@ -215,7 +219,9 @@ export class Founder {
     return this.toSilent(names)
   }
 
-  /** Step 3: by B3 the founding of the latest vote, whichever god began it. If there is no vote, the choice is free. */
+  /**
+   * Step 3: proposes the founding with the latest vote (B3), whichever god began it, or a new one if nobody has voted.
+   */
   private poll(ballot: FoundingBallot, lastVotes: ReadonlyMap<Name, LastVote>): FounderMessage[] {
     let latest: LastVote = null
     for (const [name, vote] of lastVotes) {
@@ -229,7 +235,7 @@ export class Founder {
     return this.toSilent(this.options.names)
   }
 
-  /** Step 5: all have voted. */
+  /** Step 5: announces the founding once all have voted. */
   private found(founding: Founding): FounderMessage[] {
     for (const { name } of founding.roll) this.seated.set(name, founding.parliament)
     this.phase = { state: 'founded', founding }
@@ -237,8 +243,8 @@ export class Founder {
   }
 
   /**
-   * A priest belongs to a parliament already. That one is joined if one of the names has or had a seat there, and
-   * otherwise god stops. If the priest cannot tell yet, god waits until it says hello again.
+   * Joins a priest's existing parliament if one of `names` has or had a seat there, and otherwise stops. If the priest
+   * does not know the roll yet, waits for its next handshake.
    */
   private join(founding: Founding, told: Teller): FounderMessage[] {
     const { names } = this.options
@@ -271,8 +277,8 @@ export class Founder {
   }
 
   /**
-   * The priest has a seat in this parliament, or can learn from a connected ledger that holds it. Otherwise it is not
-   * told of the parliament: priests that wait to learn from a lost parliament could not be founded again.
+   * Whether the priest has a seat in this parliament, or can catch up from a connected priest that holds it. If not,
+   * the founding is withheld: priests waiting to catch up from a lost parliament could never found a new one.
    */
   private canEnter(name: Name, { parliament, roll }: Founding): boolean {
     const hello = this.hellos.get(name)
@@ -284,7 +290,7 @@ export class Founder {
     return founding.roll.every(({ name }) => this.connectedNames.has(name) && !this.canEnter(name, founding))
   }
 
-  /** The message of this phase, for those that have not answered it. */
+  /** Returns the message to send in the current phase. */
   private currentMessage(): FoundingMessage | null {
     const { phase } = this
     switch (phase.state) {
@@ -323,26 +329,26 @@ export class Founder {
   }
 }
 
-/** What a priest says of itself when it connects to god. */
+/** A priest's handshake with god. */
 export interface FoundingHello extends Identity {
-  /** It may take part in a founding: see FoundingPriest. */
+  /** Whether the priest may take part in a founding: see FoundingPriest. */
   readonly empty: boolean
   readonly founding: Founding | null
-  /** The founding that it has voted for; null for none. */
+  /** The founding that the priest has voted for; null for none. */
   readonly voted: Founding | null
   readonly law: Founding['law']
-  /** The lowest and the highest feature level that it supports; default 1. */
+  /** The lowest and highest feature level that the priest supports; default 1. */
   readonly versions?: readonly [number, number]
-  /** The names that have seats, and that had. Null while it does not know them; left out where they cannot change. */
+  /** The current and former members. Null while unknown; omitted if membership cannot change. */
   readonly roll?: { readonly seats: readonly Named[]; readonly former: readonly Named[] } | null | undefined
 }
 
 type Named = Pick<Seat, 'name'>
 
-/** A priest that tells of its parliament. */
+/** A priest that reports an existing parliament. */
 type Teller = Pick<FoundingHello, 'name' | 'roll'>
 
-/** Why a priest cannot be in one parliament with those that are connected, because of their laws; null when it can. */
+/** Returns an error message if the priest's law differs from that of a connected priest; otherwise null. */
 function objectionToLaw(hello: FoundingHello, connected: readonly FoundingHello[]): string | null {
   const other = connected.find((priest) => !sameLaw(priest.law, hello.law))
   if (other === undefined) return null
@@ -353,8 +359,7 @@ function objectionToLaw(hello: FoundingHello, connected: readonly FoundingHello[
 }
 
 /**
- * Why no parliament can be founded with this priest, which belongs to none yet, as one sentence for a person;
- * null when one can.
+ * Returns an error message if this priest, which has no parliament yet, cannot found one; otherwise null.
  * @param connected all named priests
  */
 function objectionToFounding(
@@ -372,8 +377,8 @@ function objectionToFounding(
 }
 
 /**
- * Why god cannot carry on with a founding that was voted for; null when it can. It must be for the named priests, with
- * the ledgers that are connected.
+ * Returns why god cannot continue a founding that was voted for, or null. Its roll must match the named priests and
+ * their connected ledgers.
  */
 function objectionToVote(
   by: Name,
@@ -399,8 +404,8 @@ function objectionToVote(
 }
 
 /**
- * Why god cannot join an existing parliament; null when it can. One of the names must have or have had a seat
- * there, whose ledger may have changed since.
+ * Returns why god cannot join an existing parliament, or null. One of `names` must have or have had a seat there,
+ * possibly with another ledger.
  */
 function objectionToJoining({ name: by, roll }: Teller, founding: Founding, names: readonly Name[]): string | null {
   const seats = roll?.seats ?? founding.roll

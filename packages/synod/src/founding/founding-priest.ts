@@ -10,7 +10,7 @@ import {
 } from './founding.js'
 
 type OfType<T extends FoundingMessage['type']> = Extract<FoundingMessage, { readonly type: T }>
-/** Messages that say what the priest's ledger holds: its promise, its vote, its founding. */
+/** Messages that report the priest's promise, vote or founding, and so must wait for the fsync. */
 export type FoundingMessageAfterSync = OfType<'LastFoundingVote' | 'FoundingVoted' | 'FoundingSuccess'>
 export type FoundingMessageAtOnce = OfType<'FoundingRefused'>
 
@@ -19,25 +19,25 @@ export interface FoundingEffects {
   readonly writes: LedgerRecord[]
   /** Answers to god to send once all records so far are durable, including those of earlier steps. */
   readonly afterSync: FoundingMessageAfterSync[]
-  /** Answers to god to send at once. */
+  /** Answers to god to send immediately. */
   readonly now: FoundingMessageAtOnce[]
 }
 
 /**
- * What it means for a priest that it hears of a founding that has passed.
+ * How a priest relates to a founding that it learns has passed.
  * - `known`: it belongs to a parliament already, this one or another.
  * - `passed`: it voted for this founding, and is a legislator.
  * - `learner`: it has no seat, because its ledger is not on the roll.
- * - `in doubt`: it has a seat, so it must have voted for this founding, and its ledger has lost that vote. This birth
- * must never vote again.
+ * - `in doubt`: it has a seat, so it must have voted for this founding, but its ledger has lost that vote. It must
+ *   never vote with this ledger again.
  * - `elsewhere`: it has no seat, and voted for another founding, which may have passed too. It does not join this one.
  */
 export type HeardFounding = 'known' | 'passed' | 'learner' | 'in doubt' | 'elsewhere'
 
 /**
- * A priest's half of decree 0, which founds a parliament. Its promise and its vote for decree 0 are kept apart from
- * nextBal and from its votes for other decrees. The only quorum is all named priests. So no founding passes without
- * this priest's vote, and a god that asks all of them learns of every vote.
+ * The acceptor of decree 0, which founds a parliament. Its promise and vote are separate from `nextBal` and the votes
+ * for other decrees. The only quorum is all named priests, so no founding passes without this priest's vote, and a god
+ * that asks them all learns of every vote.
  */
 export class FoundingPriest {
   private readonly me: Identity
@@ -74,7 +74,10 @@ export class FoundingPriest {
     return effects
   }
 
-  /** A peer has told its founding in the handshake. The records must be durable before the priest acts on them. */
+  /**
+   * Adopts a founding that has passed, as reported in a peer's handshake. The returned records must be durable before
+   * the priest acts on them.
+   */
   learnFounding(founding: Founding): { readonly heard: HeardFounding; readonly writes: readonly LedgerRecord[] } {
     const heard = this.judgeFounding(founding)
     const writes: LedgerRecord[] = []
@@ -86,7 +89,7 @@ export class FoundingPriest {
     return { heard, writes }
   }
 
-  /** What {@link learnFounding} would say, without writing anything. */
+  /** Classifies a founding like {@link learnFounding}, without writing anything. */
   judgeFounding(founding: Founding): HeardFounding {
     if (this.durableState.founding !== null) return 'known'
     const voted = this.durableState.foundingVote?.founding
@@ -109,8 +112,8 @@ export class FoundingPriest {
 
   private promise(ballot: FoundingBallot, effects: FoundingEffects): void {
     const { foundingPromise, foundingVote: vote } = this.durableState
-    // The question is late: this priest has already voted in its ballot, and a LastFoundingVote tells
-    // only of lower ones.
+    // Ignore a late NextFounding: this priest already voted in that ballot, and a LastFoundingVote may report only
+    // lower ones.
     if (vote !== null && compareFoundingBallots(vote.ballot, ballot) === 0) return
     if (compareFoundingBallots(ballot, foundingPromise) > 0)
       this.write({ type: 'FoundingPromised', ballot }, effects.writes)

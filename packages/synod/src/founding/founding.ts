@@ -1,13 +1,12 @@
 import type { Seat } from '../names.js'
 
-/** What decree 0 says. It is fixed for the life of a parliament, except for the roll, which later decrees change. */
+/** The content of decree 0. Fixed for the life of a parliament, except for the roll, which later decrees change. */
 export interface Founding {
   /** 16 random bytes as 32 hex digits. */
   readonly parliament: string
   readonly roll: readonly Seat[]
   /**
-   * The largest number of decrees under way, and after how many decrees a change of the roll is
-   * in force (section 3.3.6).
+   * Pipeline depth: the most decrees in flight, and how many decrees later a roll change takes effect (section 3.3.6).
    */
   readonly alpha: number
   readonly law: { readonly name: string; readonly version: number }
@@ -18,7 +17,8 @@ export interface Founding {
 export const ALPHA_DEFAULT = 4_096
 
 /**
- * A ballot for decree 0. Its author is a god, which is not a legislator. `god` is a random id of one start of that god.
+ * A ballot for decree 0. Its author is a god (supervisor process), not a legislator. `god` is a random id of that
+ * process.
  */
 export interface FoundingBallot {
   readonly round: number

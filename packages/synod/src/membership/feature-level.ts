@@ -3,9 +3,9 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Birth, Identity, Name } from '../names.js'
 import type { ReplicaProgress } from '../president/replica-progress.js'
 
-/** What the core has to know of feature levels, which decide on the forms of decrees, messages and records. */
+/** Settings for the feature level, which determines the formats of decrees, messages and records that may be used. */
 export interface FeatureLevelOptions {
-  /** The level as of the last decree that the law has carried out. */
+  /** The current level, as of the last decree that the law has applied. */
   readonly now: number
   /** The highest level that this program supports. */
   readonly latest: number
@@ -16,14 +16,14 @@ export interface FeatureLevelOptions {
 interface Supporter {
   readonly birth: Birth
   readonly level: number
-  /** It has answered a beat over the connection on which it named the level. */
+  /** Whether the peer has answered a heartbeat on the same connection on which it announced `level`. */
   hasAnswered: boolean
 }
 
 /**
- * Finds out when the feature level can be raised. Old and new programs may work side by side until every seat supports
- * the next level. A priest counts only once it has answered a beat over a connection on which it named the level: it
- * may have been started again with an older program since it named it the last time.
+ * Determines when the feature level can be raised. Old and new releases may run side by side until every priest on the
+ * roll supports the next level. A priest counts only after it has answered a heartbeat on the connection on which it
+ * announced its level, because it may since have been restarted with an older release.
  */
 export class FeatureLevel {
   private readonly context: LegislatorContext
@@ -31,14 +31,14 @@ export class FeatureLevel {
   private readonly supporters = new Map<Name, Supporter>()
   private level: number
 
-  /** @param options null where the level never changes */
+  /** @param options null if the feature level never changes */
   constructor(context: LegislatorContext, options: FeatureLevelOptions | null) {
     this.context = context
     this.options = options
     this.level = options?.now ?? 0
   }
 
-  /** The level cannot rise above that of this program. */
+  /** Whether the level cannot be raised further, because this program supports no higher one. */
   get isLatest(): boolean {
     return this.options === null || this.level >= this.options.latest
   }
@@ -47,15 +47,22 @@ export class FeatureLevel {
     return this.level >= level
   }
 
-  /** The law has reached this level. It is lower again only while the law is rebuilt from its first state. */
+  /**
+   * Records that the law has reached `level`. Lower values, which occur while the law is rebuilt from its initial
+   * state, are ignored.
+   */
   reached(level: number): void {
     this.level = Math.max(this.level, level)
   }
 
-  /** A peer has dialled this priest, and sends all its messages over this connection. */
+  /**
+   * Records the level that a peer announced on connecting to this priest. The peer sends all its messages on that
+   * connection.
+   */
   peerMet({ name, birth }: Identity, level: number): void {
     const { context, supporters } = this
-    // A learner keeps its connection when it gets a seat.
+    // Forget only unknown peers, not learners: a learner that joins the roll does not reconnect to announce its level
+    // again.
     for (const other of supporters.keys()) if (!context.others().includes(other)) supporters.delete(other)
     supporters.set(name, { birth, level, hasAnswered: false })
   }
@@ -65,21 +72,24 @@ export class FeatureLevel {
     if (supporter?.birth === birth) supporter.hasAnswered = true
   }
 
-  /** The legislators that are not known to support a level, each once. */
+  /** Returns the names of the legislators that are not known to support `level`. */
   without(level: number): Name[] {
     const { rolls, me } = this.context
     const isWithout = (name: Name) => name !== me.name && (this.supporters.get(name)?.level ?? 0) < level
     return rolls.names().filter(isWithout)
   }
 
-  /** The legislators that are known not to support a level. Of the others some may not have been met yet. */
+  /** Returns the legislators that are known not to support `level`. Those that have not connected yet are omitted. */
   olderThan(level: number): Name[] {
     const { rolls, me } = this.context
     const levelOf = (name: Name) => (name === me.name ? this.options?.latest : this.supporters.get(name)?.level)
     return rolls.names().filter((name) => (levelOf(name) ?? level) < level)
   }
 
-  /** The highest level that everybody supports who has a seat or will have one; null where it is no higher than now. */
+  /**
+   * Returns the highest level that all current and future members of the roll support, or null if it is unknown or not
+   * above the current level.
+   */
   next(progress: ReplicaProgress): number | null {
     const { options, context } = this
     if (options === null || this.isLatest) return null

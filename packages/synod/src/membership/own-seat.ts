@@ -2,7 +2,10 @@ import type { PeerMet } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { RollChange } from './rolls-in-force.js'
 
-/** `readmitted`: the law has given it a seat that counts from a later decree on; it votes already. */
+/**
+ * This priest's membership status. `readmitted`: its seat on the roll takes effect at a later decree, but it already
+ * votes.
+ */
 export type SeatState = 'legislator' | 'learner' | 'catching up' | 'readmitted'
 
 export const NOT_ON_ROLL = 'its birth is not on the roll'
@@ -13,23 +16,24 @@ export const IS_WANTED_AGAIN = 'it was removed from the roll, and its name is wa
 export const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
 
 /**
- * Whether this birth may vote. The law must have given it a seat (section 3.3.6), and its ledger must be in no doubt: a
- * ledger that may have forgotten a promise or a vote never votes again (section 3.3.5).
+ * Decides whether this priest may vote with its current ledger, which is identified by its birth (storage id). The law
+ * must have given that birth a seat on the roll (section 3.3.6), and the ledger must be trustworthy: one that may have
+ * forgotten a promise or a vote never votes again (section 3.3.5).
  */
 export class OwnSeat {
   private readonly context: LegislatorContext
-  /** Why the ledger before this one was lost. This does not keep the new birth from voting once it has a seat. */
+  /** Why the previous ledger was lost. This does not prevent the new ledger from voting once it has a seat. */
   private readonly lostReason: string | null
   /**
-   * Why this birth must never vote again; null while it is in no doubt. When its ledger is opened next, it
-   * gets a new birth.
+   * Why this ledger must never vote again; null while it is trusted. The next time it is opened, it gets a new birth
+   * (storage id).
    */
   private doubted: string | null
-  /** This birth had a seat once, as its ledger says. The law never gives it another. */
+  /** Whether the ledger records that it has had a seat. The law never gives the same ledger a second one. */
   private hadSeat: boolean
   /**
-   * This priest's law has reached the decree that gave it its seat. If it is on no roll after that, it
-   * has lost the seat.
+   * Whether this priest's law has applied the decree that gave this ledger its seat. If so, and no roll lists the
+   * ledger, it has lost the seat.
    */
   private wasSeatedByLaw: boolean
 
@@ -44,7 +48,7 @@ export class OwnSeat {
     this.wasSeatedByLaw = born.wasSeatedByLaw
   }
 
-  /** Why this priest neither promises, votes nor tries a ballot; null when it does. */
+  /** Why this priest may not promise, vote or start a ballot; null if it may. */
   get learnerReason(): string | null {
     if (this.doubted !== null) return this.doubted
     if (this.context.rolls.seatOf(this.context.me) !== undefined) return null
@@ -53,20 +57,20 @@ export class OwnSeat {
     return this.context.rolls.knows(this.context.me.name) ? (this.lostReason ?? NOT_ON_ROLL) : NAME_HAS_NO_SEAT
   }
 
-  /** This birth has no seat, and may be given one. */
+  /** Whether this ledger has no seat and is eligible to be given one. */
   get isWanted(): boolean {
     return this.learnerReason !== null && this.doubted === null && !this.hadSeat && !this.hasLostSeat
   }
 
-  /** This birth had a seat, and its name is on no roll any more. */
+  /** Whether this ledger has lost its seat and the priest's name is not on any roll. */
   get isRemoved(): boolean {
     return this.hasLostSeat && !this.context.rolls.knows(this.context.me.name)
   }
 
   /**
-   * Why this priest has to begin anew with another birth; null while it need not. A removed priest keeps its ledger,
-   * since it may be the only one that knows of its removal. Its name can be wanted again only after the change is
-   * settled, and then nobody needs that ledger.
+   * Why this priest must start over with a new ledger, or null if it need not. A removed priest keeps its ledger, since
+   * it may be the only one that knows of its removal. Its name can be requested again only after that roll change is
+   * settled, and by then nobody needs the old ledger.
    */
   get beginsAnewReason(): string | null {
     if (!this.hasLostSeat) return null
@@ -74,12 +78,12 @@ export class OwnSeat {
     return this.context.plan?.wanted.includes(this.context.me.name) === true ? IS_WANTED_AGAIN : null
   }
 
-  /** The law has taken the seat of this birth away, so that it never votes again. */
+  /** Whether a decree has taken this ledger's seat away, so that it never votes again. */
   private get hasLostSeat(): boolean {
     return this.wasSeatedByLaw && this.context.rolls.seatOf(this.context.me) === undefined
   }
 
-  /** @param isBehind it lacks decrees that others have */
+  /** @param isBehind whether this priest lacks decrees that others have */
   state(isBehind: boolean): SeatState {
     const { rolls, me } = this.context
     if (this.learnerReason === null) return rolls.current.has(me) ? 'legislator' : 'readmitted'
@@ -87,10 +91,10 @@ export class OwnSeat {
   }
 
   /**
-   * Takes the seat that the law may have given this birth. From then on the priest acts under the
-   * incarnation of that seat.
-   * @param changes what the law has just said of the rolls. A priest that learns many decrees at once may get its seat
-   * and lose it again in them.
+   * Adopts the seat that the law has given this ledger, if any. From then on the priest uses that seat's incarnation
+   * number.
+   * @param changes the roll changes that the law has just reported. A priest that learns many decrees together may both
+   * gain and lose its seat within them.
    */
   take(changes: readonly RollChange[]): void {
     const { rolls, me } = this.context
@@ -107,7 +111,7 @@ export class OwnSeat {
     if (isNew && from !== null && incarnation > 1) this.context.notice({ event: 'readmitted', incarnation, from })
   }
 
-  /** This birth must never vote again. @returns false when that was known already */
+  /** Marks this ledger as untrusted, so that it never votes again. @returns false if it was already marked */
   doubt(why: string): boolean {
     if (this.doubted !== null) return false
     this.doubted = why
@@ -117,15 +121,15 @@ export class OwnSeat {
 }
 
 /**
- * Finds out from what a peer remembers whether this ledger was replaced by an older copy of itself. Such a copy may
- * lack promises and votes, so it is in doubt.
- * @param openedAt the last batch of the ledger when it was opened
- * @param batch its last batch now
- * @returns why the ledger is in doubt; null when the peer remembers no more than it holds
+ * Uses a peer's handshake to detect that this ledger was replaced by an older copy of itself. Such a copy may lack
+ * promises and votes, so it must not vote.
+ * @param openedAt the ledger's last batch number when it was opened
+ * @param batch its current last batch number
+ * @returns why the ledger cannot be trusted, or null if the peer remembers nothing that the ledger lacks
  */
 export function rollbackReason(met: PeerMet, openedAt: number, batch: number): string | null {
   const { peer, remembers, remembersBefore, remembersLater } = met
-  // These texts are written into the ledger.
+  // These strings are stored in the ledger.
   const reason = (what: string) => `${peer.name} remembers ${what}: it was put back from a copy`
   if (remembersLater) return reason('a later opening of this ledger than it holds')
   if (remembersBefore > openedAt)

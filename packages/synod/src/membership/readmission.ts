@@ -7,38 +7,39 @@ import type { BallotInHand } from '../president/ballot-in-hand.js'
 import type { ReplicaProgress } from '../president/replica-progress.js'
 import { Roll } from './rolls-in-force.js'
 
-/** Encodes the decree that gives the seat of a name to the ledger of this birth. */
+/** Encodes the decree that gives the seat of `name` to the ledger identified by `birth`. */
 export type EncodeReadmission = (name: Name, birth: Birth) => Decree
 
-/** A priest that wants its seat back. */
+/** A priest that lost its ledger and is asking to rejoin the roll. */
 interface Learner {
   readonly who: Identity
   readonly heldTo: number
   /**
-   * Whether it kept up when it last asked. This is judged at once, since by the next beat many
-   * more decrees have passed.
+   * Whether the learner was caught up at its last request. Evaluated when the request arrives, since many more decrees
+   * pass before the next heartbeat.
    */
   readonly keepsUp: boolean
-  /** When it last asked, monotonic ms. */
+  /** Time of its last request, monotonic ms. */
   readonly at: number
-  /** When its heldTo last rose, monotonic ms. */
+  /** When its `heldTo` last increased, monotonic ms. */
   readonly lastProgressAt: number
 }
 
-/** How many births are remembered for which `cannot readmit` was reported, so that each is reported once. */
+/** Maximum size of `reported`, the set that suppresses duplicate `cannot readmit` notices. */
 const REPORTED_MAX = 64
 
 /**
- * The president's half of a readmission (section 3.3.6). A priest that has lost its ledger comes back with a new birth,
- * which has no seat: it is a learner, and asks for the seat of its name in answer to beats. The president gives seats
- * back by decree, one at a time, once the learner has caught up and a majority of the changed roll is present.
+ * The president's side of readmission (section 3.3.6). A priest that has lost its ledger returns with a new birth
+ * (storage id) that is not on the roll. It is a non-voting learner, and answers heartbeats by asking for its old seat.
+ * The president restores seats by decree, one at a time, once the learner has caught up and a majority of the resulting
+ * roll is present.
  */
 export class Readmission {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
   private readonly encode: EncodeReadmission
   private readonly learners = new Map<Name, Learner>()
-  /** Births for which it has been reported that they cannot be readmitted now. */
+  /** The ledgers for which a `cannot readmit` notice has already been emitted. */
   private readonly reported = new Set<Birth>()
 
   constructor(context: LegislatorContext, log: DecreeLog, encode: EncodeReadmission) {
@@ -47,7 +48,7 @@ export class Readmission {
     this.encode = encode
   }
 
-  /** A learner asks for the seat of its name. */
+  /** Handles a learner's request to get the seat of its name back. */
   seatWanted(who: Identity, { heldTo, answers }: SeatWanted, progress: ReplicaProgress): void {
     const { rolls, now, me } = this.context
     if (who.name === me.name || rolls.latest.roll.named(who.name) === undefined) return
@@ -62,10 +63,10 @@ export class Readmission {
   }
 
   /**
-   * The learner that is to be readmitted next; null when there is none, or while this priest leaves. It is the
-   * first by name that is present, has nearly caught up, was not proposed in this ballot before, and has a
-   * majority of the changed roll with it. While there is one, petitions wait, since its decree and the rest of the
-   * window are proposed together.
+   * Returns the learner to readmit next, or null if there is none or this priest is shutting down. Picks the first by
+   * name that is present, has nearly caught up, has not been proposed in this ballot yet, and would leave the new roll
+   * with a working majority. While there is such a learner, petitions wait, because its decree is proposed together
+   * with no-ops that fill the whole pipeline.
    */
   nextLearner(inHand: BallotInHand): Learner | null {
     if (this.learners.size === 0 || this.context.isLeaving) return null
@@ -79,7 +80,9 @@ export class Readmission {
     return next
   }
 
-  /** The decree that readmits the next learner, once it lacks fewer than alpha decrees. */
+  /**
+   * Returns the decree that readmits the next learner, or null until that learner is fewer than alpha decrees behind.
+   */
   nextDecree(inHand: BallotInHand): Decree | null {
     const learner = this.nextLearner(inHand)
     if (learner === null || this.log.passedTo - learner.heldTo >= this.context.rolls.alpha) return null
@@ -90,8 +93,8 @@ export class Readmission {
   }
 
   /**
-   * Nobody else is present under the learner's name, and a majority of the changed roll is present and keeps up.
-   * Otherwise the change itself would leave the parliament without a majority.
+   * Whether the learner can be readmitted safely: no other ledger is active under its name, and a majority of the
+   * resulting roll is present and caught up. Otherwise the change itself would leave the parliament without a majority.
    */
   private isPossible({ who }: Learner, progress: ReplicaProgress): boolean {
     const { seats } = this.context.rolls.latest.roll
@@ -108,8 +111,8 @@ export class Readmission {
   }
 
   /**
-   * The learner lacks fewer than alpha decrees, or will soon after petitions have stopped, because it keeps up. If it
-   * makes no progress for an election time, petitions wait for it no longer.
+   * Whether the learner is fewer than alpha decrees behind, or is keeping up and so will be soon after petitions are
+   * paused. If it makes no progress for an election timeout, petitions stop waiting for it.
    */
   private hasNearlyCaughtUp({ heldTo, keepsUp, lastProgressAt }: Learner): boolean {
     const { rolls, now, timing } = this.context

@@ -5,32 +5,39 @@ import type { SeatWanted } from '../messages.js'
 import type { Identity, Name } from '../names.js'
 import type { Readiness, ReplicaProgress } from '../president/replica-progress.js'
 
-/** A step of a change that the president decrees. It has an effect only right after the decree `after`. */
+/**
+ * A step of a roll change, proposed by the president. It has no effect unless `after` is the number of the roll
+ * change's previous decree.
+ */
 export type RollStep =
   | { readonly kind: 'enrol'; readonly after: number; readonly newcomers: readonly Identity[] }
   | { readonly kind: 'settle'; readonly after: number }
 
 export type EncodeRollStep = (step: RollStep) => Decree
 
-/** A priest without a seat whose name is wanted, by its latest answer to a beat. */
+/** A priest that is waiting to be added to the roll, as of its latest answer to a heartbeat. */
 interface Newcomer extends Readiness {
   readonly who: Identity
-  /** Monotonic ms. */
+  /** When that answer arrived, monotonic ms. */
   readonly at: number
 }
 
 /**
- * The president's half of a change of the roll (section 3.3.6), for one ballot. A citizen's decree says which names are
- * wanted. The president makes the roll equal to them with one decree, and settles the change with another. It waits
- * before each, because no decree can take back a roll that has no majority, or one that lacks the decrees before it.
+ * The president's side of a roll change (section 3.3.6), for one ballot. A citizen's decree lists the wanted names. The
+ * president then proposes `enrol`, which makes them the roll, and `settle`, which declares the old roll unnecessary. It
+ * checks preconditions before each, because no decree can undo a change to a roll that has no working majority or lacks
+ * the earlier decrees.
  */
 export class RollChanger {
   private readonly context: LegislatorContext
   private readonly progress: ReplicaProgress
   private readonly newcomers = new Map<Name, Newcomer>()
-  /** Everybody seemed ready for the roll that a decree wants, and this is the first beat that was sent after that. */
+  /**
+   * The pending readiness check. `after` is the decree that requested the change, and `beat` is the first heartbeat
+   * sent after the new roll appeared ready.
+   */
   private check: { readonly after: number; readonly beat: number } | null = null
-  /** The decree after which this ballot has proposed the next step. */
+  /** The `after` of the last step proposed in this ballot, so that no step is proposed twice. */
   private proposedAfter = 0
 
   constructor(context: LegislatorContext, progress: ReplicaProgress) {
@@ -38,17 +45,17 @@ export class RollChanger {
     this.progress = progress
   }
 
-  /** A priest without a seat has answered a beat. */
+  /** Records the answer to a heartbeat from a priest that is not on the roll yet. */
   seatWanted(who: Identity, { heldTo, lawAt, beat = 0, answers, hasRoom }: SeatWanted, passedTo: number): void {
     const { plan, rolls, now } = this.context
     if (plan?.wanted.includes(who.name) !== true || rolls.knows(who.name)) return
-    // It can promise nothing before its law has reached the decree that gives it the seat, so the law counts.
+    // Use `lawAt`, not `heldTo`: a newcomer cannot promise until its law has applied the decree that gives it a seat.
     const keepsUp = lawAt !== undefined && this.progress.keepsUp(lawAt, passedTo)
     const state = !keepsUp ? 'behind' : answers !== true ? 'no law' : hasRoom !== true ? 'disk full' : 'ready'
     this.newcomers.set(who.name, { who, at: now, beat, state, lag: Math.max(0, passedTo - (lawAt ?? heldTo)) })
   }
 
-  /** Whether a priest could do its part on the wanted roll, and if not, why. */
+  /** Reports whether a priest is ready to serve on the requested roll, and if not, why. */
   readinessOf(name: Name, passedTo: number): Readiness {
     const { rolls, now, timing } = this.context
     const seat = rolls.latest.roll.named(name)
@@ -59,8 +66,9 @@ export class RollChanger {
   }
 
   /**
-   * Called before each beat. A priest counts as present for an election time after its last answer, so it may have died
-   * just before the change was asked for. Therefore all must say once more that they are ready.
+   * Called before each heartbeat to start or cancel the readiness check. A priest counts as present for an election
+   * timeout after its last answer, so it may have died just before the change was requested. The priests must therefore
+   * confirm their readiness in answer to a new heartbeat.
    */
   beforeBeat(beat: number, passedTo: number): void {
     const { plan } = this.context
@@ -69,16 +77,19 @@ export class RollChanger {
     else if (this.check?.after !== plan.changedAt) this.check = { after: plan.changedAt, beat }
   }
 
-  /** The roll can be changed now. Petitions wait meanwhile, since its decree is proposed with the whole window. */
+  /**
+   * Whether the roll change can be proposed. Petitions wait while this is true, because its decree is proposed together
+   * with no-ops that fill the whole pipeline.
+   */
   isDue(passedTo: number): boolean {
     const { check } = this
     return check !== null && check.after === this.context.plan?.changedAt && this.isReadySince(check.beat, passedTo)
   }
 
-  /** The step that changes the roll. It must be due. */
+  /** Returns the step that changes the roll. Call only when `isDue` is true. */
   enrol(): RollStep {
     const { plan, rolls } = this.context
-    // In the order in which they were asked for, whichever came first.
+    // List the newcomers in the order of the request, not in the order in which they answered.
     const newcomers = (plan?.wanted ?? []).flatMap((name) => this.newcomers.get(name)?.who ?? [])
     const isNew = ({ name }: Identity) => !rolls.knows(name)
     this.proposedAfter = plan?.changedAt ?? 0
@@ -86,9 +97,9 @@ export class RollChanger {
   }
 
   /**
-   * The step that settles the last change, once the ledgers of a majority of the new roll say durably that all decrees
-   * of the old one have passed; otherwise null. Before that a restart could leave them with votes that only removed
-   * priests can confirm.
+   * Returns the `settle` step once a majority of the new roll has durably recorded that all decrees of the old roll
+   * have passed; otherwise null. Before that, a restart could leave the new roll with votes that only removed priests
+   * can confirm.
    */
   settle(log: DecreeLog): RollStep | null {
     const { plan, rolls } = this.context
@@ -99,7 +110,10 @@ export class RollChanger {
     return { kind: 'settle', after: plan.changedAt }
   }
 
-  /** A change waits, and every newcomer and a majority of the new roll were ready at this beat or a later one. */
+  /**
+   * Whether a change is pending, and every newcomer and a majority of the new roll reported ready in answer to
+   * heartbeat `beat` or a later one.
+   */
   private isReadySince(beat: number, passedTo: number): boolean {
     const { plan, rolls, isLeaving } = this.context
     if (plan === null || plan.changedAt === this.proposedAfter || isLeaving) return false

@@ -11,7 +11,7 @@ import type { FeatureLevel } from './feature-level.js'
 import type { Readmission } from './readmission.js'
 import type { EncodeRollStep } from './roll-change.js'
 
-/** The decrees by which a president changes the roll and the feature level (section 3.3.6). */
+/** Proposes the president's decrees that change the roll or the feature level (section 3.3.6). */
 export class RollDecrees {
   private readonly context: LegislatorContext
   private readonly log: DecreeLog
@@ -37,8 +37,8 @@ export class RollDecrees {
   }
 
   /**
-   * Fills the numbers up to the latest roll with olive-days. Then it raises the feature level, readmits the next
-   * learner, or takes the next step towards the wanted roll.
+   * Proposes whatever is due. If a new roll is pending, fills the numbers before it with olive-days (no-ops). Otherwise
+   * raises the feature level, readmits the next learner, or takes the next step of a requested roll change.
    */
   advance(inHand: BallotInHand): void {
     const { rolls } = this.context
@@ -49,20 +49,19 @@ export class RollDecrees {
     if (!this.isChangingRoll(inHand) || freeNumbers(inHand, rolls) < rolls.alpha) return
     const decree =
       this.readmission.nextLearner(inHand) !== null ? this.readmission.nextDecree(inHand) : this.enrol(inHand)
-    // The new roll counts alpha decrees later, and until then the old one does. So the decrees between
-    // are proposed at once.
+    // The new roll takes effect only alpha decrees later, so fill the numbers in between with no-ops immediately.
     if (decree !== null) this.president.propose(inHand, [{ decree, tag: null }, oliveDays(rolls.alpha - 1)])
   }
 
-  /** Whether petitions must wait for one of these decrees. */
+  /** Whether petitions must wait for a decree that changes the roll or the feature level. */
   isDue(inHand: BallotInHand): boolean {
     return this.isChangingRoll(inHand) || this.isRaising(inHand)
   }
 
   /**
-   * A learner waits for its seat or all are ready for the wanted roll, no other change of the roll is under way, and
-   * this ballot has passed a decree. Without the last condition a president could begin a change while one that it has
-   * not heard of is still undecided.
+   * Whether a readmission or roll change should be proposed: one is ready, no other is in progress, and this ballot has
+   * passed a decree. Without the last condition a president could start a change while an earlier one, unknown to it,
+   * is still undecided.
    */
   private isChangingRoll(inHand: BallotInHand): boolean {
     if (!inHand.hasPassedDecree || this.context.rolls.latest.from > inHand.nextNumber || this.isBeingRemoved)
@@ -82,22 +81,28 @@ export class RollDecrees {
     if (decree !== undefined) this.president.propose(inHand, [{ decree, tag: null }])
   }
 
-  /** This priest's name is not on the latest roll. It finishes the decrees of the old one, and chooses no others. */
+  /**
+   * Whether this priest's name is missing from the latest roll. If so, it finishes the old roll's decrees and proposes
+   * no others of its own choice.
+   */
   get isBeingRemoved(): boolean {
     const { rolls, me } = this.context
     return rolls.latest.roll.named(me.name) === undefined
   }
 
-  /** Whether a priest could do its part on the wanted roll, or preside. Only a president knows. */
+  /**
+   * Reports whether a priest is ready to serve on the requested roll or to preside. Null unless this priest is
+   * president.
+   */
   readinessOf(name: Name): Readiness | null {
     const { inHand } = this.president
     return inHand?.status === 'presiding' ? inHand.rollChanger.readinessOf(name, this.log.passedTo) : null
   }
 
   /**
-   * Everybody supports a higher feature level, or a decree that raises it may be under way already: one of an earlier
-   * president, or of this one. Petitions wait until the law has carried it out, so that none is encoded for the old
-   * level and carried out at the new one.
+   * Whether all priests support a higher feature level, or a decree that raises it may already be in flight, from this
+   * president or an earlier one. Petitions wait until the law has applied that decree, so that none is encoded for the
+   * old level and applied at the new one.
    */
   private isRaising(inHand: BallotInHand): boolean {
     const { rolls, lawUnavailableSince, isLeaving } = this.context
@@ -108,7 +113,8 @@ export class RollDecrees {
   }
 
   /**
-   * Once everything before has passed and is carried out, so that the law says whether the level was raised already.
+   * Proposes to raise the feature level. Waits until all earlier decrees are applied, since one of them may have raised
+   * it already.
    */
   private raise(inHand: BallotInHand): void {
     const { rolls } = this.context
@@ -121,7 +127,7 @@ export class RollDecrees {
     this.president.propose(inHand, [{ decree, tag: null }])
   }
 
-  /** A learner has answered a beat. */
+  /** Handles a learner's answer to a heartbeat. */
   seatWanted(from: Identity, message: SeatWanted): void {
     const { inHand } = this.president
     if (inHand?.status !== 'presiding') return

@@ -1,21 +1,27 @@
 import { type Identity, type Legislator, type Name, type Seat, sameLegislator } from '../names.js'
 
-/** Votes are collected in bit sets of 32 bits. A parliament of a dozen priests is already slow. */
+/**
+ * The maximum size of a roll, since votes are collected in 32-bit sets. A parliament of a dozen priests is already
+ * slow.
+ */
 export const SEATS_MAX = 31
 
-/** A set of seats of one roll, one bit a seat. Sets of different rolls must not be mixed. */
+/** A bit set of the seats of one roll, one bit per seat. Sets from different rolls must not be mixed. */
 export type SeatSet = number
 
 /**
- * Those who decide on a decree (section 3.3.6). A quorum is any set of seats with more than half of the weight, so any
- * two quorums have a seat in common (B2).
+ * The priests that vote on a decree (section 3.3.6). A quorum is any set of seats with more than half of the total
+ * weight, so any two quorums intersect (the paper's condition B2).
  */
 export class Roll {
   readonly seats: readonly Seat[]
   private readonly byName: ReadonlyMap<Name, number>
   private readonly totalWeight: number
 
-  /** @throws RangeError for no seat, more than {@link SEATS_MAX}, a name twice or a weight below 1. */
+  /**
+   * @throws RangeError if there are no seats or more than {@link SEATS_MAX}, a name is repeated, or a weight is not a
+   * positive integer.
+   */
   constructor(seats: readonly Seat[]) {
     if (seats.length < 1 || seats.length > SEATS_MAX)
       throw new RangeError(`A roll must have 1 to ${SEATS_MAX} seats, and this one has ${seats.length}.`)
@@ -30,9 +36,9 @@ export class Roll {
   }
 
   /**
-   * The set with just this legislator in it; empty unless its name and birth are those on the roll. The
-   * incarnation is not compared: a birth has one seat at most, and a priest that has not heard of its seat yet
-   * does not know its incarnation.
+   * Returns the set containing only the seat of `who`, or the empty set unless both its name and its birth (storage id)
+   * match the roll. The incarnation is not compared: a ledger gets at most one seat, and a priest does not know its
+   * incarnation until it learns of that seat.
    */
   seatOf(who: Identity): SeatSet {
     const index = this.byName.get(who.name)
@@ -40,7 +46,7 @@ export class Roll {
     return index === undefined || seat === undefined || seat.birth !== who.birth ? 0 : 1 << index
   }
 
-  /** The set with just the seat of this name in it. */
+  /** Returns the set containing only the seat of `name`; empty if there is none. */
   seatNamed(name: Name): SeatSet {
     const index = this.byName.get(name)
     return index === undefined ? 0 : 1 << index
@@ -76,7 +82,7 @@ export class Roll {
   }
 }
 
-/** A roll, and the first decree that it decides on. */
+/** A roll, and the number of the first decree that it votes on. */
 export interface RollChange {
   readonly from: number
   readonly seats: readonly Seat[]
@@ -90,22 +96,22 @@ interface RollFrom {
 export interface RollsOptions {
   readonly founding: readonly Seat[]
   readonly alpha: number
-  /** The last decree that the law has carried out. */
+  /** The last decree that the law has applied. */
   readonly lawAt: number
-  /** The rolls that the law knows at that point: the one in force, and later ones. */
+  /** The current roll and any pending ones, as of `lawAt`. */
   readonly changes: readonly RollChange[]
 }
 
 /**
- * Which roll decides on which decree (section 3.3.6). A decree that changes the roll takes effect alpha decrees later.
- * So this priest knows the rolls up to alpha decrees after the last one that its law has carried out, and none beyond.
+ * Maps decree numbers to the rolls that vote on them (section 3.3.6). A roll change takes effect alpha decrees after
+ * the decree that makes it. So the roll is known for up to alpha decrees past the last one applied, and no further.
  */
 export class Rolls {
   readonly alpha: number
   private law: number
-  /** In the order of `from`; the first is in force for the decree after the law. */
+  /** Sorted by `from`. The first entry is the roll for the next decree to be applied. */
   private list: RollFrom[]
-  /** The seats of all rolls in the list. */
+  /** The seats of all rolls in `list`. */
   private allSeats: readonly Seat[] = []
 
   constructor({ founding, alpha, lawAt, changes }: RollsOptions) {
@@ -115,20 +121,20 @@ export class Rolls {
     this.applied(lawAt, changes)
   }
 
-  /** The last decree that this priest's law has carried out. */
+  /** The last decree that this priest's law has applied. */
   get lawAt(): number {
     return this.law
   }
 
   /**
-   * The last number whose roll is known. A president proposes nothing above it: a change that it has not heard of yet
-   * may have given those numbers to another roll.
+   * The highest decree number whose roll is known. A president proposes nothing above it, because a change that it has
+   * not applied yet may assign those numbers to another roll.
    */
   get knownTo(): number {
     return this.law + this.alpha
   }
 
-  /** The law has carried out the decrees up to this number, and says this of later rolls. */
+  /** Records that the law has applied all decrees up to `upTo`, along with the roll changes that it reported. */
   applied(upTo: number, changes: readonly RollChange[]): void {
     this.law = Math.max(this.law, upTo)
     for (const { from, seats } of changes) {
@@ -140,8 +146,8 @@ export class Rolls {
   }
 
   /**
-   * The roll for a decree number.
-   * @throws RangeError for a number above {@link knownTo}, or one so old that its roll has been dropped
+   * Returns the roll for a decree number.
+   * @throws RangeError if the number is above {@link knownTo}, or so old that its roll has been dropped
    */
   of(number: number): Roll {
     if (number <= this.knownTo) {
@@ -155,58 +161,62 @@ export class Rolls {
     )
   }
 
-  /** The roll for the decree after the law. */
+  /** The roll for the next decree to be applied. */
   get current(): Roll {
     return this.of(this.law + 1)
   }
 
-  /** The last roll that is known, which may come into force only later. */
+  /** The newest known roll, which may not be in effect yet. */
   get latest(): RollFrom {
     const last = this.list[this.list.length - 1]
     if (last === undefined) throw new RangeError('The list of rolls is empty.')
     return last
   }
 
-  /** The known rolls that come into force after this number. */
+  /** Returns the known rolls that take effect after decree `number`. */
   after(number: number): RollChange[] {
     return this.list.filter(({ from }) => from > number).map(({ from, roll }) => ({ from, seats: roll.seats }))
   }
 
-  /** The first number after this one that another roll decides on; infinity when none is known. */
+  /** Returns the first decree number after `number` at which a new roll takes effect, or Infinity if none is known. */
   nextFrom(number: number): number {
     return this.list.find(({ from }) => from > number)?.from ?? Number.POSITIVE_INFINITY
   }
 
   /**
-   * The seats of everyone who decides on a decree after the law. A seat that changes hands is there for both ledgers.
+   * The seats of the current roll and all pending ones. While a priest's ledger is being replaced, both the old and the
+   * new ledger are listed.
    */
   get seats(): readonly Seat[] {
     return this.allSeats
   }
 
-  /** The names of these seats, each once. */
+  /** Returns the distinct names on the current and pending rolls. */
   names(): Name[] {
     return [...new Set(this.allSeats.map(({ name }) => name))]
   }
 
-  /** The seat that a known roll gives this very ledger. */
+  /** Returns the seat on any known roll that matches both the name and the birth (storage id) of `who`. */
   seatOf(who: Identity): Seat | undefined {
     return this.allSeats.find(({ name, birth }) => name === who.name && birth === who.birth)
   }
 
-  /** The first number on which this very ledger decides, of those whose rolls are known; null when it has no seat. */
+  /** Returns the first decree number of the earliest known roll that includes `who`, or null if none does. */
   seatedFrom(who: Identity): number | null {
     return this.list.find(({ roll }) => roll.has(who))?.from ?? null
   }
 
-  /** The name is on a known roll. State is kept only for such names, so that strangers cannot fill the memory. */
+  /**
+   * Whether `name` is on a known roll. Per-peer state is kept only for such names, so that unknown peers cannot exhaust
+   * memory.
+   */
   knows(name: Name): boolean {
     return this.allSeats.some((seat) => seat.name === name)
   }
 
   /**
-   * Whether `from` may speak as this legislator, for example as the author of a ballot. A ledger that is on no known
-   * roll is believed, unless the legislator is known to have another ledger.
+   * Whether the sender `from` may act as `legislator`, for example as the author of a ballot. A sender whose ledger is
+   * on no known roll is accepted, unless `legislator` is known to have a different ledger.
    */
   speaksAs(from: Identity, legislator: Legislator): boolean {
     if (from.name !== legislator.name) return false
@@ -216,12 +226,12 @@ export class Rolls {
   }
 }
 
-/** What the law says of changes of the roll, once the feature level allows them. */
+/** The law's state for roll changes, available once the feature level allows them. */
 export interface RollPlan {
-  /** The names that shall have seats. */
+  /** The names requested for the roll. */
   readonly wanted: readonly Name[]
-  /** The last decree that changed them, or the names on the roll; 0 for none. */
+  /** The last decree that changed `wanted` or the names on the roll; 0 for none. */
   readonly changedAt: number
-  /** False from a change of the roll until a decree has settled it. */
+  /** False from a roll change until the `settle` decree declares the old roll unnecessary. */
   readonly isSettled: boolean
 }

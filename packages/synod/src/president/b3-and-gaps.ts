@@ -7,11 +7,11 @@ import type { Identity } from '../names.js'
 import { RangeMap } from '../range-map.js'
 
 /**
- * Step 3: which decrees a new ballot must propose. {@link LastVotes} collects what other priests have voted for, and
- * {@link chooseRuns} applies B3 to each number and fills the gaps.
+ * Determines which decrees a new ballot must propose (the paper's step 3). {@link LastVotes} collects the priests'
+ * earlier votes. {@link chooseRuns} applies the value selection rule B3 to each number and fills gaps with no-ops.
  */
 
-/** Decrees for consecutive numbers of one roll, chosen on the LastVotes of one quorum. */
+/** Consecutive decrees that have the same roll and were chosen from the LastVotes of the same quorum. */
 interface ChosenRun extends Run {
   readonly quorum: SeatSet
 }
@@ -19,26 +19,27 @@ interface ChosenRun extends Run {
 interface Chosen {
   readonly runs: readonly ChosenRun[]
   /**
-   * The first number left open: no majority's LastVotes cover it, or `bytesMax` was reached. Null when there is none.
+   * The first number left without a decree, because LastVotes from a majority do not cover it or `bytesMax` was
+   * reached. Null if there is none.
    */
   readonly firstOpen: number | null
 }
 
-/** The numbers that need no decree: they have passed, or are under way. */
+/** The decree numbers that need no proposal, because they have passed or are in flight. */
 export interface Settled {
   readonly has: (number: number) => boolean
-  /** To this number, at least, {@link has} says the same. */
+  /** Returns a number up to which {@link has} gives the same result as for `number`. */
   readonly sameTo: (number: number) => number
 }
 
-/** The decree for a number that the LastVotes leave free although later numbers are taken (section 3.1). */
+/** Returns the no-op that fills a gap: a number with no reported vote, below numbers that are in use (section 3.1). */
 const fillGap = (): Decree => OLIVE_DAY
 
 /**
- * Chooses the decree for each of these numbers (section 3.1): the one that a majority's LastVotes bind the ballot to by
- * B3, or an olive-day where they leave the number free.
+ * Chooses a decree for each number from `from` to `to` (section 3.1): that of the highest-ballot vote in a majority's
+ * LastVotes (rule B3), or an olive-day (no-op) if they report no vote.
  * @param to at most `rolls.knownTo`
- * @param bytesMax once the chosen decrees have this many bytes, no further one is chosen
+ * @param bytesMax stop once the chosen decrees total this many bytes
  */
 export function chooseRuns(
   lastVotes: LastVotes,
@@ -75,14 +76,15 @@ export function chooseRuns(
 
 interface LostDecrees {
   readonly found: readonly Run[]
-  /** Some are still lost, because no majority's LastVotes cover them yet. */
+  /** Whether some decrees are still missing, because a majority's LastVotes do not cover them yet. */
   readonly areMore: boolean
 }
 
 /**
- * Recovers decrees that this ledger knows to have passed but has lost to damage. The priests that voted for them may
- * not know that they passed, and then they are in no page that a peer could give. But they passed before this ballot
- * was tried, so B3 can only choose the decree that passed, or none while no majority covers the number.
+ * Recovers, from LastVotes, passed decrees that this ledger has lost to damage. Normal catch-up may not find them,
+ * because the priests that voted for them may not know that they passed. This is safe because they passed before this
+ * ballot began, so the highest-ballot vote in any majority (rule B3) is for the decree that passed. Numbers that no
+ * majority covers yet are skipped.
  */
 export function lostDecrees(lastVotes: LastVotes, log: DecreeLog, rolls: Rolls): LostDecrees {
   const found: (Run & { readonly decrees: Decree[] })[] = []
@@ -100,32 +102,35 @@ export function lostDecrees(lastVotes: LastVotes, log: DecreeLog, rolls: Rolls):
   return { found, areMore }
 }
 
-/** Pages kept of one legislator. A page has 256 KiB or one decree, so what a legislator may vote for needs fewer. */
+/**
+ * The maximum number of LastVote pages kept per legislator. A page holds 256 KiB or one decree, so all the votes that a
+ * legislator can buffer need fewer.
+ */
 const PAGES_MAX = 4_096
 
-/** The numbers that a page speaks for. */
+/** The range of decree numbers that a LastVote page covers. */
 type Span = Pick<LastVote, 'after' | 'from' | 'to' | 'passedTo'>
 
 interface Answer {
   readonly who: Identity
   readonly pages: Span[]
-  /** Its latest votes below the ballot. */
+  /** The legislator's latest vote for each number, from ballots below this one. */
   readonly votes: RangeMap<Vote>
 }
 
 /**
- * The LastVotes collected for one ballot. They are kept per legislator, so repeated answers count once.
+ * The LastVotes (promises) collected for one ballot. They are stored per legislator, so duplicates count once.
  *
- * A legislator covers number n once a page has arrived whose range has n and whose own passedTo is below n. Pages of
- * two LastVotes of the same priest may arrive mixed, made before and after its passedTo rose. So each page counts only
- * for what it says itself.
+ * A legislator covers number n once it has sent a page whose range includes n and whose own `passedTo` is below n. Each
+ * page is evaluated separately, because pages of two LastVotes from one priest may arrive interleaved, with different
+ * values of `passedTo`.
  */
 export class LastVotes {
-  /** The largest number that any page lists, or says has passed. */
+  /** The highest decree number that any page reports as voted for or passed. */
   highest = 0
   private readonly answers = new Map<string, Answer>()
 
-  /** @returns whether the page says anything that had not arrived yet */
+  /** Records a page of a LastVote. @returns false if it was ignored as a duplicate or as exceeding `PAGES_MAX` */
   add(who: Identity, page: LastVote): boolean {
     const key = `${who.name}@${who.birth}`
     const answer = this.answers.get(key) ?? { who, pages: [], votes: new RangeMap() }
@@ -138,7 +143,7 @@ export class LastVotes {
     for (const run of [...page.passed, ...page.votes]) this.highest = Math.max(this.highest, lastOf(run))
     for (const run of page.votes) {
       const { ballot } = run
-      // A voter has one latest vote, so no other page should name a higher one. If one does, that one counts.
+      // No other page should report a higher-ballot vote for these numbers. If one did, keep the higher vote.
       const higher = answer.votes
         .within(run.from, lastOf(run))
         .filter(({ value }) => compareBallots(value.ballot, ballot) > 0)
@@ -149,8 +154,8 @@ export class LastVotes {
   }
 
   /**
-   * B3: the decree of the vote with the highest ballot among these seats. Null when none of them has voted for the
-   * number, so that the choice is free.
+   * The paper's rule B3: returns the decree of the highest-ballot vote that `quorum` reports for `number`. Returns null
+   * if there is no such vote, in which case any decree may be proposed.
    */
   chooseByB3(number: number, roll: Roll, quorum: SeatSet): Decree | null {
     let latest: Vote | null = null
@@ -163,8 +168,8 @@ export class LastVotes {
   }
 
   /**
-   * For all numbers up to the result the pages say the same as for this one, so the same decree is chosen. There may be
-   * more of them.
+   * Returns a number up to which the pages report the same as for `number`, so that one choice holds for the whole
+   * range. The range may not be the longest possible.
    */
   sameTo(number: number): number {
     let same = Number.POSITIVE_INFINITY
@@ -184,7 +189,7 @@ export class LastVotes {
     return this.seatsWith(roll, (page) => number > page.passedTo && isIn(number, page))
   }
 
-  /** The seats of this roll whose LastVotes cover the number and all that follow, which takes their last pages. */
+  /** Returns the seats whose LastVotes cover `number` and all higher numbers. Only a LastVote's final page does so. */
   coveringOnwards(number: number, roll: Roll): SeatSet {
     return this.seatsWith(roll, (page) => number > page.passedTo && isIn(number, page) && page.to === null)
   }
@@ -196,8 +201,8 @@ export class LastVotes {
   }
 
   /**
-   * The end of the unbroken range after `after` that this legislator's pages cover; `after` when they do not cover the
-   * next number.
+   * Returns the end of the contiguous range above `after` that this legislator's pages cover, or `after` if they do not
+   * cover the next number.
    */
   toldTo({ name, birth }: Identity, after: number): number {
     const pages = [...this.answers.values()].filter(({ who }) => who.name === name && who.birth === birth)
@@ -209,7 +214,7 @@ export class LastVotes {
     }
   }
 
-  /** The pages of this legislator cover every number that was asked for. */
+  /** Whether this legislator's LastVote is complete: its pages cover every requested number. */
   isWhole({ name, birth }: Identity): boolean {
     for (const { who, pages } of this.answers.values()) {
       if (who.name === name && who.birth === birth && isWhole(pages)) return true
@@ -218,8 +223,8 @@ export class LastVotes {
   }
 
   /**
-   * Frees the votes once every number that they speak of is held as passed, since a ballot may last for months.
-   * @param heldTo the last number that is held
+   * Frees the stored votes once this priest holds all those decrees as passed, since a ballot may last for months.
+   * @param heldTo this priest's durable commit index
    */
   freeVotes(heldTo: number): void {
     if (heldTo < this.highest) return

@@ -12,14 +12,14 @@ import { CongestionWindow } from './flow-control.js'
 import { ReplicaProgress } from './replica-progress.js'
 
 /**
- * The ballot that this priest conducts. These are the paper's slips of paper (section 2.2): they are in no ledger, and
- * are lost when the priest stops or its president resigns.
+ * The volatile state of the ballot that this priest is conducting (the paper's "slips of paper", section 2.2). It is
+ * not in the ledger, and is lost when the priest stops or resigns.
  */
 export interface BallotInHand {
   readonly ballot: Ballot
   /**
-   * `trying`: it collects LastVotes and finishes what may have been chosen in lower ballots. `presiding`: it takes
-   * petitions. Each decree under way is polled for by itself (`proposals.ts`).
+   * `trying`: phase 1, collecting LastVotes and re-proposing what lower ballots may have chosen. `presiding`: accepting
+   * petitions. Votes are tracked per decree in `proposals.ts`.
    */
   status: 'trying' | 'presiding'
   readonly clock: BallotClock
@@ -29,35 +29,35 @@ export interface BallotInHand {
   /** While presiding: the next number that has not been proposed. */
   nextNumber: number
   /**
-   * While presiding: the last number whose decree this ballot was not free to choose, or that raises the feature level.
-   * Inquiries wait until the law has carried it out. Petitions do so too while the level may rise.
+   * While presiding: the last decree that this ballot had to take over from lower ballots, or that raises the feature
+   * level. Inquiries wait until the law has applied it. So do petitions, if the level can still rise.
    */
   boundTo: number
-  /** A decree of this very ballot has passed. */
+  /** Whether a decree proposed in this ballot has passed. */
   hasPassedDecree: boolean
-  /** The latest such decree, with the votes that made its majority. Only the status reads it. */
+  /** The last decree passed in this ballot, and the voters that formed its majority. Used only for status reports. */
   lastPassed: { readonly number: number; readonly roll: Roll; readonly voters: SeatSet } | null
-  /** When decrees were last repeated to each priest. */
+  /** When BeginBallot was last retransmitted to each priest. */
   readonly repeatedAt: Map<Name, number>
-  /** The quorum that the last Begun record names. */
+  /** The quorum in the last `Begun` record written to the ledger. */
   quorum: readonly Legislator[]
-  /** The highest "passed up to" announced in this ballot. */
+  /** The highest commit index announced in this ballot. */
   announcedTo: number
-  /** The number of the last beat sent. */
+  /** The sequence number of the last heartbeat sent. */
   lastBeat: number
-  /** The numbers of the latest beats, without the extra ones that overlapping rounds of inquiries have sent. */
+  /** The sequence numbers of recent heartbeats, excluding the extra ones sent for overlapping read confirmations. */
   readonly countedBeats: number[]
   readonly inheritedPetitions: InheritedPetitions
-  /** Births that this ballot has proposed to give a seat. Each is proposed once. */
+  /** The ledgers whose readmission this ballot has proposed, so that each is proposed only once. */
   readonly readmittedBirths: Set<Birth>
   readonly rollChanger: RollChanger
-  /** The roll in force. */
+  /** The current roll. */
   roll: Roll
-  /** The priest to which a citizen has asked this president to hand over, and when, monotonic ms. */
+  /** The successor requested by a citizen for a leadership transfer, and the time of the request in monotonic ms. */
   askedSuccessor: { readonly name: Name; readonly at: number } | null
 }
 
-/** New slips for a ballot that is to be tried. Beat numbers go on rising from those of the ballot before. */
+/** Creates the state for a new ballot. Heartbeat numbers continue from the previous ballot. */
 export function newBallotInHand(
   context: LegislatorContext,
   log: DecreeLog,
@@ -90,9 +90,9 @@ export function newBallotInHand(
 }
 
 /**
- * Step 5's Success for many decrees at once: "passed up to n", which is sent with the next message (section 3.1). It is
- * true of every number up to n that this ballot proposed: had one passed with another decree, its president would have
- * resigned.
+ * Returns the commit index to piggyback on an outgoing message, and records it as announced. It acts as the paper's
+ * Success (step 5) for many decrees (section 3.1). Everything that this ballot proposed up to that number has passed as
+ * proposed: had a different decree passed, the president would have resigned.
  */
 export function announcePassedTo(inHand: BallotInHand, log: DecreeLog): number {
   inHand.announcedTo = log.passedTo
@@ -100,9 +100,9 @@ export function announcePassedTo(inHand: BallotInHand, log: DecreeLog): number {
 }
 
 /**
- * How many numbers from the next one on this ballot may give to decrees of its own choice. The roll for them must be
- * known, and a majority of that roll must have said in LastVotes that it voted for none of them (section 3.1). So a
- * decree that is proposed after another one has passed gets a higher number (the ordering of decrees, section 3.2.1).
+ * Returns how many numbers, starting at `nextNumber`, this ballot may use for new decrees. Their roll must be known,
+ * and a majority of that roll must have reported no votes for them in LastVotes (section 3.1). This ensures that a
+ * decree proposed after another has passed gets a higher number (decree ordering, section 3.2.1).
  */
 export function freeNumbers(inHand: BallotInHand, rolls: Rolls): number {
   const { nextNumber, lastVotes } = inHand
@@ -110,22 +110,24 @@ export function freeNumbers(inHand: BallotInHand, rolls: Rolls): number {
   return Math.min(rolls.knownTo, rolls.nextFrom(nextNumber) - 1) - nextNumber + 1
 }
 
-/** A majority's LastVotes cover this number and all that follow. @param number at most `rolls.knownTo` */
+/** Whether a majority's LastVotes cover `number` and all higher numbers. @param number at most `rolls.knownTo` */
 export function isFreeFrom({ lastVotes }: BallotInHand, rolls: Rolls, number: number): boolean {
   const roll = rolls.of(number)
   return roll.isMajority(lastVotes.coveringOnwards(number, roll))
 }
 
-/** For the numbers that the latest known roll decides on, no majority of that roll has sent its LastVotes yet. */
+/**
+ * Whether this ballot still needs LastVotes from a majority of the newest roll before it can propose decrees for that
+ * roll.
+ */
 export function lacksLastVotes(inHand: BallotInHand, rolls: Rolls): boolean {
   const number = Math.max(rolls.latest.from, inHand.nextNumber)
   return number <= rolls.knownTo && !isFreeFrom(inHand, rolls, number)
 }
 
 /**
- * Nothing above `passedTo` can have passed in a lower ballot, and this priest's law lacks nothing that has:
- * everything that the ballot was bound to has passed, and a majority of the roll for the next number has voted for
- * nothing from there on.
+ * Whether this priest's law has applied everything that can have passed in lower ballots. All decrees taken over from
+ * them must be applied, and a majority of the next decree's roll must have reported no votes above `passedTo`.
  */
 export function hasAllOfLowerBallots(inHand: BallotInHand, rolls: Rolls, passedTo: number): boolean {
   if (rolls.lawAt < inHand.boundTo || passedTo < inHand.lastVotes.highest) return false
@@ -133,8 +135,8 @@ export function hasAllOfLowerBallots(inHand: BallotInHand, rolls: Rolls, passedT
 }
 
 /**
- * Citizens' petitions that were under way in this president's previous ballot, which it gave up for a higher one. The
- * new ballot may be bound by B3 to the same decrees; the citizens are then answered as if nothing had happened.
+ * Petitions that were in flight when this president replaced its own ballot with a higher one. If the new ballot
+ * re-proposes the same decrees (rule B3), the citizens are answered as if nothing had happened.
  */
 export class InheritedPetitions {
   private readonly context: LegislatorContext
@@ -149,9 +151,9 @@ export class InheritedPetitions {
   }
 
   /**
-   * This number is now known to become this decree.
-   * @returns the tag of the petition that was proposed as it; null where there is none, or where another decree won, so
-   * that the petition is abandoned
+   * Removes the petition that was proposed as `number`, once `decree` is chosen for that number.
+   * @returns the petition's tag, or null if there is no such petition or a different decree won, in which case the
+   * petition fails as abandoned
    */
   take(number: number, decree: Decree): Tag | null {
     const petition = this.byNumber.get(number)
@@ -162,7 +164,7 @@ export class InheritedPetitions {
     return null
   }
 
-  /** These numbers are known to become this decree, which is an olive-day where there are several. */
+  /** Calls `take` for each number from `from` to `to`. For more than one number, `decree` is an olive-day (no-op). */
   takeAll(decree: Decree, from: number, to: number): void {
     if (from === to) this.take(from, decree)
     else for (const number of [...this.byNumber.keys()]) if (number >= from && number <= to) this.take(number, decree)

@@ -6,33 +6,34 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll } from '../membership/rolls-in-force.js'
 import type { President } from './president.js'
 
-/** Rounds overlap only where each of the last ROUNDS_JUDGED has taken at least this long, ms. */
+/** Confirmation rounds may overlap only if each of the last `ROUNDS_JUDGED` took at least this many ms. */
 const SLOW_ROUND_MS = 10
 const ROUNDS_JUDGED = 4
-/** The most rounds under way. */
+/** The maximum number of rounds in flight. */
 const ROUNDS_MAX = 16
 
-/** Inquiries that are being confirmed together. */
+/** A batch of inquiries (reads) that one heartbeat confirms. */
 interface Round {
   readonly tags: Tag[]
   readonly ballot: Ballot
-  /** The beat that a majority of the roll must answer. */
+  /** The heartbeat that a majority of `roll` must answer. */
   readonly beat: number
-  /** When that beat was sent, monotonic ms. */
+  /** When that heartbeat was sent, monotonic ms. */
   readonly sentAt: number
   readonly roll: Roll
-  /** The number as of which the inquiries may be answered, or a later one. */
+  /** The read index: the inquiries may be answered once the law has applied this decree. */
   readonly atLeast: number
 }
 
 /**
- * Confirms linearizable inquiries (section 3.3.4). A president may answer one from its law once a majority has
- * answered a beat that it sent after the inquiry came. By answering they say that they have promised no higher ballot,
- * so nobody else can have passed a decree before the inquiry. A follower's vouch says the same, for the one inquiry
- * that it came with. Time decides only when a round begins, never whether it is confirmed.
+ * Confirms linearizable inquiries (section 3.3.4), like Raft's ReadIndex. A president may answer one from its law once
+ * a majority has answered a heartbeat sent after the inquiry arrived. Those answers show that the majority had promised
+ * no higher ballot, so no other president can have passed a decree before the inquiry. A follower that forwards an
+ * inquiry can attach the same assurance (a "vouch"), valid for that inquiry only. Clocks affect only when a round of
+ * heartbeats starts, never whether it is confirmed.
  *
- * Inquiries that come during a round share the next one, which begins before that ends if rounds take long. Some
- * inquiries can wait for the next regular beat, so that they cost no beat of their own.
+ * Inquiries that arrive during a round share the next one. If rounds are slow, they overlap. Inquiries marked `canWait`
+ * use the next regular heartbeat instead of triggering their own.
  */
 export class LinearizableInquiries {
   private readonly context: LegislatorContext
@@ -40,13 +41,13 @@ export class LinearizableInquiries {
   private readonly president: President
   private readonly heartbeats: Heartbeats
   private waiting: Tag[] = []
-  /** One of those that wait cannot wait for a regular beat. */
+  /** Whether an inquiry in `waiting` cannot wait for the next regular heartbeat. */
   private isUrgent = false
-  /** The last beat that was sent before the latest of them came. */
+  /** The last heartbeat sent before the newest inquiry in `waiting` arrived. */
   private lastBeat = 0
-  /** Those under way, the oldest first. */
+  /** The rounds in flight, oldest first. */
   private rounds: Round[] = []
-  /** How long the latest rounds took. */
+  /** The durations of the most recent rounds. */
   private readonly roundsMs = new Array<number>(ROUNDS_JUDGED).fill(0)
 
   constructor(context: LegislatorContext, log: DecreeLog, president: President, heartbeats: Heartbeats) {
@@ -80,8 +81,9 @@ export class LinearizableInquiries {
   }
 
   /**
-   * The roll of the next decree: while a majority of it has promised no higher ballot, no higher ballot has passed one.
-   * Null while this priest may confirm nothing, or its law has not got far enough to know that roll.
+   * Returns the roll that must confirm reads, which is that of the next decree: as long as a majority of it has
+   * promised no higher ballot, no higher ballot can have passed that decree. Null if this priest may not confirm reads
+   * yet, or does not know that roll yet.
    */
   private confirmingRoll(): Roll | null {
     const { rolls } = this.context
@@ -89,15 +91,18 @@ export class LinearizableInquiries {
     return this.president.canConfirmInquiries && passedTo < rolls.knownTo ? rolls.of(passedTo + 1) : null
   }
 
-  /** The follower and this priest are a majority, and neither had promised a higher ballot after the inquiry came. */
+  /**
+   * Whether a follower's vouch confirms an inquiry without a heartbeat: the follower and this priest form a majority,
+   * and neither had promised a higher ballot when the inquiry arrived.
+   */
   private isEnough({ by, ballot }: Vouch, roll: Roll): boolean {
     if (!sameBallot(ballot, this.president.ballot) || !this.heartbeats.keepsBallot) return false
     return roll.isMajority(roll.seatOf(this.context.me) | roll.seatOf(by))
   }
 
   /**
-   * Ends the rounds that are confirmed, and begins the next. Called after each step, since any event may have confirmed
-   * a round, ended the ballot, or made the president fit to answer.
+   * Completes confirmed rounds and starts the next one. Called after every event, since any event may confirm a round,
+   * end the ballot, or enable the president to answer reads.
    */
   advance(): void {
     const { context, log, president, heartbeats } = this
@@ -123,10 +128,12 @@ export class LinearizableInquiries {
     const again: Round[] = []
     const open: Round[] = []
     for (const round of this.rounds) {
-      // A majority that confirms this president's new ballot does not rule out another president between its ballots.
+      // Restart the round if the ballot changed: another president may have been in office between this priest's two
+      // ballots.
       if (!sameBallot(round.ballot, ballot)) again.push(round)
       else if (heartbeats.isAnsweredSince(round.beat, round.roll)) this.confirm(round)
-      // Priests that have lost their seats answer no beats, so an earlier roll might never confirm the round.
+      // Restart the round if the roll changed: removed priests do not answer heartbeats, so the old roll might never
+      // confirm it.
       else if (context.rolls.nextFrom(round.atLeast + 1) <= log.passedTo + 1) again.push(round)
       else open.push(round)
     }
@@ -143,8 +150,9 @@ export class LinearizableInquiries {
   }
 
   /**
-   * Whether those that wait may have a round now. Where rounds are quick, more of them would only cost throughput. The
-   * quickest of the latest ones tells the distance, since a busy machine also makes a round slow now and then.
+   * Whether a new round may start for the waiting inquiries. If rounds are fast, overlapping them would only cost
+   * throughput. The fastest recent round estimates the network latency, since a busy machine also causes an occasional
+   * slow round.
    */
   private hasRoomForRound(): boolean {
     const { rounds, context } = this
@@ -154,7 +162,8 @@ export class LinearizableInquiries {
     if (roundMs < SLOW_ROUND_MS || rounds.length >= ROUNDS_MAX) return false
     if (rounds.reduce((sum, { tags }) => sum + tags.length, this.waiting.length) > context.bounds.inquiries)
       return false
-    // A burst must not take all rounds, or the inquiries after it would wait for a whole one.
+    // Space out the second half of the rounds. If a burst used them all, later inquiries would wait a full round trip
+    // to start.
     return rounds.length < ROUNDS_MAX / 2 || context.now - last.sentAt >= roundMs / (ROUNDS_MAX / 2)
   }
 

@@ -22,9 +22,9 @@ import { type Proposal, type Proposed, Proposer } from './proposals.js'
  * The proposer of Paxos: steps 1, 3 and 5 of The Part-Time Parliament (sections 2.3 to 3.2). `voter.ts` is the
  * acceptor.
  *
- * Phase 1 (prepare) runs once for all numbers, and ends when this priest presides. Phase 2 (accept) runs for each
- * decree. This class never reads the time. The folder `election` decides when to try a ballot, to repeat and to give
- * up, and safety depends on none of that.
+ * Phase 1 (prepare) runs once for all decree numbers, and ends when this priest presides. Phase 2 (accept) runs for
+ * each decree. This class never reads the time. The code in `election/` decides when to start a ballot, retransmit and
+ * give up; safety depends on none of that.
  */
 export class President {
   onPresides: () => void = () => {}
@@ -43,7 +43,10 @@ export class President {
 
   // Phase 1a, prepare (step 1): choose a ballot, and send NextBallot.
 
-  /** Tries a ballot above all that this priest has tried or promised. It is in the ledger before NextBallot is sent. */
+  /**
+   * Starts a ballot higher than `above` and than any that this priest has tried or promised. The ballot number is
+   * synced to the ledger before NextBallot is sent.
+   */
   tryNewBallot(above: Ballot | null): void {
     if (this.context.isLawHalted) return
     const inheritedPetitions = this.inHand?.inheritedPetitions ?? new InheritedPetitions(this.context)
@@ -64,11 +67,11 @@ export class President {
   }
 
   /**
-   * Sends NextBallot to those whose LastVote is not complete, each for the part that is missing. If it asked for
-   * everything again, a LastVote that is too long to be sent at once would never be complete.
+   * Sends NextBallot to each priest whose LastVote is incomplete, requesting only the missing part. If it requested
+   * everything again, a LastVote too long to be sent in one go would never complete.
    */
   private askForLastVotes(inHand: BallotInHand): void {
-    // Repeats would only gather behind a stalled sync. The first tick after it asks again.
+    // While the disk is stalled, retries would only pile up behind the fsync. The first tick afterwards retries.
     if (this.context.isStalled) return
     const { lastVotes, ballot } = inHand
     const incomplete = new Map<Name, number>()
@@ -81,11 +84,11 @@ export class President {
     inHand.clock.asked()
   }
 
-  // Phase 1b, promise (step 3): collect LastVotes, and begin phase 2 for the decrees that they bind the ballot to.
+  // Phase 1b, promise (step 3): collect LastVotes, and re-propose the decrees that they report.
 
   /**
-   * Collects a LastVote, also of those that answer when a majority already has. A president that presides needs them
-   * only while it lacks a majority of a later roll.
+   * Handles a page of a LastVote, even if a majority has already answered. Once this priest presides, it stores pages
+   * only while it lacks LastVotes from a majority of a newer roll.
    */
   lastVote(from: Identity, message: LastVote): void {
     const { inHand, context, log } = this
@@ -95,13 +98,13 @@ export class President {
     progress.onAnswer(from, { beat: 0, heldTo: message.passedTo, full: null }, log.passedTo)
     log.knownTo = Math.max(log.knownTo, message.passedTo)
     if (inHand.status === 'trying' && isNew) inHand.clock.promised()
-    // The next page is on its way, so NextBallot need not be repeated yet.
+    // More pages will follow, so postpone retransmitting NextBallot.
     if (message.to !== null) inHand.clock.asked()
     for (const run of message.passed) {
       log.learn(run)
       if (this.inHand !== inHand) return
     }
-    // The pages after this one are asked for at once, except for those that are on their way already.
+    // Request the following pages immediately. The voter does not resend those already in flight.
     if (isNew && message.to !== null && !lastVotes.isWhole(from)) {
       const after = lastVotes.toldTo(from, log.heldTo)
       context.sendAfterSync(from.name, { type: 'NextBallot', ballot: inHand.ballot, after })
@@ -110,10 +113,10 @@ export class President {
   }
 
   /**
-   * Finishes every number that may have been decided in a lower ballot. Decrees that are known to have passed are
-   * fetched, or recovered from LastVotes if damage took them. Each other number gets the decree of the highest vote
-   * in a majority's LastVotes (B3), or an olive-day (a no-op) if they have none. The priest presides once no such
-   * number is left.
+   * Resolves every number that a lower ballot may have decided, and starts presiding once none is left. Decrees known
+   * to have passed are fetched, or recovered from LastVotes if ledger damage destroyed them. Every other number gets
+   * the decree of the highest-ballot vote in a majority's LastVotes (rule B3), or an olive-day (no-op) if they report
+   * none.
    */
   tryToPreside(inHand: BallotInHand): void {
     const { log, context } = this
@@ -140,15 +143,14 @@ export class President {
     inHand.inheritedPetitions.abandonAll()
     this.context.notice({ event: 'presides', ballot: inHand.ballot })
     this.onPresides()
-    // Inquiries and changes of the roll wait until this very ballot has decided something.
+    // Inquiries and roll changes wait until a decree of this ballot has passed, so propose a no-op if nothing is in
+    // flight.
     if (this.inFlight === 0) this.proposeOliveDays(inHand, 1)
   }
 
-  // Phase 2a, accept (the end of step 3): send BeginBallot, which `proposals.ts` puts together.
+  // Phase 2a, accept (the end of step 3): send BeginBallot, which is built in `proposals.ts`.
 
-  /**
-   * Proposes decrees of this president's own choice as the next numbers. No majority's LastVotes have a vote for them.
-   */
+  /** Proposes new decrees at the next numbers. A majority must have reported no votes for those numbers. */
   propose(inHand: BallotInHand, decrees: readonly Proposed[]): void {
     this.proposer.proposeFree(inHand, decrees)
   }
@@ -158,8 +160,9 @@ export class President {
   }
 
   /**
-   * After a change of the roll, the LastVotes of the later roll may bind a president that presides already.
-   * @returns whether all such decrees are proposed
+   * Re-proposes the decrees that LastVotes from a new roll report (rule B3). After a roll change this can be necessary
+   * even though this priest already presides.
+   * @returns whether all such decrees have been proposed
    */
   proposeBound(inHand: BallotInHand): boolean {
     inHand.lastVotes.freeVotes(this.log.heldTo)
@@ -171,7 +174,7 @@ export class President {
     return firstOpen === null
   }
 
-  /** Messages may be lost, so those of both phases are sent again to whoever has not answered. */
+  /** Retransmits NextBallot and BeginBallot to the priests that have not answered, since messages may be lost. */
   repeat(inHand: BallotInHand): void {
     const isTrying = inHand.status === 'trying'
     if (isTrying || lacksLastVotes(inHand, this.context.rolls)) this.askForLastVotes(inHand)
@@ -182,8 +185,8 @@ export class President {
   // Phase 2b, accepted (step 5): count the votes, and send Success.
 
   /**
-   * Counts a priest's votes. A decree has passed once a majority of its roll has voted for it. This priest's own vote
-   * reaches it in the same way, after its sync.
+   * Counts a priest's votes. A decree has passed once a majority of its roll has voted for it. This priest's own votes
+   * also arrive here, after their fsync.
    */
   voted(from: Identity, message: Voted): void {
     const { inHand } = this
@@ -195,7 +198,8 @@ export class President {
     const oldest = inFlight.get(this.log.passedTo + 1)
     const votersBefore = oldest?.voters
     const passed = inFlight.vote(from, first, last)
-    // A decree gets few votes, so a minority cannot keep a president going by this.
+    // A new vote for the oldest decree counts as progress. Each priest votes once, so a minority cannot keep a
+    // president in office this way.
     if (oldest?.voters !== votersBefore) inHand.clock.progressed()
     const [earliest] = passed
     if (earliest === undefined) return
@@ -206,29 +210,29 @@ export class President {
     inHand.lastPassed = { number, roll: value.roll, voters: value.voters }
     inHand.clock.progressed()
     this.log.advance()
-    // The others hear of it with the next BeginBallot, or at the next tick.
+    // Notify priests that serve watches immediately. The others learn of the commit with the next BeginBallot or tick.
     for (const name of inHand.progress.watched)
       this.context.send(name, { type: 'Success', ballot: inHand.ballot, upTo: this.log.passedTo })
   }
 
-  /** Sends Success where no other message has carried it. */
+  /** Broadcasts Success if no other message has carried the current commit index. */
   announce(inHand: BallotInHand): void {
     if (this.log.passedTo > inHand.announcedTo)
       this.context.sendToAll({ type: 'Success', ballot: inHand.ballot, upTo: announcePassedTo(inHand, this.log) })
   }
 
-  // A higher ballot ends this one.
+  // Yielding to a higher ballot.
 
-  /** This priest has promised a ballot; if it is a higher one, its own is over. */
+  /** Called when this priest promises a ballot. Resigns if that ballot is higher than its own. */
   promised(ballot: Ballot): void {
     if (this.inHand !== null && compareBallots(ballot, this.inHand.ballot) > 0)
       this.resign('it promised a higher ballot')
   }
 
   /**
-   * A priest has refused the ballot because it promised a higher one. If the author of that one presides, this
-   * president resigns.
-   * @returns whether the promise is left over from a ballot that came to nothing, so that a still higher one may work
+   * Handles a rejection from a priest that has promised a higher ballot. Resigns if that ballot's author is presiding.
+   * @returns true if the promise is left over from a failed ballot, so that retrying with a still higher ballot may
+   * succeed
    */
   refused(from: Identity, message: Refused): boolean {
     const { ballot } = this
@@ -240,9 +244,9 @@ export class President {
   }
 
   /**
-   * Another priest says that these numbers have passed. If this ballot proposed another decree for one, or could still
-   * have chosen one, then a higher ballot decided it, and this president must resign. If it went on to announce "passed
-   * up to n", its voters would take their votes for the wrong decree as passed.
+   * Called on learning from another priest that `decree` has passed for these numbers. If this ballot proposed a
+   * different decree for one of them, or could still propose one, a higher ballot decided it and this president must
+   * resign. Otherwise its next commit announcement would make its voters treat the wrong decree as passed.
    */
   private learntFromOthers(decree: Decree, from: number, to: number): void {
     const { inHand } = this
@@ -258,7 +262,8 @@ export class President {
   }
 
   /**
-   * Gives the ballot up: slips are lost, and citizens whose petitions are under way are told that these may still pass.
+   * Gives up the ballot and discards its state. Petitions in flight fail as `abandoned`, which means that they may
+   * still pass.
    */
   resign(why: ResignReason): void {
     const { inHand } = this
@@ -274,13 +279,13 @@ export class President {
     this.onResigned()
   }
 
-  // What others may read.
+  // Read-only accessors.
 
   get inHand(): BallotInHand | null {
     return this.slips
   }
 
-  /** The ballot that is being tried or presided over; null for none. */
+  /** The ballot that this priest is conducting, as candidate or president; null for none. */
   get ballot(): Ballot | null {
     return this.inHand?.ballot ?? null
   }
@@ -289,7 +294,7 @@ export class President {
     return this.inHand?.status === 'presiding'
   }
 
-  /** How many decrees are under way. */
+  /** The number of decrees in flight. */
   get inFlight(): number {
     return this.proposer.inFlight.size
   }
@@ -298,14 +303,14 @@ export class President {
     return this.proposer.inFlight.get(this.log.passedTo + 1)
   }
 
-  /** How many bytes the next petitions may have together. The last of them may exceed it. */
+  /** How many more bytes of petitions may be proposed. The last petition of a batch may overshoot this limit. */
   get roomBytes(): number {
     return this.inHand?.status === 'presiding' ? this.proposer.roomBytes(this.inHand) : 0
   }
 
   /**
-   * This president may confirm inquiries: a decree of its own ballot has passed, and its law has all that can have
-   * passed in lower ballots. Before that a citizen could be answered from a state that others have already left behind.
+   * Whether this president may confirm linearizable reads: a decree of its own ballot has passed, and its law has
+   * applied everything that can have passed in lower ballots. Before that, a read could return stale state.
    */
   get canConfirmInquiries(): boolean {
     const { inHand } = this

@@ -13,20 +13,25 @@ import type { Voter } from '../voter.js'
 import { chooseRuns, type Settled } from './b3-and-gaps.js'
 import { announcePassedTo, type BallotInHand, freeNumbers } from './ballot-in-hand.js'
 
-/** The more a copy costs, the longer a priest has for its sync and its vote: 1 ms for so many bytes. */
+/**
+ * Large retransmissions are costly, so a priest gets 1 ms to sync and vote per this many bytes in flight before
+ * BeginBallot is resent.
+ */
 const COPIED_BYTES_PER_MS = 20
 
-/** A decree to propose. The tag is that of the citizen's petition, if it is one. */
+/** A decree to propose. `tag` identifies the citizen's petition, if there is one. */
 export interface Proposed {
   readonly decree: Decree
   readonly tag: Tag | null
-  /** How many numbers become this decree; default 1. */
+  /** How many consecutive numbers get this decree; default 1. */
   readonly count?: number
 }
 
 export const oliveDays = (count: number): Proposed => ({ decree: OLIVE_DAY, tag: null, count })
 
-/** The end of step 3: gives decrees their numbers, and sends BeginBallot until they have passed. */
+/**
+ * Phase 2a (the end of the paper's step 3): assigns numbers to decrees, and sends BeginBallot until they have passed.
+ */
 export class Proposer {
   readonly inFlight = new ProposalsInFlight()
   private readonly context: LegislatorContext
@@ -40,10 +45,10 @@ export class Proposer {
   }
 
   /**
-   * Proposes for these numbers what the LastVotes bind the ballot to by B3, and fills the gaps. Large decrees are
-   * proposed in steps, each once the one before has passed. Proposed all at once, they would exceed what may be
-   * buffered for a peer, and their sync would take so long that this priest had to resign.
-   * @returns the first number left open, null when there is none
+   * For the numbers `from` to `to`, re-proposes the decrees that the LastVotes require (rule B3) and fills gaps with
+   * no-ops. Large decrees are proposed in batches, each after the previous one has passed. Proposed together, they
+   * would overflow a peer's send buffer, and their fsync would take so long that this priest would have to resign.
+   * @returns the first number that is still without a proposal, or null if there is none
    */
   proposeInherited(inHand: BallotInHand, from: number, to: number): number | null {
     const { log, inFlight } = this
@@ -67,7 +72,7 @@ export class Proposer {
     return firstOpen
   }
 
-  /** Proposes decrees of the president's own choice as the next numbers, which must be free and of one roll. */
+  /** Proposes new decrees at the next numbers, which must have no reported votes and belong to a single roll. */
   proposeFree(inHand: BallotInHand, decrees: readonly Proposed[]): void {
     const roll = this.context.rolls.of(inHand.nextNumber)
     const from = inHand.nextNumber
@@ -87,8 +92,8 @@ export class Proposer {
   }
 
   /**
-   * Sends BeginBallot for a run of numbers of one roll, chosen on the LastVotes of this quorum, and does this priest's
-   * own step 4. Section 3.2.2 of the paper has what a decree costs.
+   * Sends BeginBallot for consecutive decrees of one roll, and casts this priest's own vote (step 4). `quorum` holds
+   * the seats whose LastVotes were used to choose the decrees. See section 3.2.2 of the paper for the cost of a decree.
    */
   private beginBallot(inHand: BallotInHand, from: number, decrees: readonly Proposed[], quorum: SeatSet): void {
     const { context } = this
@@ -127,8 +132,9 @@ export class Proposer {
   }
 
   /**
-   * Repeats BeginBallot to those that have not voted, since it may be lost, or a priest may have had no room for it.
-   * Nothing is repeated that is still on its way: on a slow link each copy delays the votes, and so causes more copies.
+   * Retransmits BeginBallot to priests that have not voted, since it may have been lost, or dropped by a priest with a
+   * full buffer. Messages still in transit are not resent: on a slow link each copy would delay the votes and so cause
+   * more copies.
    */
   beginAgain(inHand: BallotInHand): void {
     const { ballot, progress, repeatedAt } = inHand
@@ -150,17 +156,20 @@ export class Proposer {
   }
 }
 
-/** A decree under way in the ballot in hand, or a range of olive-days. */
+/** A decree in flight in the current ballot, or a range of olive-days (no-ops). */
 export interface Proposal {
   readonly decree: Decree
-  /** The roll that decides on it. */
+  /** The roll that votes on this decree. */
   readonly roll: Roll
-  /** Those whose LastVotes the decree was chosen on. Each repeat names them again, whoever has answered since. */
+  /**
+   * The priests whose LastVotes were used to choose the decree. Retransmissions list the same ones, even if others have
+   * answered since.
+   */
   readonly quorum: readonly Legislator[]
   voters: SeatSet
-  /** The citizen's petition that it is; null for an olive-day, and for what B3 bound the ballot to. */
+  /** Identifies the citizen's petition; null for a no-op or a decree taken over from another president. */
   tag: Tag | null
-  /** Monotonic ms. */
+  /** When the decree was proposed, monotonic ms. */
   readonly begunAt: number
 }
 
@@ -168,7 +177,7 @@ interface ProposedRun extends Run {
   readonly quorum: readonly Legislator[]
 }
 
-/** The decrees under way in the ballot in hand, by number, with the votes for each. */
+/** The current ballot's decrees in flight, by number, with the votes for each. */
 class ProposalsInFlight {
   bytes = 0
   private readonly byNumber = new RangeMap<Proposal>()
@@ -185,7 +194,7 @@ class ProposalsInFlight {
     return this.byNumber.has(number)
   }
 
-  /** To this number, at least, {@link has} says the same. */
+  /** Returns a number up to which {@link has} gives the same result as for `number`. */
   sameTo(number: number): number {
     return this.byNumber.sameTo(number)
   }
@@ -205,9 +214,9 @@ class ProposalsInFlight {
   }
 
   /**
-   * Counts this priest's votes for a range of numbers.
-   * @returns the decrees that have passed with them: the ledgers of a majority of their roll hold a vote (section
-   * 3.2.1). They are not in flight any more.
+   * Counts the votes of `who` for the numbers `from` to `to`.
+   * @returns the decrees that thereby reached a majority of their roll and so have passed (section 3.2.1). They are
+   * removed from this set.
    */
   vote(who: Identity, from: number, to: number): ValueRange<Proposal>[] {
     const passed: ValueRange<Proposal>[] = []
@@ -228,7 +237,7 @@ class ProposalsInFlight {
     return passed
   }
 
-  /** @returns what was in flight */
+  /** Removes and returns all proposals. */
   clear(): ValueRange<Proposal>[] {
     const left = this.byNumber.within()
     this.byNumber.clear()
@@ -237,8 +246,8 @@ class ProposalsInFlight {
   }
 
   /**
-   * The decrees that the named priest has not voted for and that are due for a repeat, in runs of
-   * consecutive numbers with one quorum. Together they have at most `bytesMax` bytes, or they are one decree.
+   * Returns the decrees that `name` has not voted for and that are due for retransmission, grouped into consecutive
+   * runs with the same quorum. They total at most `bytesMax` bytes, unless the first decree alone is larger.
    */
   withoutVoteOf(name: Name, isDue: (begunAt: number) => boolean, bytesMax: number): ProposedRun[] {
     const runs: (ProposedRun & { decrees: Decree[] })[] = []
