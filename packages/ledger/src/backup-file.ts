@@ -15,20 +15,20 @@ import {
 } from './file/checksummed-frame.js'
 
 /**
- * The file that `parliament backup` writes: `PAXONBAK`, a frame with the head in JSON, and the snapshot as the priests
- * have it. The head says how many bytes the snapshot has and what their digest is, so a file that was cut short or
- * changed is always found. Priests of all releases can begin with it: docs/internals/LEDGER.md has the layout.
+ * The file that `parliament backup` writes: `PAXONBAK`, a frame with a JSON header, and the snapshot's bytes. The
+ * header has the snapshot's length and digest, so a truncated or modified file is detected. Any release that supports
+ * the backup's format and feature level can restore it. See docs/internals/LEDGER.md for the layout.
  */
 
-/** What a backup is of. */
+/** The header of a backup file, which describes the snapshot in it. */
 export interface BackupHead {
-  /** The parliament that it was made of. */
+  /** The id of the parliament that was backed up. */
   readonly parliament: string
-  /** It has the state as of this decree. */
+  /** The last decree that the snapshot includes. */
   readonly decree: number
-  /** The first half of the SHA-256 of the snapshot, as 32 hex digits. A majority of the priests had the same. */
+  /** The first half of the snapshot's SHA-256, as 32 hex digits. A majority of the priests agreed on it. */
   readonly digest: string
-  /** The length of the snapshot. */
+  /** The length of the snapshot in bytes. */
   readonly bytes: number
   readonly level: number
   readonly law: { readonly name: string; readonly version: number }
@@ -40,10 +40,10 @@ export interface BackupHead {
 const MAGIC = Buffer.from('PAXONBAK', 'latin1')
 const FORMAT = 1
 const DIGEST_DIGITS = 32
-/** The head has some 400 bytes, and 31 names of priests at most. A longer one is damaged. */
+/** A longer header is treated as damaged. A real one has about 400 bytes, and at most 31 priest names. */
 const HEAD_BYTES_MAX = 64 * 1024
 
-/** What a backup file begins with. The bytes of the snapshot follow, and nothing after them. */
+/** Encodes the start of a backup file. The rest of the file is the snapshot. */
 export function backupStart(head: BackupHead): Buffer {
   const json = JSON.stringify({ format: FORMAT, ...head })
   const bytes = Buffer.alloc(MAGIC.length + FRAME_HEAD_BYTES + Buffer.byteLength(json))
@@ -53,19 +53,19 @@ export function backupStart(head: BackupHead): Buffer {
 }
 
 /**
- * Checks a backup while its bytes pass in pieces of any size. The message of each RangeError ends a sentence that
- * begins with the name of the file.
+ * Verifies a backup file that is streamed through it in chunks of any size. The message of each RangeError is worded to
+ * follow the file's name.
  */
 export class BackupCheck {
-  /** What the backup is of; null until all of the head has passed. */
+  /** The backup's header; null until it has been read completely. */
   head: BackupHead | null = null
-  /** How many bytes of the snapshot have passed. */
+  /** Bytes of the snapshot seen so far. */
   length = 0
   private readonly hash = createHash('sha256')
   /** The bytes before the snapshot. */
   private start: Buffer = Buffer.alloc(0)
 
-  /** @returns the part of the piece that belongs to the snapshot. @throws RangeError */
+  /** Consumes the next chunk, and returns the part that belongs to the snapshot. @throws RangeError */
   add(piece: Uint8Array): Uint8Array {
     const snapshot = this.head === null ? this.addToStart(piece) : piece
     this.length += snapshot.length
@@ -74,7 +74,7 @@ export class BackupCheck {
     return snapshot
   }
 
-  /** @returns what the backup is of. @throws RangeError where it is not complete, or damaged */
+  /** Returns the header after the last chunk. @throws RangeError if the backup is incomplete or damaged */
   finish(): BackupHead {
     const { head, length, start } = this
     if (start.length === 0) throw new RangeError('is empty: the backup was never written')
@@ -95,7 +95,7 @@ export class BackupCheck {
   }
 }
 
-/** What a backup may have been turned into, by its first bytes. */
+/** Error messages for a backup that was compressed or re-encoded, keyed by the file's first bytes in hex. */
 const OTHER_FORMS: Readonly<Record<string, string>> = {
   '28b52ffd': compressedWith('zstd'),
   fd377a58: compressedWith('xz'),
@@ -107,7 +107,7 @@ function compressedWith(program: string): string {
   return `is compressed with ${program}: unpack it on the way, "${program} -dc FILE | parliament restore -"`
 }
 
-/** @returns no head while a part of it has not come yet */
+/** Parses the start of a backup file. `head` is null if more bytes are needed. */
 function readStart(file: Buffer): { readonly head: BackupHead | null; readonly from: number } {
   const magic = file.subarray(0, MAGIC.length)
   if (!magic.equals(MAGIC.subarray(0, magic.length))) {
@@ -126,7 +126,7 @@ function readStart(file: Buffer): { readonly head: BackupHead | null; readonly f
   return { head, from: frame.end }
 }
 
-/** @throws MalformedError, and a RangeError for a backup in a later format */
+/** @throws MalformedError, or `NewerBackupError` for a backup in a newer format */
 function readHead(text: string): BackupHead {
   const json = asObject(parseJson(text))
   const format = asInteger(json.format, 1)

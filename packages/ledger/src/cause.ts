@@ -1,16 +1,19 @@
 import { decodeEnvelope, type Operation, readDate, readOperation, STEP_NAMES } from '@paxon/law'
 
-/** When a decree was proposed, by whom, and what it was. */
+/** Describes the write behind a change: when it was proposed, by whom, and with which operation. */
 export interface Cause {
   /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
   readonly time: string | null
-  /** The entry of the rights; null for the parliament's own secret, and for what a president does by itself. */
+  /**
+   * The access-rights entry whose secret the client used. Null for the parliament's shared secret, and for decrees that
+   * a president proposes by itself.
+   */
   readonly who: string | null
   /** `put`, `delete`, `cas`, `increment`, `deletePrefix`, `transact`, `ttl` or `leaseEnd`. */
   readonly operation: string
 }
 
-/** @param decree one that has changed a key */
+/** Returns the time, author and operation of a decree that has changed a key. */
 export function causeOf(decree: Uint8Array, level?: number): Cause {
   const date = readDate(decree)
   const time = date === null ? null : new Date(date).toISOString()
@@ -25,7 +28,7 @@ function operationIn(body: Uint8Array, level?: number): string {
   // A subclass of the store may have operations of its own.
   if (typeof operation === 'string') return 'other'
   if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
-  // An update has the same name whether or not it was chained.
+  // Report a chained update, which is sent as a transaction, as `cas` like an unchained one.
   if (isChainedCas(operation)) return 'cas'
   // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
   const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []

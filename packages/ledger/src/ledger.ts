@@ -3,20 +3,20 @@ import { ParliamentError } from '@paxon/wire'
 import type { FileNotes } from './snapshots/file-notes.js'
 import type { SnapshotInfo, SnapshotStore } from './snapshots/snapshot-store.js'
 
-/** What an opening found the ledger to be. docs/internals/LEDGER.md has the table of these cases. */
+/** The condition in which `openLedger` found the ledger. docs/internals/LEDGER.md has a table of these cases. */
 export type OpeningCase = 'new' | 'whole' | 'torn' | 'damaged, restated' | 'in doubt'
 
-/** What an opening found, and what the ledger goes on with. */
+/** What recovery found when the ledger was opened, and where the ledger resumes. */
 export interface Opened {
   readonly case: OpeningCase
   /**
-   * What was torn, damaged or in doubt: sentences that name the file and the offset. Of a ledger that is whole only
+   * Descriptions of torn writes, damage or lost data, naming the file and offset. In case 'whole' these are only about
    * damaged snapshots.
    */
   readonly findings: readonly string[]
   /**
-   * Whose ledger this is from now on. A ledger in doubt gets a new birth, and the next incarnation so that people can
-   * tell.
+   * The ledger's identity from now on. In case 'in doubt' it has a new birth (storage id), and the next incarnation
+   * number so that operators can see the change.
    */
   readonly me: Identity
   /** Null until the parliament is founded. */
@@ -25,25 +25,25 @@ export interface Opened {
   readonly start: number
   /** The number of the last synced batch. */
   readonly batch: number
-  /** The format of its last page. */
+  /** The format version of the last page. */
   readonly format: number
   /**
-   * The agreed snapshot from which the law starts; the decrees after it follow from the ledger. Null where the law
-   * starts from decree 1, or where {@link lacksSnapshot} is true.
+   * The majority-agreed snapshot from which the law starts, before it replays later decrees from the ledger. Null if
+   * the law starts from decree 1, or if {@link lacksSnapshot} is true.
    */
   readonly snapshot: SnapshotInfo | null
   /**
-   * The first decrees were cut from the ledger, and no snapshot that stands for them is intact. The law cannot start
-   * before the priest has received one and opened its ledger again.
+   * Whether the ledger was truncated and no intact snapshot covers the removed decrees. The law cannot start until the
+   * priest has received a snapshot and reopened its ledger.
    */
   readonly lacksSnapshot: boolean
-  /** The folder into which this opening has moved older decrees, since it goes on from a snapshot. */
+  /** The folder into which older decrees were moved, if this open skipped ahead to a snapshot and archived them. */
   readonly archive?: string
 }
 
 /** Why decrees could not be read. */
 export interface ReadError extends ParliamentError {
-  /** Whether they are not in the ledger any more because it was cut: only a snapshot has what they did. */
+  /** Whether the decrees were truncated from the ledger, so that their effect is available only in a snapshot. */
   readonly isCut?: boolean
 }
 
@@ -56,91 +56,99 @@ export class CutError extends ParliamentError implements ReadError {
 }
 
 /**
- * The write-ahead log of a priest: what it must not forget. While a sync is under way, further records gather, and then
- * share the next sync. Nothing is read back that is not synced.
+ * A priest's write-ahead log. Records appended while an fsync is in flight form the next batch and share one fsync
+ * (group commit). `read` returns only synced data.
  */
 export interface Ledger {
   readonly opened: Opened
   /**
-   * The state after all records, including those of the batch under way. Each read makes a copy, which is as large as
+   * The state after all written batches, including the one in flight. Each access makes a copy, whose cost grows with
    * the votes in it.
    */
   readonly durableState: DurableState
-  /** The size of all pages together. */
+  /** The total size of all pages in bytes. */
   readonly bytes: number
-  /** Free bytes on the disk of the pages, asked of the disk each time. Infinity where the disk does not tell. */
+  /** Free bytes on the ledger's disk, queried on each access. Infinity if unknown. */
   readonly freeBytes: number
   readonly snapshots: SnapshotStore
   readonly notes: Pick<FileNotes, 'from' | 'goOnFrom' | 'add' | 'read' | 'onLost'>
-  /** The first decree that can be carried out again: the ledger has it, and the state before it is known. */
+  /** The first decree that can be replayed: the ledger holds it, and the state before it is known. */
   readonly historyFrom: number
   /** About how many bytes of the pages were written after this decree. */
   bytesAfter(number: number): number
-  /** Keeps the snapshots from which at least half of so many bytes of the pages can be carried out again. */
+  /**
+   * Sets the history size. Older snapshots are retained so that at least half of `bytes` of the ledger can be replayed.
+   */
   keepHistory(bytes: number): void
-  /** Begins a page now if that lets older ones go, and if it fits into so many bytes. */
+  /**
+   * Truncates without waiting for the current page to fill: begins a new page if that frees older ones and `freeBytes`
+   * leaves enough space.
+   */
   cutNow(freeBytes: number): void
-  /** The first decree in the pages: 1 if none was cut. */
+  /** The first decree retained after truncation; 1 if the ledger was never truncated. */
   readonly keptFrom: number
-  /** By its synced records, all decrees up to here have passed, and the ledger holds them. */
+  /**
+   * The durable commit index: according to the synced records, all decrees up to here have passed and are in the
+   * ledger.
+   */
   readonly heldTo: number
   /**
-   * Lets decrees below `before` go: whole pages, each time that a page is begun. What the older of the last two agreed
-   * snapshots needs stays, and so do the newest pages of `historyBytes` together. {@link keptFrom} tells what went.
-   * Below the feature level that knows snapshots nothing goes.
+   * Allows decrees below `before` to be truncated. Whole pages are removed whenever a new page begins, and
+   * {@link keptFrom} shows the result. Decrees after the older of the last two agreed snapshots are retained, as are
+   * the newest pages totalling `historyBytes`. Has no effect below the feature level that supports snapshots.
    */
   cut(before: number, historyBytes?: number): void
   /**
-   * The parliament has reached a feature level, which is also the format of pages. Further records go into a page of
-   * that format, so that a program that does not support the level cannot open the ledger and go on wrongly. Does
-   * nothing for a format that the ledger has already.
+   * Raises the page format to the feature level that the parliament has reached. Later records go into a page of that
+   * format, so that a release that does not support the level refuses to open the ledger instead of misbehaving. Does
+   * nothing if the format is already that high.
    */
   raiseFormat(format: number): void
   /**
-   * Adds records to the next batch. Returns the position of the last one: the number of records given since the ledger
-   * was opened.
+   * Adds records to the next batch. Returns the position of the last one, which is the number of records appended since
+   * the ledger was opened.
    */
   append(records: readonly LedgerRecord[]): number
   /**
-   * Writes the next batch and begins its sync, if there are records and no sync is under way. Call it at the end of a
-   * turn.
+   * Writes the next batch and starts its fsync, if there are records and no fsync is in flight. Call it at the end of
+   * an event loop iteration.
    */
   flush(): void
-  /** When the sync under way began, by the clock given at the opening; null where none is under way. */
+  /** When the fsync in flight began, by the `now` clock given to `openLedger`; null if none is in flight. */
   readonly syncingSince: number | null
   /**
    * Called when all records up to `position` are durable.
-   * @param tookMs since the batch was begun
-   * @param syncs how many syncs in a row it has needed at least: a new page needs one for its file and one for its name
+   *
+   * @param tookMs the time since writing the batch began
+   * @param syncs the minimum number of sequential fsyncs in that time: a new page needs one for its file and one for
+   * its folder
    */
   onSynced: (position: number, batch: number, tookMs: number, syncs: number) => void
   /**
-   * Called when a write or sync has failed. Nothing after the last `onSynced` is durable, no more is written, and the
-   * process must stop (exit code 74). Never called in the turn of the failure, since the first write may fail before
-   * anybody listens.
+   * Called when a write or fsync has failed. Nothing after the last `onSynced` is durable, nothing more is written, and
+   * the process must stop (exit code 74). Always called asynchronously, since the first write may fail before this
+   * callback is set.
    */
   onFailed: (error: NodeJS.ErrnoException) => void
   /**
-   * Reads the decrees after number `after`: those that have passed, are synced, and follow without a gap. Stops at
-   * about `maxBytes`, but gives at least one decree if there is one. Where decrees are there and cannot be read, the
-   * run is empty and the error LEDGER_FAILED, with the error of the disk as its cause. Decrees below {@link keptFrom}
-   * give an error whose `isCut` is true. Never calls back in the same turn.
+   * Reads consecutive passed and synced decrees after number `after`, up to about `maxBytes` but at least one if there
+   * is any. If they are stored but unreadable, the run is empty and the error is LEDGER_FAILED, with the disk's error
+   * as its cause. Decrees below {@link keptFrom} give an error whose `isCut` is true. Never calls `done` synchronously.
    */
   read(after: number, maxBytes: number, done: (run: Run, error: ReadError | null) => void): void
   /**
-   * Writes what has gathered, waits until it is synced, releases the lock and calls back. Records that are appended
-   * after this call are ignored, and never reported as synced.
+   * Writes and syncs the pending records, releases the lock and calls `done`. Records appended after this call are
+   * ignored, and never reported as synced.
    */
   close(done: () => void): void
   /**
-   * Releases the lock without another write and without waiting for the sync under way. `onSynced` and `onFailed` are
-   * not called any more. Only where a new page is being made, the lock is held until that page has its name.
+   * Releases the lock without writing more or waiting for the fsync in flight. `onSynced` and `onFailed` are not called
+   * again. If a new page is being created, the lock is held until that page is renamed into place.
    */
   abandon(): void
 }
 
 /**
- * With fewer free bytes than this a priest refuses petitions (DISK_FULL), so that there is still room for promises and
- * votes.
+ * With fewer free bytes than this a priest refuses client writes (DISK_FULL), to leave space for promises and votes.
  */
 export const DISK_RESERVE_BYTES = 64 * 1024 * 1024

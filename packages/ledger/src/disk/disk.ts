@@ -2,49 +2,48 @@ import { constants } from 'node:os'
 import { ParliamentError } from '@paxon/wire'
 
 /**
- * The operations that a ledger needs of a disk. Bytes are durable only after a sync of their file that succeeded; a
- * file that was made, renamed or removed only after a sync of its folder. When the simulated machine goes down, its
- * disk drops any of the rest.
+ * The file system operations that a ledger needs. Written bytes are durable only after a successful fsync of their
+ * file; creating, renaming or removing a file only after an fsync of its folder. `SimulatedDisk` may drop anything else
+ * in a crash.
  */
 export interface Disk {
-  /** An absolute name for a file, which is good even if the program changes its working folder. */
+  /** Returns an absolute path, which stays valid if the program changes its working directory. */
   absolute(path: string): string
   /**
-   * Makes the folder and the folders above it that are missing. Their names are durable when it returns, whoever made
-   * them.
+   * Creates the folder and any missing parents. Their directory entries are durable on return, whoever created them.
    */
   makeFolder(folder: string): void
   /** Keeps a folder that has only our own files out of `git add` and `npm pack`. Only a real disk needs that. */
   keepOutOfGit?: ((folder: string, isOwn?: (name: string) => boolean) => void) | undefined
-  /** The names in the folder, sorted. Null where there is no such folder. */
+  /** Returns the names in the folder, sorted, or null if the folder does not exist. */
   list(folder: string): string[] | null
   /**
-   * Reads from an offset on. Gives fewer bytes where the file ends.
-   * @param into a buffer of that length at least, which takes the bytes in place of a new one
+   * Reads `length` bytes at `offset`, or fewer at the end of the file.
+   * @param into a buffer of at least `length` bytes to read into, instead of allocating one
    * @throws ENOENT
    */
   read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array
   size(path: string): number
   /**
-   * Makes a file and opens it for writing. A file of that name is removed before, so that the new file is always
-   * another one: a thread may still write to the old file for a ledger that was abandoned.
+   * Creates a file and opens it for writing. An existing file is unlinked first, not truncated, because a thread may
+   * still be writing to it for a ledger that was abandoned.
    */
   create(path: string): DiskFile
-  /** Opens a file for writing, with all that is in it. @throws ENOENT */
+  /** Opens an existing file for writing, without truncating it. @throws ENOENT */
   reopen(path: string): DiskFile
   rename(from: string, to: string): void
   remove(path: string): void
   /** fsync of a folder. If the process has no file descriptor left, it waits for one, as {@link readLater} does. */
   syncFolder(folder: string, done: (error: NodeJS.ErrnoException | null) => void): void
-  /** Free bytes for users other than root. Infinity where the disk does not tell. */
+  /** Returns the free bytes available to non-root users, or Infinity if unknown. */
   freeBytes(folder: string): number
   /**
-   * Takes a lock on a file, which the kernel releases when the process dies. Returns null where another process holds
-   * it, and else the function that releases it. With `signed`, the process id of the holder is written into the file:
-   * for locks that are held as long as a process lives.
+   * Locks a file, and returns the function that unlocks it, or null if another process holds the lock. The kernel
+   * releases the lock when the process dies. `signed` writes the holder's process id into the file, and is meant for
+   * locks held for the life of a process.
    */
   lock(path: string, signed?: 'signed'): (() => void) | null
-  /** As {@link read}, without blocking the event loop. Nobody may use `into` until it calls back. */
+  /** Asynchronous version of {@link read}. `into` must not be used until `done` is called. */
   readLater(
     path: string,
     offset: number,
@@ -52,7 +51,7 @@ export interface Disk {
     done: (error: NodeJS.ErrnoException | null, bytes: Uint8Array) => void,
     into?: Uint8Array,
   ): void
-  /** Another text after each boot of the machine; null where the system has none. */
+  /** An id that changes with each boot of the machine; null if the system provides none. */
   readonly bootId: string | null
 }
 
@@ -61,17 +60,18 @@ export interface DiskFile {
    * Returns how many bytes were written, which may be fewer than given, as with write(2). @throws ENOSPC and the like
    */
   write(bytes: Uint8Array, offset: number): number
-  /** fdatasync. Never calls back in the same turn. */
+  /** Runs fdatasync. Never calls `done` synchronously. */
   sync(done: (error: NodeJS.ErrnoException | null) => void): void
   /**
-   * Writes zeros from one offset to another and syncs them, without blocking the event loop. Both still happen if the
-   * ledger is abandoned meanwhile. Never calls back in the same turn.
+   * Asynchronously writes zeros between two offsets and fsyncs them. Both steps still happen if the ledger is abandoned
+   * meanwhile. Never calls `done` synchronously.
    */
   fill(from: number, to: number, done: (error: NodeJS.ErrnoException | null) => void): void
-  /** Cuts the file to this size. Only for bytes that were never synced. @throws EIO and the like */
+  /** Truncates the file to `size`. Only for discarding bytes that were never synced. @throws EIO and the like */
   cut(size: number): void
   /**
-   * Must be called once, after the last operation on the file. Never fails, since all that counts was synced before.
+   * Must be called once, after the last operation on the file. Ignores I/O errors, since all data that matters was
+   * already synced.
    */
   close(): void
 }
@@ -79,27 +79,31 @@ export interface DiskFile {
 export const errorCode = (error: unknown): string | null =>
   typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : null
 
-/** Whether this is an error of the file system. Errors of a parliament have codes too. */
+/**
+ * Whether `error` comes from the file system. A `code` alone does not show that, since a `ParliamentError` has one too.
+ */
 export const isFileError = (error: unknown): boolean => errorCode(error) !== null && !(error instanceof ParliamentError)
 
 /**
- * The process or its machine has no file descriptor or no memory left. The disk is not at fault, and nothing was tried
- * on it.
+ * Whether the process or machine ran out of file descriptors or memory. The disk is not at fault, and the operation
+ * never reached it.
  */
 export const isTemporaryError = (error: unknown): boolean =>
   ['EMFILE', 'ENFILE', 'ENOMEM'].includes(errorCode(error) ?? '')
 
-/** The disk is full, or the user's quota is used up. For the latter (EDQUOT) Node has a number and no code. */
+/** Whether the disk is full or the user's quota is exceeded. Node reports EDQUOT only by `errno`, not by `code`. */
 export const isDiskFullError = (error: unknown): boolean =>
   errorCode(error) === 'ENOSPC' || asErrno(error).errno === -constants.errno.EDQUOT
 
-/** Not by `instanceof Error`, since errors of the file system fail that test inside jest. */
+/**
+ * Converts a thrown value to an error. Avoids `instanceof Error`, which is false for file system errors inside jest.
+ */
 export const asErrno = (error: unknown): NodeJS.ErrnoException =>
   typeof error === 'object' && error !== null && 'message' in error
     ? (error as NodeJS.ErrnoException)
     : new Error(String(error))
 
-/** Null where the disk cannot read some of the bytes (EIO). */
+/** Like `disk.read`, but returns null if some of the bytes are unreadable (EIO). */
 export function readOrNull(disk: Disk, path: string, offset: number, length: number, into?: Uint8Array): Buffer | null {
   try {
     return asBuffer(disk.read(path, offset, length, into))
@@ -111,11 +115,11 @@ export function readOrNull(disk: Disk, path: string, offset: number, length: num
 
 /** How many bytes are read at a time after a larger read has failed. */
 const RETRY_BYTES = 4096
-/** A dying disk takes long for each read that fails. After this many failures the rest counts as unreadable. */
+/** After this many failed reads the rest is treated as unreadable, since each failure is slow on a dying disk. */
 const UNREADABLE_MAX = 16
 /**
- * Fills the place of bytes that cannot be read. It is neither a frame nor padding, nor zeros, which stand for bytes
- * that were never written.
+ * Filler for unreadable bytes. It cannot be mistaken for a frame, for padding, or for zeros, which mean "never
+ * written".
  */
 const UNREADABLE = 0x55
 
@@ -146,7 +150,7 @@ export function writeAll(file: DiskFile, bytes: Uint8Array, offset: number): voi
   }
 }
 
-/** For files whose removal may fail: the next opening tries again. */
+/** Removes a file, ignoring errors. For files that the next open of the ledger tries to remove again. */
 export function removeIfThere(disk: Disk, path: string): void {
   try {
     disk.remove(path)
@@ -158,12 +162,12 @@ export const noSpaceError = (): NodeJS.ErrnoException =>
 
 const ZEROS: Uint8Array = Buffer.alloc(256 * 1024)
 
-/** So many zeros, in parts that take no memory of their own. */
+/** Yields `length` zero bytes in total, as views of one shared buffer. */
 export function* zeroParts(length: number): Generator<Uint8Array> {
   for (let left = length; left > 0; left -= ZEROS.length) yield ZEROS.subarray(0, left)
 }
 
-/** Writes zeros before it returns. */
+/** Writes zeros synchronously, without fsync. */
 export function writeZeros(file: DiskFile, from: number, to: number): void {
   for (let at = from; at < to; at += ZEROS.length)
     writeAll(file, ZEROS.subarray(0, Math.min(ZEROS.length, to - at)), at)

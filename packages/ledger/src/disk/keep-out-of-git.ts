@@ -6,9 +6,12 @@ import { isDiskFullError } from './disk.js'
 export const IGNORE_FILE = '.gitignore'
 
 /**
- * Keeps a folder with secrets or data out of `git add` and `npm pack`. The working folder, and one with files of the
- * user, are left alone, since `--dir .` must not hide a project. So is an ignore file that exists.
- * It never throws: a priest has to start on a full disk too.
+ * Writes a `.gitignore` that keeps a folder with secrets or data out of `git add` and `npm pack`. Skips the working
+ * directory and folders that contain the user's files, since `--dir .` must not hide a project. Never overwrites an
+ * ignore file.
+ *
+ * Never throws, since a priest must start even on a full disk.
+ *
  * @param isOwn whether a name in the folder is one of ours
  */
 export function keepOutOfGit(folder: string, isOwn: (name: string) => boolean = () => false): void {
@@ -19,15 +22,15 @@ export function keepOutOfGit(folder: string, isOwn: (name: string) => boolean = 
     try {
       writeFileSync(path, '# Paxon keeps secrets or data in this folder.\n*\n', { flag: 'wx', mode: 0o600 })
     } catch (error) {
-      // An empty file would never be written again.
+      // Remove the empty file that a full disk leaves, or later calls would find it and never write the contents.
       if (isDiskFullError(error)) rmSync(path)
     }
   } catch {
-    // Whoever writes the data reports a folder that cannot be used.
+    // If the folder is unusable, the code that writes the data will report it.
   }
 }
 
-/** Whether the folder has an ignore file that names all of its files. */
+/** Whether the folder has a `.gitignore` that ignores all of its files. */
 export function isKeptOutOfGit(folder: string): boolean {
   try {
     return /^\*$/m.test(readFileSync(join(folder, IGNORE_FILE), 'utf8'))

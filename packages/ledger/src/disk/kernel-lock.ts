@@ -5,20 +5,21 @@ import { ParliamentError } from '@paxon/wire'
 import { errorCode } from './disk.js'
 
 const PACKAGE = 'fs-native-extensions'
-/** As in package.json. Later versions do not export the file that is loaded here. */
+/** Must match package.json. Later versions do not export the file that `loadAddon` loads. */
 const WANTED = `${PACKAGE}@1.5.1`
 
-/** The native part of that package. */
+/** The native addon of `fs-native-extensions`. */
 interface Addon {
   /** Locks bytes of an open file. @throws EAGAIN where another descriptor has the lock */
   tryLock(fd: number, offset: number, length: number, isExclusive: boolean): void
 }
 
 /**
- * Loaded at the first lock, so that programs which lock nothing run where there is no build of it. The file is named
- * here because the package would look for another build on Alpine, and there is none. This one needs nothing that musl
- * lacks, and so all priests of a machine take the same kind of lock.
- * @throws ParliamentError USAGE where the package is missing, or has no build for this system
+ * Loads the native addon. Called at the first lock, so that programs that lock nothing also run on platforms without a
+ * build. The binary is loaded by path because on Alpine the package would look for a musl build, which does not exist.
+ * The standard build works with musl too, so all priests on a machine take the same kind of lock.
+ *
+ * @throws ParliamentError USAGE if the package is missing, or has no build for this system
  */
 function loadAddon(): Addon {
   const system = `${process.platform}-${process.arch}`
@@ -27,7 +28,8 @@ function loadAddon(): Addon {
     return createRequire(import.meta.url ?? __filename)(`${PACKAGE}/prebuilds/${system}/${PACKAGE}.node`) as Addon
   } catch (cause) {
     const why = cause instanceof Error ? (cause.message.split('\n', 1)[0] ?? '') : String(cause)
-    // The package has a build for each of these systems, so there it is missing itself, or has another version.
+    // The package has builds for these systems, so on them this error means that it is not installed or has the wrong
+    // version.
     const isMissing =
       ['MODULE_NOT_FOUND', 'ERR_PACKAGE_PATH_NOT_EXPORTED'].some((code) => code === errorCode(cause)) &&
       /^(linux|darwin)-(x64|arm64)$/.test(system)
@@ -40,7 +42,7 @@ function loadAddon(): Addon {
 
 let addon: Addon | null = null
 
-/** Whether the descriptor got the lock. */
+/** Tries to lock the file exclusively. Returns false if the lock is already held. */
 function tryLock(fd: number): boolean {
   addon ??= loadAddon()
   try {
@@ -53,10 +55,11 @@ function tryLock(fd: number): boolean {
 }
 
 /**
- * Takes an exclusive lock of the kernel on a file, which it makes if there is none. The kernel releases the lock when
- * the process dies, however it dies.
- * @param signed whether to write into the file which process holds the lock
- * @returns null when another process holds it, else the function that releases it
+ * Takes an exclusive kernel lock on a file, creating the file if needed. The kernel releases the lock however the
+ * process dies.
+ *
+ * @param signed whether to write the holder's process id into the file
+ * @returns the function that releases the lock, or null if another process holds it
  */
 export function takeKernelLock(path: string, signed?: 'signed'): (() => void) | null {
   const fd = lockedDescriptor(path)
@@ -66,9 +69,10 @@ export function takeKernelLock(path: string, signed?: 'signed'): (() => void) | 
 }
 
 /**
- * Takes the same lock, and gives its descriptor. A child process that inherits it holds the lock too, which is released
- * when the last of them has closed it.
- * @returns null when another process holds it
+ * Like `takeKernelLock`, but returns the locked descriptor. A child process that inherits the descriptor shares the
+ * lock, which is released when the last holder closes it.
+ *
+ * @returns null if another process holds the lock
  */
 export function lockedDescriptor(path: string): number | null {
   const fd = fs.openSync(path, 'a+', 0o600)
@@ -83,8 +87,8 @@ export function lockedDescriptor(path: string): number | null {
 }
 
 /**
- * Writes into the file of a lock which process holds it, for people and programs that may have to end that process. The
- * lock does not depend on it, so that on a full disk the text is left out.
+ * Writes this process's id and host into the lock file, for people and programs that may have to kill the holder. The
+ * lock does not depend on this text, so errors such as a full disk are ignored.
  */
 function signLock(fd: number): void {
   try {
@@ -94,10 +98,11 @@ function signLock(fd: number): void {
 }
 
 /**
- * The id of the process that holds a lock, which must be held. It is safe to signal that process: another container, or
- * another machine, may use the same id for another process, so on Linux the process must have the file open. Null where
- * the holder cannot be told.
- * @param known an id that the holder has told by other ways, in case the file names none; believed on Linux only
+ * Returns the id of the process that holds a lock, or null if unknown. Call only for a lock that is held. The result is
+ * safe to signal: since another container or machine may use the same id, on Linux we verify that the process has the
+ * file open.
+ *
+ * @param known a process id that the holder reported by other means, as a fallback; used on Linux only
  */
 export function lockHolder(path: string, known: number | null = null): number | null {
   const signed = signerOf(path)
@@ -105,7 +110,7 @@ export function lockHolder(path: string, known: number | null = null): number | 
   return [signed, known].find((pid) => pid !== null && hasOpen(pid, path)) ?? null
 }
 
-/** The process that is named in the file of a lock. Null where there is none, or one of another host. */
+/** Returns the process id in the lock file, or null if there is none or it belongs to another host. */
 function signerOf(path: string): number | null {
   try {
     const { pid, host } = JSON.parse(fs.readFileSync(path, 'utf8'))
@@ -115,7 +120,7 @@ function signerOf(path: string): number | null {
   }
 }
 
-/** Whether a process of this machine has the file open. False also where that cannot be seen. */
+/** Whether process `pid` has the file open. Also false if /proc does not let us check. */
 function hasOpen(pid: number, path: string): boolean {
   try {
     const { dev, ino } = fs.statSync(path)
@@ -131,9 +136,9 @@ function hasOpen(pid: number, path: string): boolean {
 }
 
 /**
- * Closes a file descriptor. On Linux it is free even if close(2) fails, and such a failure is about bytes that nobody
- * has synced. Only EBADF is thrown: it means that the descriptor was closed before, and could by now belong to another
- * file.
+ * Closes a file descriptor. Most errors are ignored: Linux frees the descriptor even if close(2) fails, and the failure
+ * concerns only unsynced bytes. EBADF is thrown, because a double close could hit a descriptor that was reused for
+ * another file.
  */
 export function closeDescriptor(fd: number): void {
   try {

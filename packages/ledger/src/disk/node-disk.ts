@@ -17,17 +17,17 @@ import { closeDescriptor, takeKernelLock } from './kernel-lock.js'
 type Failure = NodeJS.ErrnoException
 
 const SMALL_BLOCK_BYTES = 4096
-/** How long the command `stat` may take, which blocks the process once. */
+/** Timeout for the `stat` command, which blocks the process once per folder. */
 const STAT_MS = 300
 
 /**
- * The disk of this machine. Relative names count from the working folder at the time when the object was made, even if
- * the program changes it later. New files and folders are for their owner alone, since they hold users' data.
+ * The real file system. Relative paths are resolved against the working directory at construction, even if it changes
+ * later. New files and folders are accessible only to their owner, since they hold users' data.
  */
 export class NodeDisk implements Disk {
   readonly bootId: string | null = readBootId()
   private readonly workingFolder = workingFolder()
-  /** What `stat` said for each folder. */
+  /** The block size that the `stat` command reported for each folder. */
   private readonly units = new Map<string, number>()
 
   absolute(path: string): string {
@@ -39,12 +39,12 @@ export class NodeDisk implements Disk {
     const path = this.absolute(folder)
     const above = dirname(path)
     if (!isFolder(path)) {
-      // Not with Node's option `recursive`: it never returns on a file system that takes no new folders, such as /proc.
+      // Avoid Node's `recursive` option: it hangs on a file system that does not allow new folders, such as /proc.
       if (above !== path) this.makeFolder(above)
       try {
         fs.mkdirSync(path, 0o700)
       } catch (error) {
-        // Another process, such as a priest of the same island, may have made the folder meanwhile.
+        // Another process, such as a priest that shares the parent folder, may have just created it.
         if (!isFolder(path)) throw error
       }
     }
@@ -105,8 +105,8 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * The name is gone at once. The file system frees the room when nobody has the file open any more: for a large one
-   * that takes 100 ms, so a thread does it.
+   * Unlinks the file immediately, but frees its space in the background. Freeing a large file takes 100 ms and happens
+   * at the last close, so we hold the file open and close it asynchronously.
    */
   remove(name: string): void {
     const path = this.absolute(name)
@@ -114,7 +114,7 @@ export class NodeDisk implements Disk {
     try {
       fd = fs.openSync(path, 'r')
     } catch {
-      // It cannot be opened, which removing it does not need.
+      // The file can be unlinked even if it cannot be opened.
     }
     try {
       fs.unlinkSync(path)
@@ -144,8 +144,8 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * What the free space is counted in. That is `frsize`, which Node 20 does not tell. Network and FUSE file systems may
-   * have a `bsize` that is 256 times as large, while that of local disks with small blocks is the same.
+   * Returns the unit of `bavail` in bytes. That is `frsize`, which Node 20 does not report. `bsize` is the same on
+   * local disks with small blocks, but can be 256 times as large on network and FUSE file systems.
    */
   private unitBytes(path: string, { bsize, frsize }: fs.StatsFs & { readonly frsize?: number }): number {
     if (frsize !== undefined) return frsize
@@ -183,7 +183,7 @@ export class NodeDisk implements Disk {
   }
 }
 
-/** After how many ms a file is opened again if the process had no file descriptor left. */
+/** Delay before retrying an open that failed for lack of file descriptors or memory. */
 const OPEN_AGAIN_MS = 100
 
 function openLater(path: string, done: (refused: Failure | null, fd: number) => void): void {
@@ -212,7 +212,7 @@ class NodeFile implements DiskFile {
 
   fill(from: number, to: number, done: (error: Failure | null) => void): void {
     if (from >= to) return this.sync(done)
-    // In one call, since each further one would wait for a turn of the loop.
+    // Use a single `writev`, since each further call would wait for an event loop iteration.
     fs.writev(this.fd, [...zeroParts(to - from)], from, (error, written) => {
       if (error === null && written > 0) this.fill(from + written, to, done)
       else done(error ?? noSpaceError())
@@ -228,7 +228,7 @@ class NodeFile implements DiskFile {
   }
 }
 
-/** If the working folder was removed, only absolute names work, and these do not need it. */
+/** Returns the working directory, or '.' if it was deleted. Only absolute paths work then, and they do not need it. */
 function workingFolder(): string {
   try {
     return process.cwd()
@@ -240,12 +240,12 @@ function workingFolder(): string {
 const isFolder = (path: string): boolean => fs.statSync(path, { throwIfNoEntry: false })?.isDirectory() === true
 
 /**
- * The process may not read the folder, or its file system cannot be synced. Then nothing can be done here to make names
- * in it durable.
+ * Error codes that mean the process may not read a folder, or its file system does not support fsync. `syncNames`
+ * ignores them, since it has no other way to make the entries durable.
  */
 const UNSYNCABLE: readonly (string | null)[] = ['EACCES', 'EINVAL', 'EROFS']
 
-/** Makes the names in a folder durable. */
+/** Fsyncs a folder, making its directory entries durable. */
 export function syncNames(folder: string): void {
   try {
     sync(folder, 'r')
@@ -264,9 +264,11 @@ function sync(path: string, flags: 'r' | 'r+'): void {
 }
 
 /**
- * Writes a small file so that after a power cut it has either its old text or the new one. Where that fails, it stays
- * as it was.
- * @param need 'written' where an unsynced text is better than none, for example because it is the disk that has failed
+ * Atomically replaces a small file: after a power cut it has either the old text or the new. If the replacement fails,
+ * the file is unchanged.
+ *
+ * @param need 'written' tolerates a failed fsync. Use it if unsynced text is better than none, as when reporting a disk
+ * failure
  */
 export function replaceFile(path: string, text: string, need: 'synced' | 'written' = 'synced'): void {
   const unfinished = `${path}.new`
@@ -274,7 +276,7 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
     try {
       step()
     } catch (error) {
-      // Some file systems find out only now that they are full.
+      // Some file systems report a full disk only at fsync.
       if (need === 'synced' || isDiskFullError(error)) throw error
     }
   }
@@ -286,7 +288,7 @@ export function replaceFile(path: string, text: string, need: 'synced' | 'writte
     try {
       fs.unlinkSync(unfinished)
     } catch {
-      // There is none, or it cannot be removed either.
+      // The temporary file does not exist, or cannot be removed.
     }
     throw error
   }
@@ -300,8 +302,8 @@ const notOnWindows = () =>
   )
 
 /**
- * Linux and macOS have a boot id. Where there is none, a sealed batch whose sync never ended counts as damage
- * (docs/internals/LEDGER.md, case "torn").
+ * Returns the boot id on Linux and macOS, or null. Without one, a write torn by a crash cannot be distinguished from
+ * damage (docs/internals/LEDGER.md, case "torn").
  */
 function readBootId(): string | null {
   if (process.platform === 'darwin') {

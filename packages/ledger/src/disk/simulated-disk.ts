@@ -7,39 +7,39 @@ type Done = (error: Failure | null) => void
 export interface SimulatedDiskOptions {
   /** Returns a number in [0, 1), which decides what a crash drops, and how short a short write is. */
   readonly random: () => number
-  /** Calls back after the time that a sync or a read of so many bytes takes. */
+  /** Calls `call` after the simulated time that syncing or reading `bytes` bytes takes. */
   readonly later: (call: () => void, bytes: number) => void
 }
 
 /** The files in a folder and below, by their paths within the folder. */
 export type FolderCopy = ReadonlyMap<string, Uint8Array>
 
-/** A file was made, renamed or removed, and no sync of the folder has made that durable yet. */
+/** A file creation, rename or removal that no fsync of the folder has made durable yet. */
 type NameChange =
   | { readonly folder: string; readonly put: string; readonly file: SimulatedFile; readonly instead: string | null }
   | { readonly folder: string; readonly remove: string }
-  /** A folder got another name, with all that is in it. */
+  /** A folder was renamed. */
   | { readonly folder: string; readonly moved: string; readonly to: string }
 
 /**
- * A disk in memory that knows which sectors are synced. When the machine goes down, it drops any part of the others.
+ * An in-memory disk that tracks which sectors are synced, and drops a random subset of the others in a crash.
  *
- * It belongs to one process at a time: {@link kill} ends that process and keeps the page cache, {@link crash} ends the
- * machine. It throws if a file is closed twice, or while an operation on it is under way: on a real disk the descriptor
+ * One simulated process uses it at a time: {@link kill} kills that process but keeps the page cache, and {@link crash}
+ * simulates a power loss. Closing a file twice, or with an operation in flight, throws: on a real disk the descriptor
  * could belong to another file by then.
  */
 export class SimulatedDisk implements Disk {
   bootId = 'boot-1'
-  /** Whether a write of more than a sector may take only some of the bytes. */
+  /** Whether a write of more than one sector may be partial, as write(2) allows. */
   shortWrites = false
-  /** How many bytes all files together may have. */
+  /** The limit on the total size of all files. */
   capacityBytes = Number.POSITIVE_INFINITY
   /**
-   * How many more changing operations are carried out. At 0 the process counts as dead: operations fail, and none calls
-   * back.
+   * How many more mutating operations are allowed. At 0 the process is considered dead: operations fail, and no
+   * callback runs.
    */
   operationsLeft = Number.POSITIVE_INFINITY
-  /** How many changing operations were carried out. */
+  /** How many mutating operations were performed. */
   operations = 0
   /** How many files the process has open for writing. */
   openFiles = 0
@@ -50,7 +50,7 @@ export class SimulatedDisk implements Disk {
   private readonly durableFiles = new Map<string, SimulatedFile>()
   private changes: NameChange[] = []
   private readonly locks = new Set<string>()
-  /** Counts the ends of processes: an operation that was begun by an earlier process does not call back. */
+  /** Incremented when the simulated process dies, so that its pending callbacks are dropped. */
   private life = 0
   private syncsToFail = 0
   private hung: (() => void)[] | null = null
@@ -61,19 +61,19 @@ export class SimulatedDisk implements Disk {
   }
 
   /**
-   * Lets the next sync of a file or folder fail. As on Linux, its bytes can still be read, and no later sync saves
-   * them.
+   * Makes the next fsync of a file or folder fail. As on Linux, the affected bytes stay readable, but no later fsync
+   * makes them durable.
    */
   failNextSync(): void {
     this.syncsToFail += 1
   }
 
-  /** Takes back each {@link failNextSync} that has not met a sync yet. */
+  /** Cancels every {@link failNextSync} that has not taken effect yet. */
   failNoSync(): void {
     this.syncsToFail = 0
   }
 
-  /** From now on no sync ends and nothing is filled with zeros, until {@link release}. */
+  /** Simulates a hung disk: no `sync` or `fill` completes until {@link release}. */
   hang(): void {
     this.hung ??= []
   }
@@ -84,7 +84,7 @@ export class SimulatedDisk implements Disk {
     for (const end of ended) this.later(end, 0)
   }
 
-  /** The process dies. The page cache stays. */
+  /** Simulates the death of the process. Unsynced writes survive in the page cache. */
   kill(): void {
     this.life += 1
     this.locks.clear()
@@ -94,7 +94,7 @@ export class SimulatedDisk implements Disk {
     this.openFiles = 0
   }
 
-  /** The machine goes down: any part of what was not synced is lost. */
+  /** Simulates a power loss: a random subset of the unsynced changes is lost. */
   crash(): void {
     this.kill()
     this.bootId = `boot-${Number(this.bootId.slice('boot-'.length)) + 1}`
@@ -108,7 +108,10 @@ export class SimulatedDisk implements Disk {
     for (const file of this.files.values()) file.crash(isKept)
   }
 
-  /** The system needs memory and drops all clean sectors, so that the next read gives what is on the disk. */
+  /**
+   * Evicts all clean sectors from the page cache, as under memory pressure, so that the next read returns what is on
+   * the disk.
+   */
   dropClean(): void {
     for (const file of this.files.values()) file.dropClean()
   }
@@ -120,20 +123,17 @@ export class SimulatedDisk implements Disk {
     for (const file of this.files.values()) file.settle()
   }
 
-  /** Damage: inverts the bits of `mask` in a byte, on the disk and in the cache. */
+  /** Injects damage: inverts the bits of `mask` in one byte, on the disk and in the cache. */
   flip(path: string, offset: number, mask: number): void {
     this.file(path).flip(offset, mask)
   }
 
-  /** Damage: cuts a file to this size. */
+  /** Injects damage: truncates a file to `size`. */
   cut(path: string, size: number): void {
     this.file(path).cut(size)
   }
 
-  /**
-   * Damage: removes a file, or a folder with all that is in it, from the disk and the cache. No process may be using
-   * it.
-   */
+  /** Injects damage: removes a file or a whole folder from the disk and the cache. No process may be using it. */
   wipe(path: string): void {
     this.changes = this.changes.filter(
       (change) => !isIn(path, 'put' in change ? change.put : 'to' in change ? change.to : change.remove),
@@ -143,7 +143,7 @@ export class SimulatedDisk implements Disk {
     for (const folder of [...this.folders]) if (isIn(path, folder)) this.folders.delete(folder)
   }
 
-  /** Makes another disk with all that is synced on this one: what is left after the worst crash. */
+  /** Returns a new disk with only the synced data: what would survive the worst possible crash. */
   asSynced(): SimulatedDisk {
     const disk = new SimulatedDisk({ random: this.random, later: this.later })
     disk.bootId = this.bootId
@@ -161,7 +161,7 @@ export class SimulatedDisk implements Disk {
     return copy
   }
 
-  /** Damage: puts an old copy in the place of a folder. No process may be using it. */
+  /** Injects damage: replaces a folder with an old copy. No process may be using it. */
   putBack(folder: string, copy: FolderCopy): void {
     this.wipe(folder)
     for (const [name, bytes] of copy) {
@@ -230,7 +230,7 @@ export class SimulatedDisk implements Disk {
     })
   }
 
-  /** The same for each folder, since all are on this disk. */
+  /** Returns the unused capacity, which is the same for every folder. */
   freeBytes(_folder?: string): number {
     return this.capacityBytes - this.usedBytes
   }
@@ -257,7 +257,7 @@ export class SimulatedDisk implements Disk {
     done: (error: Failure | null, bytes: Uint8Array) => void,
     into?: Uint8Array,
   ): void {
-    // A real thread may write into the buffer at any moment from now on. So whoever still holds it finds rubbish.
+    // A real read may overwrite `into` at any moment. Fill it with garbage to expose callers that still use it.
     into?.fill(0xa5, 0, length)
     const { life } = this
     this.later(() => {
@@ -340,8 +340,8 @@ export class SimulatedDisk implements Disk {
   }
 
   /**
-   * Does what a thread of the process would do: later, even if its ledger was abandoned meanwhile, and never after the
-   * process is dead.
+   * Runs `act` later, as a thread pool would: even if the ledger was abandoned meanwhile, but not after the process has
+   * died.
    */
   private soon(act: () => void, bytes: number): void {
     const { life } = this
@@ -373,7 +373,10 @@ export class SimulatedDisk implements Disk {
     this.operations += 1
   }
 
-  /** Picks some sectors. What part of them is drawn once, so that all of them and none of them are likely too. */
+  /**
+   * Returns a random predicate that selects sectors. Its probability is itself random, so that selecting all or none is
+   * likely too.
+   */
   private someOf(): () => boolean {
     const share = this.random()
     return () => this.random() < share
@@ -410,16 +413,16 @@ function apply(change: NameChange, files: Map<string, SimulatedFile>): void {
   files.set(change.put, change.file)
 }
 
-/** Whether the path is that of the folder, or of something in it. */
+/** Whether `path` is `folder` or lies inside it. */
 const isIn = (folder: string, path: string): boolean => path === folder || path.startsWith(`${folder}/`)
 
 const folderOf = (path: string): string => path.slice(0, Math.max(0, path.lastIndexOf('/')))
 
 const failure = (code: string, what: string): Failure => Object.assign(new Error(`${code}: ${what}`), { code })
 
-/** Bytes that grow. Those that were never written are zeros. */
+/** A growable byte array. Bytes that were never written read as zeros. */
 class Image {
-  /** Has zeros from `size` on. */
+  /** The backing array, all zeros from `size` on. */
   private bytes = new Uint8Array(SECTOR_BYTES)
   size = 0
 
@@ -432,12 +435,12 @@ class Image {
     this.bytes.set(bytes, offset)
   }
 
-  /** Copies the bytes that the other image has there. */
+  /** Copies a range from another image to the same offset, stopping at that image's end. */
   copy(from: Image, offset: number, length: number): void {
     this.write(from.bytes.subarray(offset, Math.min(from.size, offset + length)), offset)
   }
 
-  /** Copies all of the length: zeros where the other image has no bytes. The other must have room reserved for them. */
+  /** Like `copy`, but copies zeros beyond the end of `from`, which must have reserved that capacity. */
   copyAll(from: Image, offset: number, length: number): void {
     this.write(from.bytes.subarray(offset, offset + length), offset)
   }
@@ -452,7 +455,7 @@ class Image {
     if (offset < this.size) this.bytes[offset] = (this.bytes[offset] ?? 0) ^ mask
   }
 
-  /** Makes room for so many bytes at once, since growing in steps copies the bytes each time. */
+  /** Ensures a capacity of `bytes`. Reserving up front avoids a copy at each growth step. */
   reserve(bytes: number): void {
     if (bytes <= this.bytes.length) return
     const larger = new Uint8Array(Math.max(bytes, 2 * this.bytes.length))
@@ -467,7 +470,10 @@ class Image {
   }
 }
 
-/** A file as its process sees it, in the page cache, and as the disk has it. The two differ in unsynced sectors. */
+/**
+ * A file's two versions: the page cache, which the process sees, and the disk's contents. They differ in unsynced
+ * sectors.
+ */
 class SimulatedFile {
   private readonly cache = new Image()
   private readonly durable = new Image()
@@ -491,7 +497,10 @@ class SimulatedFile {
     return [...this.dirty]
   }
 
-  /** Ends a sync of these sectors. Those that are not kept count as clean too, so that no later sync saves them. */
+  /**
+   * Completes an fsync of `sectors`. Sectors that `isKept` rejects do not reach the disk but are still marked clean, so
+   * no later fsync writes them.
+   */
   synced(sectors: readonly number[], isKept: () => boolean): void {
     this.durable.reserve(this.cache.size)
     for (const at of sectors) {
@@ -500,7 +509,7 @@ class SimulatedFile {
     }
   }
 
-  /** Makes another file of what the disk has. */
+  /** Returns a new file with only the durable contents. */
   asSynced(): SimulatedFile {
     const file = new SimulatedFile()
     for (const image of [file.cache, file.durable]) image.copy(this.durable, 0, this.durable.size)
@@ -511,14 +520,14 @@ class SimulatedFile {
     this.synced(this.unsynced(), () => true)
   }
 
-  /** The machine went down: each sector that was not synced is kept or lost. */
+  /** Simulates a power loss: `isKept` decides whether each unsynced sector survives. */
   crash(isKept: () => boolean): void {
     this.synced(this.unsynced(), isKept)
     this.cache.cut(0)
     this.cache.copy(this.durable, 0, this.durable.size)
   }
 
-  /** Drops the clean sectors from the cache, so that the next read gives what is on the disk. */
+  /** Evicts the clean sectors from the cache, so that the next read returns what is on the disk. */
   dropClean(): void {
     this.durable.reserve(this.cache.size)
     for (let at = 0; at < this.cache.size; at += SECTOR_BYTES)

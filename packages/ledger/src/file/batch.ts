@@ -14,12 +14,11 @@ import {
 } from './checksummed-frame.js'
 import { readRecord, writeRecord } from './record.js'
 
-/**
- * Batches: the records that one sync makes durable, and the hash chain over them.
- */
+/** Encodes and decodes batches (the records that share one fsync), and computes the hash chain over them. */
 
 /**
- * A disk writes a sector whole or not at all. A batch fills whole sectors, so that writing one never touches another.
+ * A disk writes a sector atomically. Batches are padded to whole sectors, so that a torn write cannot damage the
+ * previous batch.
  */
 export const SECTOR_BYTES = 512
 /**
@@ -28,23 +27,23 @@ export const SECTOR_BYTES = 512
 export const PADDING = 0xff
 const HEAD_BYTES = 64
 
-/** The length of a chain hash in hex. */
+/** The length of a chain hash in hex digits. */
 const CHAIN_BYTES = 32
 
 /**
- * Records that are sealed and synced together. In bytes: a head {batch, bytes} of fixed length, the records, and the
- * padding.
+ * Records that are committed together, with one seal (commit record) and one fsync. Encoded as a fixed-length head
+ * {batch, bytes}, the records, and padding.
  */
 export interface Batch {
-  /** Counted from 1 for each birth. */
+  /** The sequence number. Restarts at 1 when the ledger gets a new birth (storage id). */
   readonly number: number
   readonly bytes: Buffer
-  /** The chain takes only the start of each record, which has the checksum of the rest. */
+  /** Whether the chain hash covers only the start of each record, which includes the checksum of the rest. */
   readonly hasShortChain: boolean
   readonly records: readonly PlacedRecord[]
 }
 
-/** A record, and where it lies: the offsets count from the start of its batch. */
+/** A record and its byte range, relative to the start of its batch. */
 export interface PlacedRecord {
   readonly record: LedgerRecord
   readonly offset: number
@@ -53,7 +52,7 @@ export interface PlacedRecord {
 
 export const roundUpToSector = (length: number): number => Math.ceil(length / SECTOR_BYTES) * SECTOR_BYTES
 
-/** Collects records, and makes a batch of them. */
+/** Collects records and encodes them as a batch. */
 export class BatchBuilder {
   private readonly buffer = new FrameBuffer()
   private added: LedgerRecord[] = []
@@ -71,7 +70,10 @@ export class BatchBuilder {
     this.added.push(record)
   }
 
-  /** Encodes the records that were added. {@link build} does this too; it can be done before, while there is time. */
+  /**
+   * Encodes the records added so far. {@link build} does this too; calling it earlier takes the work off the critical
+   * path.
+   */
   encode(): void {
     for (const record of this.added) {
       const offset = writeRecord(this.buffer, record)
@@ -80,11 +82,12 @@ export class BatchBuilder {
     this.added = []
   }
 
-  /** Makes the batch. Its bytes are valid until {@link clear}. */
+  /** Returns the finished batch. Its bytes are valid until {@link clear}. */
   build(number: number, format = FIRST_LEVEL): Batch {
     this.encode()
     const { length } = this.buffer
-    // The batch says this itself, since an opening repeats the last one in a page that may have a later format.
+    // Store the kind of chain in the batch itself, because opening a ledger copies its last batch into a new page,
+    // whose format may be newer.
     const hasShortChain = format >= SHORT_CHAIN_LEVEL
     const head = `{"batch":${number},"bytes":${length - HEAD_BYTES}${hasShortChain ? ',"v":2' : ''}}`
     this.buffer.put(0, head.padEnd(HEAD_BYTES - FRAME_HEAD_BYTES))
@@ -100,7 +103,7 @@ export class BatchBuilder {
   }
 }
 
-/** Reads the batch of this number at an offset. Null where no intact one is there. The decrees are views of `page`. */
+/** Reads batch `number` at `offset`, or returns null if it is missing or damaged. The decrees are views of `page`. */
 export function batchAt(page: Buffer, offset: number, number: number): Batch | null {
   const head = frameAt(page, offset, page.length)
   if (head === null || head.end !== offset + HEAD_BYTES) return null
@@ -127,8 +130,9 @@ function recordsIn(page: Buffer, batchFrom: number, recordsEnd: number): PlacedR
 }
 
 /**
- * Reads records from an offset in a page on, also where further batches begin.
- * @param at the offset of the first of these bytes in the page
+ * Yields the records in a slice of a page, skipping padding and batch heads.
+ *
+ * @param at the offset of `bytes` in the page
  * @throws MalformedError
  */
 export function* recordsFrom(bytes: Buffer, at: number): Generator<LedgerRecord> {
@@ -147,8 +151,8 @@ export function* recordsFrom(bytes: Buffer, at: number): Generator<LedgerRecord>
 const isBatchHead = (frame: Frame): boolean => frame.head.startsWith('{"batch":')
 
 /**
- * A batch in the hash chain: `chain` is the hash of the batch and of the `chain` of the batch before it, the first 128
- * bits of SHA-256 in hex. So an equal link shows that all batches up to there are equal.
+ * A position in the hash chain over batches. `chain` is the first 128 bits, in hex, of the SHA-256 of the previous
+ * `chain` and this batch. Equal links therefore imply that all batches up to there are equal.
  */
 export interface ChainLink {
   readonly batch: number
@@ -165,8 +169,8 @@ export const nextLink = (before: ChainLink, batch: Batch): ChainLink => ({
 })
 
 /**
- * So much of each record is in a short chain. To hash the values too cost a fifth of the large writes on a processor
- * without instructions for SHA-256.
+ * How many leading bytes of each record are hashed if `hasShortChain` is set. Hashing whole values cost a fifth of the
+ * large-write throughput on a CPU without SHA-256 instructions.
  */
 const CHAINED_BYTES = 256
 
@@ -181,7 +185,6 @@ function chainHash(before: string, { bytes, records, hasShortChain }: Batch): st
 
 const ZEROS = Buffer.alloc(SECTOR_BYTES)
 
-/** How many sectors are all zeros. */
 export function zeroSectors(bytes: Buffer): number {
   let count = 0
   for (let from = 0; from < bytes.length; from += SECTOR_BYTES) if (isZero(bytes, from)) count += 1

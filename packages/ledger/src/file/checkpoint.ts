@@ -36,12 +36,11 @@ import {
 } from './record.js'
 
 /**
- * The checkpoint at the beginning of each page (called `restatement` in the page's header and in
- * docs/internals/LEDGER.md): the state of the ledger before the page's first batch. With it a page can be understood
- * although the pages before it are damaged.
+ * Encodes the checkpoint that begins each page: the ledger's state before the page's first batch. It makes the page
+ * usable even if earlier pages are damaged. The page header and docs/internals/LEDGER.md call it the `restatement`.
  *
- * The first frame holds all but the votes. These follow as `Voted` and `Learnt` records, so that they are read back
- * like any other record. Padding fills the last sector, as in a batch.
+ * The first frame holds everything but the votes. Those follow as ordinary `Voted` and `Learnt` records, so that they
+ * are read back like any other. Padding fills the last sector, as in a batch.
  */
 export function writeCheckpoint(state: DurableState): Buffer {
   const buffer = new FrameBuffer()
@@ -59,7 +58,7 @@ export function writeCheckpoint(state: DurableState): Buffer {
       addresses: addressesJson(state.addresses),
       incarnation: state.incarnation,
       doubted: state.doubted,
-      // A parliament of feature level 1 has none, and its pages have no such field.
+      // Omit `peerLedgers` if empty: pages of feature level 1 do not have this field.
       ...(state.peerLedgers.length > 0 ? { peerLedgers: peerLedgersJson(state.peerLedgers) } : {}),
       ...(state.agreed.digest || state.agreed.boundary ? { agreed: state.agreed } : {}),
     }),
@@ -78,7 +77,7 @@ interface EntryRun {
   bytes: number
 }
 
-/** One record for entries with consecutive numbers and the same ballot, up to the size of a range of the index. */
+/** Yields the state's entries as records, merging consecutive entries of the same ballot up to `RANGE_BYTES_MAX`. */
 function* entryRecords(state: DurableState): Generator<RunRecord> {
   let run: EntryRun | null = null
   for (const { from, to, value } of state.entries.within()) {
@@ -103,7 +102,10 @@ const recordOfRun = (run: EntryRun): RunRecord =>
     ? { type: 'Learnt', from: run.from, decrees: run.decrees }
     : { type: 'Voted', ballot: run.ballot, from: run.from, decrees: run.decrees }
 
-/** Where decrees lie in a checkpoint: the offsets are those in the bytes given to {@link readCheckpoint}. */
+/**
+ * The location of decrees `from` to `to` in a checkpoint. Offsets are relative to the bytes given to
+ * {@link readCheckpoint}.
+ */
 export interface CheckpointRun {
   readonly from: number
   readonly to: number
@@ -162,7 +164,7 @@ function begunOf(value: unknown): NonNullable<DurableState['begun']> {
   return { ballot: readBallot(ballot), from: asInteger(from, 1), quorum: asArray(quorum).map(asString) }
 }
 
-/** A copy that can be changed. The bytes of the decrees are shared, since nobody writes to them. */
+/** Returns a mutable copy of `state`. The decrees' bytes are shared, since they are never modified. */
 export const copyOfState = (state: DurableState): DurableState => ({
   ...state,
   holes: state.holes.map((hole) => ({ ...hole })),

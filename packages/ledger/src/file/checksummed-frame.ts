@@ -2,12 +2,12 @@ import { crc32 } from 'node:zlib'
 import { bytesOf, copyParts } from '@paxon/wire'
 
 /**
- * Every part of a page is written as a frame: a head in JSON, and bytes after it.
+ * A frame is the checksummed unit in which every part of a page is written: a JSON head and a binary body.
  *
  *     u32 length of all after the checksum | u32 checksum | u32 length of the head | head | body
  *
- * The checksum is the crc32 of all after it, begun from the length. Numbers are big-endian. No frame is all zeros, so
- * bytes that were never written are never taken for one.
+ * The checksum is the CRC-32 of everything after it, seeded with the length. Numbers are big-endian. No frame is all
+ * zeros, so unwritten space is never mistaken for one.
  */
 export interface Frame {
   readonly head: string
@@ -20,7 +20,7 @@ const LENGTH_BYTES = 4
 const CHECKED_FROM = 8
 const HEAD_FROM = 12
 
-/** Reads the frame at `offset`. Null unless it ends at `limit` or before, and its checksum is right. */
+/** Reads the frame at `offset`. Returns null if it extends beyond `limit` or its checksum is wrong. */
 export function frameAt(bytes: Buffer, offset: number, limit: number): Frame | null {
   if (offset + HEAD_FROM > limit) return null
   const length = bytes.readUInt32BE(offset)
@@ -37,20 +37,26 @@ export function frameAt(bytes: Buffer, offset: number, limit: number): Frame | n
   }
 }
 
-/** How long the frame at `offset` is, if its length is intact. At least {@link FRAME_HEAD_BYTES} must be there. */
+/**
+ * Returns the size of the frame at `offset` from its unverified length field. Requires {@link FRAME_HEAD_BYTES} bytes
+ * at `offset`.
+ */
 export const frameBytes = (bytes: Buffer, offset: number): number => CHECKED_FROM + bytes.readUInt32BE(offset)
 
 const LENGTH_START = 64 * 1024
-/** A larger buffer is given up once it is mostly unused, so that one large batch does not hold its memory for ever. */
+/**
+ * `clear` replaces a buffer larger than this once it is mostly unused, so that one large batch does not pin its memory
+ * forever.
+ */
 const LENGTH_KEPT = 1024 * 1024
 const UTF8_BYTES_MAX = 3
 
-/** A buffer that grows, for frames. The bytes of a body are copied only once. */
+/** A growable buffer for encoding frames. The bytes of a body are copied only once. */
 export class FrameBuffer {
   private bytes = Buffer.allocUnsafe(LENGTH_START)
   length = 0
 
-  /** @returns the offset of the frame */
+  /** Appends a frame and returns its offset. */
   add(head: string, body: readonly Uint8Array[] = []): number {
     const offset = this.length
     this.makeRoom(HEAD_FROM + head.length * UTF8_BYTES_MAX + bytesOf(body))
@@ -98,10 +104,10 @@ export class FrameBuffer {
   }
 }
 
-/** What a frame takes beside its head and body. */
+/** A frame's overhead in bytes, in addition to its head and body. */
 export const FRAME_HEAD_BYTES = HEAD_FROM
 
-/** Writes a frame without a body; there must be room for it. @returns the offset after it */
+/** Writes a frame without a body into `bytes`, which must be large enough. Returns the offset after the frame. */
 export function writeFrame(bytes: Buffer, offset: number, head: string): number {
   const headLength = bytes.write(head, offset + HEAD_FROM, 'utf8')
   bytes.writeUInt32BE(headLength, offset + CHECKED_FROM)
@@ -116,11 +122,9 @@ function check(bytes: Buffer, offset: number, end: number): void {
   bytes.writeUInt32BE(crc32(bytes.subarray(offset + CHECKED_FROM, end), length), offset + LENGTH_BYTES)
 }
 
-/**
- * Below are strict readers of JSON from a disk: each returns the value in its type, or throws a {@link MalformedError}.
- */
+/** Strict readers for JSON from disk. Each returns a typed value or throws a {@link MalformedError}. */
 
-/** The checksum of these bytes is right, and yet a ledger does not write such bytes. */
+/** Thrown for stored data that a ledger would not have written, even if its checksum is correct. */
 export class MalformedError extends Error {
   override readonly name = 'MalformedError'
 }
@@ -138,7 +142,7 @@ export const asArray = (value: unknown): readonly unknown[] => (Array.isArray(va
 
 export const asString = (value: unknown): string => (typeof value === 'string' ? value : refuse('a text', value))
 
-/** A safe integer, not below `least`. */
+/** Returns `value` if it is a safe integer of at least `least`. */
 export const asInteger = (value: unknown, least: number): number =>
   typeof value === 'number' && Number.isSafeInteger(value) && value >= least
     ? value

@@ -9,9 +9,11 @@ import {
 import { type Batch, recordsFrom } from './batch.js'
 import { nullIfMalformed } from './checksummed-frame.js'
 
-/** Finds decrees in the pages by their numbers. */
+/** An in-memory index from decree numbers to their locations in the ledger's pages. */
 
-/** The decrees `from` to `to` lie in a page between two offsets, in records that follow one another. */
+/**
+ * The location of decrees `from` to `to`: consecutive records in `page`, between the byte offsets `offset` and `end`.
+ */
 export interface DecreeRange {
   readonly from: number
   readonly to: number
@@ -20,29 +22,32 @@ export interface DecreeRange {
   readonly end: number
 }
 
-/** Records that follow one another share a range up to about this size. A range is read from the disk in one go. */
+/**
+ * Consecutive records are merged into one `DecreeRange` up to about this size. A range is fetched with a single disk
+ * read.
+ */
 export const RANGE_BYTES_MAX = 256 * 1024
 
 /**
- * Where each decree lies. A later record of the same number supersedes an earlier one if {@link forEachReplaced} says
- * so.
+ * Maps decree numbers to locations. {@link forEachReplaced} decides whether a later record for the same number
+ * supersedes an earlier one.
  *
- * The records of a range may hold a number twice. To read a range, go through its records in order and take each number
- * the first time that it is the next one needed: {@link add} keeps ranges apart where that would find a wrong decree.
+ * The records in a range may contain a number twice. A reader scans them in order, and takes the first occurrence of
+ * the number that it needs next. {@link add} starts a new range where that would yield the wrong decree.
  */
 export class DecreeIndex {
-  /** In order of their numbers, without overlaps. */
+  /** Sorted by decree number, without overlaps. */
   private ranges: DecreeRange[] = []
   /**
-   * The range that the last record was added to with all of its decrees: the next record may extend it. Null where
-   * there is none.
+   * The range that the next record may extend. Null if there is none, as when the last record ended with decrees that
+   * were not indexed.
    */
   private open: DecreeRange | null = null
 
-  /** Up to which offset each page has decrees. */
+  /** For each page, the offset at which its last indexed record ends. */
   private readonly used = new Map<number, number>()
 
-  /** To be called before the record is applied to `state`. Records without decrees are ignored. */
+  /** Indexes a record's decrees, if it has any. Must be called before the record is applied to `state`. */
   add(state: DurableState, record: LedgerRecord, page: number, offset: number, end: number): void {
     if (!('decrees' in record)) return
     const ballot = record.type === 'Voted' ? record.ballot : null
@@ -64,12 +69,12 @@ export class DecreeIndex {
     this.used.set(range.page, range.end)
   }
 
-  /** Each start begins a page, so a page may be nearly empty. */
+  /** Returns how many bytes of a page are in use. Each restart begins a new page, so a page may be nearly empty. */
   usedBytesOf(page: number): number {
     return this.used.get(page) ?? 0
   }
 
-  /** About how many bytes of the pages follow this decree. */
+  /** Estimates how many bytes were written to the pages after decree `number`. */
   bytesAfter(number: number): number {
     const range = this.ranges[this.firstEndingAt(number + 1)]
     if (range === undefined) return 0
@@ -84,12 +89,12 @@ export class DecreeIndex {
     return range === undefined || range.from > number ? null : range
   }
 
-  /** In order of their numbers, without overlaps. */
+  /** Returns all ranges, sorted by decree number and without overlaps. */
   all(): readonly DecreeRange[] {
     return this.ranges
   }
 
-  /** Forgets all numbers above this one. */
+  /** Removes all decrees above `number` from the index. */
   cutAfter(number: number): void {
     this.open = null
     const index = this.firstEndingAt(number + 1)
@@ -98,13 +103,13 @@ export class DecreeIndex {
     if (across !== undefined && across.from <= number) this.ranges.push({ ...across, to: number })
   }
 
-  /** Forgets all decrees that lie in this page. */
+  /** Removes the decrees stored in `page` from the index. */
   forget(page: number): void {
     this.open = null
     this.ranges = this.ranges.filter((range) => range.page !== page)
   }
 
-  /** Forgets all numbers below this one. */
+  /** Removes all decrees below `number` from the index. */
   cutBefore(number: number): void {
     this.open = null
     const index = this.firstEndingAt(number)
@@ -115,13 +120,13 @@ export class DecreeIndex {
     for (const page of this.used.keys()) if (page < first) this.used.delete(page)
   }
 
-  /** The first page that has a decree of this number or a later one; null where there is none. */
+  /** Returns the first page that holds decree `number` or a later one, or null if there is none. */
   firstPageOf(number: number): number | null {
     const pages = this.ranges.slice(this.firstEndingAt(number)).map(({ page }) => page)
     return pages.length === 0 ? null : pages.reduce((first, page) => Math.min(first, page))
   }
 
-  /** From which number on all decrees up to `number`, which is not asked for, lie in this page or in later ones. */
+  /** Returns the lowest `from` such that decrees `from` to `number - 1` are all stored in `page` or later pages. */
   unbrokenFrom(number: number, page: number): number {
     let from = number
     for (let at = this.firstEndingAt(number - 1); at >= 0; at--) {
@@ -132,7 +137,7 @@ export class DecreeIndex {
     return from
   }
 
-  /** The numbers up to this one that lie in no page, in order. */
+  /** Returns the sorted ranges of decree numbers from `start` to `upTo` that no page holds. */
   missing(upTo: number, start = 1): { from: number; to: number }[] {
     const holes: { from: number; to: number }[] = []
     let next = start
@@ -157,7 +162,7 @@ export class DecreeIndex {
     this.ranges.splice(index, after - index, ...kept)
   }
 
-  /** The place in `ranges` of the first range that ends at the number or above it. */
+  /** Returns the index in `ranges` of the first range that ends at or above `number`. */
   private firstEndingAt(number: number): number {
     let low = 0
     let high = this.ranges.length
@@ -185,7 +190,7 @@ export interface StoredRun {
   readonly decrees: readonly Decree[]
 }
 
-/** The decrees of a range, from the bytes between its offsets. @throws MalformedError */
+/** Decodes the decrees of `range` from `bytes`, the slice of the page that it points to. @throws MalformedError */
 export function* readRuns(bytes: Buffer, range: DecreeRange): Generator<StoredRun> {
   let next = range.from
   for (const record of recordsFrom(bytes, range.offset)) {
@@ -199,7 +204,10 @@ export function* readRuns(bytes: Buffer, range: DecreeRange): Generator<StoredRu
   }
 }
 
-/** The first decrees of a range, up to about `maxBytes` and at least one. None where the bytes are damaged. */
+/**
+ * Decodes the first decrees of `range`, up to about `maxBytes` but at least one. Stops at damage, so the result may be
+ * empty.
+ */
 export function readDecrees(bytes: Buffer, range: DecreeRange, maxBytes: number): Decree[] {
   const taken: Decree[] = []
   let size = 0
@@ -216,8 +224,8 @@ export function readDecrees(bytes: Buffer, range: DecreeRange, maxBytes: number)
 }
 
 /**
- * Applies the records of a batch to the state, and adds its decrees to the index. @param at where the batch begins in
- * the page
+ * Applies the records of a batch to the state, and adds its decrees to the index. @param at the batch's offset in the
+ * page
  */
 export function applyBatch(state: DurableState, index: DecreeIndex, batch: Batch, page: number, at: number): void {
   for (const { record, offset, end } of batch.records) {

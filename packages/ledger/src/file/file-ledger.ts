@@ -22,27 +22,27 @@ import {
 } from './next-page.js'
 import { encodeSeal, type Kept, pageName, type Seal, sealOffset } from './page.js'
 
-/** What an opening hands over to the ledger that goes on from it. */
+/** What `openLedger` passes to the `FileLedger` after recovery. */
 export interface FileLedgerOptions {
   readonly disk: Disk
   /** The folder of the pages. */
   readonly folder: string
   readonly snapshotsFolder: string
-  /** All that are complete. */
+  /** The complete snapshots found on disk. */
   readonly snapshots: readonly SnapshotInfo[]
   readonly now: () => number
   readonly later: (call: () => void) => void
-  /** The size of the pages to come. */
+  /** The maximum size to which new pages are preallocated. */
   readonly pageBytes: number
   readonly opened: Opened
   readonly owner: Owner
-  /** Belongs to the ledger from here on: nobody else may change it. */
+  /** The recovered state. The ledger takes ownership: the caller must not modify it afterwards. */
   readonly state: DurableState
   readonly index: DecreeIndex
   readonly page: OpenPage
-  /** The end of the last batch in the page. */
+  /** The offset in `page` at which the last batch ends. */
   readonly end: number
-  /** The last batch. */
+  /** The number and chain hash of the last batch. */
   readonly link: ChainLink
   /** The size of each page, in the order of their numbers. */
   readonly pageSizes: ReadonlyMap<number, number>
@@ -60,33 +60,38 @@ export interface FileLedgerOptions {
  *     any other but closed ── abandon() ──▶ abandoned
  */
 type Stage =
-  /** No batch is under way. */
+  /** No batch is in flight. */
   | { readonly kind: 'idle' }
-  /** The batch and its seal are written into the page, and one sync makes both durable. */
+  /** The batch and its seal (commit record) are written, and their fsync is in flight. */
   | { readonly kind: 'writing'; readonly since: number; readonly seal: Seal }
   /** The page is full, and the file for the next one is not preallocated yet. */
   | { readonly kind: 'awaiting page'; readonly since: number }
-  /** The next page is being made with the batch in it: the names in the folder are about to change. */
+  /** The next page is being written with the batch in it, and is about to be renamed into place. */
   | { readonly kind: 'making page'; readonly since: number }
-  /** No record is written any more: a sync that fails once and "succeeds" the next time has saved nothing. */
+  /**
+   * A write or fsync failed, and nothing more is written: a retried fsync could report success although the data is
+   * lost.
+   */
   | { readonly kind: 'failed' }
   /** Nothing more is written. The files are closed after the last operation on them, and then the lock is released. */
   | { readonly kind: 'closing' }
   | { readonly kind: 'closed' }
-  /** The lock is held until the page that is being made has its name. */
+  /** `abandon` was called while a page was being created. The lock is held until the page is renamed into place. */
   | { readonly kind: 'abandoning' }
   | { readonly kind: 'abandoned' }
 
-/** One answer has decrees from so many places in the files at most. */
+/** The maximum number of index ranges, each one disk read, that one `read` call combines. */
 const RANGES_MAX = 64
-/** An answer with so many bytes gets none from a further place: over a slow link a large one takes long. */
+/**
+ * Once a `read` has collected this many bytes it reads no further range, since a large reply is slow on a slow link.
+ */
 const ENOUGH_BYTES = 64 * 1024
 
 const nobody = (): void => undefined
 
 /**
- * A ledger in files. One batch is under way at a time: its records are written, then its seal, then one sync makes both
- * durable. Records that arrive meanwhile gather for the next batch.
+ * The file-backed `Ledger`. One batch is in flight at a time: its records are written, then its seal (commit record),
+ * and one fsync makes both durable. Records appended meanwhile form the next batch.
  */
 export class FileLedger implements Ledger {
   readonly opened: Opened
@@ -99,35 +104,29 @@ export class FileLedger implements Ledger {
   private readonly fileOperations = new FileOperationQueue()
   private readonly preallocator: PagePreallocator
   private stage: Stage = { kind: 'idle' }
-  /** Whom to call once the lock is released; null until somebody closes or abandons the ledger. */
+  /** Callbacks to run once the lock is released; null until `close` or `abandon` is called. */
   private closers: (() => void)[] | null = null
   private page: OpenPage
   private pageFile: PageFile
   private end: number
   private link: ChainLink
   private readonly pageSizes: Map<number, number>
-  /** What was last asked for with {@link cut}. */
+  /** The arguments of the latest {@link cut} call, applied when the next page begins. */
   private wishedCut = { before: 1, historyBytes: 0 }
-  /** Includes the batch under way. */
+  /** The state after all batches written to the current page, including one whose fsync is in flight. */
   private readonly state: DurableState
   private owner: Owner
-  /** The next batch must begin a page, because the page that is written in has an older format. */
+  /** Whether the next batch must begin a new page even if it fits. Set by `raiseFormat` and `cutNow`. */
   private mustTurnPage = false
-  /** `heldTo` of the state as of the last synced batch: nothing above it is read back. */
+  /** The durable commit index as of the last synced batch. `read` returns no decree above it. */
   private syncedHeldTo: number
-  /** Takes the records of the next batch. */
+  /** Collects the records of the next batch. */
   private nextBatch = new BatchBuilder()
-  /**
-   * Holds the bytes of the batch under way. The two builders change places with each batch, so that their buffers are
-   * used again.
-   */
+  /** Holds the batch in flight. Swapped with `nextBatch` at each flush, so that both buffers are reused. */
   private currentBatch = new BatchBuilder()
-  /**
-   * How many records were appended. Those that were ignored count too, because the ledger was being closed or had
-   * failed.
-   */
+  /** How many records were appended, including those ignored because the ledger was closing or had failed. */
   private appended = 0
-  /** The position of the last record that was not ignored. */
+  /** The position of the last record that `append` accepted for writing. */
   private acceptedTo = 0
 
   constructor(options: FileLedgerOptions) {
@@ -191,7 +190,8 @@ export class FileLedger implements Ledger {
   cutNow(freeBytes: number): void {
     if (this.closers !== null) return
     this.snapshots.removeSuperseded()
-    // The page after an opening is small, so a restart helps where there is no room for one of the usual size.
+    // Truncating needs a new page. If there is no space for one, a restart can still help, since it begins with a small
+    // page.
     const hasRoom = freeBytes >= 2 * this.preallocator.sizeAfter(this.page.size)
     if (!hasRoom || this.keptByNextPage() === this.owner.kept) return
     this.mustTurnPage = true
@@ -226,8 +226,8 @@ export class FileLedger implements Ledger {
       for (const record of records) this.nextBatch.add(record)
       this.acceptedTo = this.appended
     }
-    // While the disk is busy there is time to encode. Otherwise flush() does it: messages to other priests must not
-    // wait for it.
+    // If an fsync is in flight, use the wait to encode. Otherwise leave encoding to `flush`, so that it does not delay
+    // messages to other priests.
     if (this.syncingSince !== null) this.nextBatch.encode()
     return this.appended
   }
@@ -260,8 +260,8 @@ export class FileLedger implements Ledger {
   }
 
   /**
-   * Adds decrees of the ranges that follow. Votes that came in another order than that of their numbers leave ranges of
-   * single decrees, and a peer on a long way would need a round trip for each.
+   * Extends `run` with the decrees of the following index ranges. Votes that arrived out of order leave ranges of a
+   * single decree, and without this a distant peer would need a round trip for each.
    */
   private readOn(
     run: Run,
@@ -308,7 +308,7 @@ export class FileLedger implements Ledger {
     if (kind !== 'making page') this.release('abandoned')
   }
 
-  /** Writes a batch and its seal into the page, and begins the sync that makes both durable. */
+  /** Writes a batch and its seal (commit record) into the page, and starts the fsync that makes both durable. */
   private writeAndSync(batch: Batch, since: number, position: number): void {
     const { file } = this.page
     const seal = sealOf(this.link, batch, this.end, this.options.disk.bootId)
@@ -330,7 +330,7 @@ export class FileLedger implements Ledger {
     this.preallocator.written(batch.bytes.length)
   }
 
-  /** The page is full: the batch becomes the first of the next page, and is durable together with it. */
+  /** Begins the next page with `batch` as its first batch. Both become durable together. */
   private turnPage(batch: Batch, since: number, position: number): void {
     const { disk, folder } = this.options
     const owner = { ...this.owner, kept: this.keptByNextPage() }
@@ -355,15 +355,15 @@ export class FileLedger implements Ledger {
     this.pageSizes.set(made.page, made.size)
     this.advance(batch, made.batchFrom, made.link)
     if (kept !== null) this.removeCutPages(kept)
-    // Once the ledger is being closed, only what has gathered already can still need another page.
+    // A closing ledger needs another page only if it still has something to write.
     if (this.closers === null || !this.nextBatch.isEmpty || this.mustTurnPage)
       this.preallocator.prepare(made.size, made.end)
     this.synced(position)
   }
 
   /**
-   * What the header of the next page says of earlier pages. They are removed only once that page is durable. So a page
-   * that is missing was either cut, and the last header says so, or it is damage.
+   * Returns the truncation point to record in the next page's header. Older pages are removed only after that page is
+   * durable, so recovery can tell from the last header whether a missing page was truncated or lost.
    */
   private keptByNextPage(): Kept | null {
     const { kept, format } = this.owner
@@ -381,7 +381,7 @@ export class FileLedger implements Ledger {
     return { page, from }
   }
 
-  /** The first of the newest pages that have the wished number of bytes together. */
+  /** Returns the oldest page that must be kept to retain `wishedCut.historyBytes` of history. */
   private firstPageOfHistory(): number {
     let first = this.page.page + 1
     let bytes = 0
@@ -393,7 +393,10 @@ export class FileLedger implements Ledger {
     return first
   }
 
-  /** If a removal fails, the next opening removes the page. */
+  /**
+   * Removes the pages before `kept.page`, and obsolete snapshots and notes. If removing a page fails, the next open
+   * retries.
+   */
   private removeCutPages(kept: Kept): void {
     const { disk, folder, index } = this.options
     this.owner = { ...this.owner, kept }
@@ -422,7 +425,7 @@ export class FileLedger implements Ledger {
     this.currentBatch.clear()
   }
 
-  /** The batch under way is durable, unless the ledger failed while its sync was under way. */
+  /** Reports the batch in flight as durable and starts the next. Does nothing if the ledger failed during the fsync. */
   private synced(position: number): void {
     const since = this.syncingSince
     if (since === null) return
@@ -436,7 +439,7 @@ export class FileLedger implements Ledger {
   }
 
   private preallocationFailed(error: NodeJS.ErrnoException): void {
-    // The last batch is written, so no other page is needed.
+    // A closing ledger has written its last batch and needs no further page, so the error is harmless.
     if (this.stage.kind === 'closing') removePreallocatedFile(this.options.disk, this.options.folder)
     else this.fail(error)
   }
@@ -446,11 +449,11 @@ export class FileLedger implements Ledger {
     if (stage.kind !== 'idle' && !('since' in stage)) return
     this.stage = { kind: 'failed' }
     const { disk, folder, owner, later } = this.options
-    // This comes before the note, which needs the room on a full disk.
+    // Free the preallocated file first: on a full disk, `noteFailedSync` needs that space.
     this.preallocator.close()
     removePreallocatedFile(disk, folder)
     if (stage.kind === 'writing') noteFailedSync(disk, folder, { page: this.page.page, start: owner.start }, stage.seal)
-    // Not at once: in the turn in which the ledger was opened, nobody has set `onFailed` yet.
+    // Report asynchronously: right after the ledger is opened, the caller has not set `onFailed` yet.
     later(() => {
       if (this.stage.kind !== 'abandoning' && this.stage.kind !== 'abandoned') this.onFailed(error)
     })
@@ -458,8 +461,8 @@ export class FileLedger implements Ledger {
   }
 
   /**
-   * Closes the files after the last operation on them, and then releases the lock. Does nothing while a batch is under
-   * way.
+   * Closes the files after the last operation on them, and then releases the lock. Does nothing while a batch is in
+   * flight.
    */
   private closeWhenIdle(): void {
     if (this.stage.kind !== 'idle' && this.stage.kind !== 'failed') return
@@ -476,7 +479,7 @@ export class FileLedger implements Ledger {
     })
   }
 
-  /** The ledger was abandoned while this page was being made; null where it could not be made. */
+  /** Completes an `abandon` that had to wait for a new page. `made` is null if creating the page failed. */
   private releaseAfterPage(made: NewPage | null): void {
     if (made === null) removePreallocatedFile(this.options.disk, this.options.folder)
     this.release('abandoned')
@@ -513,8 +516,8 @@ export class FileLedger implements Ledger {
 }
 
 /**
- * The file of the page that is written in. It is closed once, and never while a sync is under way on it: by the time of
- * the sync the descriptor could belong to another file.
+ * Wraps the current page's file so that it is closed once, and never with an fsync in flight: by the time the fsync
+ * runs, the descriptor could belong to another file.
  */
 class PageFile {
   private readonly file: DiskFile
@@ -524,7 +527,7 @@ class PageFile {
     this.file = file
   }
 
-  /** Calls nobody back once the file is to be closed. */
+  /** Fsyncs the file. If `close` is called meanwhile, `done` is not called. */
   sync(done: (error: NodeJS.ErrnoException | null) => void): void {
     invariant(this.stage === 'idle', 'a page is synced only while it is open, for one batch at a time')
     this.stage = 'syncing'
@@ -544,7 +547,7 @@ class PageFile {
   }
 }
 
-/** @param cause null where the disk gave bytes, and these are damaged */
+/** @param cause the disk's error, or null if the read succeeded but the bytes are damaged */
 function unreadableDecree(path: string, number: number, cause: Error | null): ParliamentError {
   const why = cause?.message ?? 'its bytes are damaged there'
   return new ParliamentError('LEDGER_FAILED', `decree ${number} cannot be read from ${path}: ${why}`, undefined, {

@@ -14,14 +14,15 @@ import {
 import { readBirth, readName } from './record.js'
 
 /**
- * The layout of a page (docs/internals/LEDGER.md has it as a table): a header, two seals, a checkpoint, and then
- * batches. The header and each seal have a block of their own, so that writing one never touches another.
+ * The layout of a page (WAL segment file): a header, two seals (commit records), a checkpoint, and then batches. The
+ * header and each seal have a block of their own, so that writing one never touches another. See
+ * docs/internals/LEDGER.md.
  */
 export const BLOCK_BYTES = 4096
 export const BODY_FROM = 3 * BLOCK_BYTES
 const MAGIC = Buffer.from('PAXONLGR', 'latin1')
 
-/** Block 0: whose page this is, and which batch comes before it. */
+/** The first block of a page. Identifies the ledger, and the batch that precedes the page. */
 export interface Header {
   readonly format: number
   readonly page: number
@@ -30,19 +31,22 @@ export interface Header {
   readonly parliament: string | null
   /** How many times the ledger had been opened when the page was made. */
   readonly start: number
-  /** The first page of this birth. All pages before it are in doubt. */
+  /**
+   * The first page written under the current birth (storage id). Earlier pages belong to a ledger that was discarded as
+   * untrustworthy.
+   */
   readonly since: number
-  /** Why the ledger got a new birth; null for the first birth of a ledger. */
+  /** Why the previous ledger was discarded and a new birth generated; null for the first birth. */
   readonly doubt: string | null
-  /** The last batch before the first one of this page. The checkpoint is the state after it. */
+  /** The last batch before this page's first. The checkpoint holds the state after that batch. */
   readonly before: ChainLink
-  /** What is left of a ledger that was cut; null where nothing was. */
+  /** The first page and decree retained after truncation; null if the ledger was never truncated. */
   readonly kept: Kept | null
   /** The size and the checksum of the checkpoint. The name of this field is part of the file format. */
   readonly restatement: { readonly bytes: number; readonly crc: number }
 }
 
-/** The ledger is kept from a page and from a decree on. All pages before that page may go. */
+/** A truncation point: the first page and the first decree that are retained. Earlier pages may be deleted. */
 export interface Kept {
   readonly page: number
   readonly from: number
@@ -66,7 +70,7 @@ export function encodeHeader(header: Header): Buffer {
   return block
 }
 
-/** Null where the block is damaged. */
+/** Decodes a page header, or returns null if the block is damaged. */
 export function readHeader(block: Buffer): Header | null {
   const frame = frameAt(block, MAGIC.length, Math.min(block.length, BLOCK_BYTES))
   if (frame === null || MAGIC.compare(block, 0, MAGIC.length) !== 0) return null
@@ -83,7 +87,7 @@ export function readHeader(block: Buffer): Header | null {
       since: asInteger(json.since, 1),
       doubt: orNull(json.doubt, asString),
       before: readChainLink(json),
-      // Only a page of a ledger that was cut has this field, and its format is at least SNAPSHOTS_LEVEL.
+      // `kept` is present only if the ledger was truncated, which requires a format of at least `SNAPSHOTS_LEVEL`.
       kept: json.kept === undefined ? null : readKept(json.kept),
       restatement: { bytes: asInteger(bytes, 1), crc: asInteger(crc, 0) },
     }
@@ -101,30 +105,34 @@ function readChainLink(json: Readonly<Record<string, unknown>>): ChainLink {
   return { batch: asInteger(json.batch, 0), chain }
 }
 
-/** A batch counts only with a seal, which says where in the page the batch lies and what the chain is up to it. */
+/**
+ * A batch's commit record: its byte range in the page, and the chain hash up to it. Recovery ignores a batch that was
+ * never sealed.
+ */
 export interface Seal extends ChainLink {
   readonly from: number
   readonly end: number
-  /** How many sectors of the batch are all zeros. If more are found later, some were never written. */
+  /** How many sectors of the batch were all zeros when written. If recovery finds more, some never reached the disk. */
   readonly zeros: number
   /** The boot id of the machine when the batch was written; null where it has none. */
   readonly boot: string | null
 }
 
-/** A seal fits into one sector, which a disk writes whole or not at all. */
+/** Encodes a seal as one sector, which a disk writes atomically. */
 export function encodeSeal({ batch, chain, from, end, zeros, boot }: Seal): Buffer {
   const sector = Buffer.allocUnsafe(SECTOR_BYTES)
-  // The same text as JSON.stringify makes, in a quarter of the time.
+  // Produces the same text as `JSON.stringify`, in a quarter of the time.
   const head = `{"batch":${batch},"chain":"${chain}","from":${from},"end":${end},"zeros":${zeros},"boot":${JSON.stringify(boot)}}`
   return sector.fill(0, writeFrame(sector, 0, head))
 }
 
 /**
- * Batches use the two slots in turn, so that the seal of the batch before is still there if writing the new one fails.
+ * Returns the offset of a batch's seal. Batches alternate between two slots, so that the previous seal survives if
+ * writing the new one fails.
  */
 export const sealOffset = (batch: number): number => BLOCK_BYTES * (1 + (batch % 2))
 
-/** Null where the sector holds no intact seal. */
+/** Decodes the seal at `offset`, or returns null if it is missing or damaged. */
 export function readSeal(page: Buffer, offset: number): Seal | null {
   const frame = frameAt(page, offset, Math.min(page.length, offset + SECTOR_BYTES))
   if (frame === null) return null

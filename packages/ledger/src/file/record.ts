@@ -33,14 +33,16 @@ import {
   parseJson,
 } from './checksummed-frame.js'
 
-/** No ledger writes a record of more decrees: it is far above α, which limits how many are under way. */
+/**
+ * A sanity limit on the decrees in one record. It is far above α (the pipeline depth), so no real record reaches it.
+ */
 const DECREES_MAX = 1 << 24
 
 const NO_DECREES: readonly Decree[] = []
 
 /**
- * Records as frames: the head names the type and its fields, and the body holds the decrees. @returns the offset of the
- * record in the buffer
+ * Appends a record to `buffer` as a frame, and returns its offset. The frame's head has the type and fields, and its
+ * body the decrees.
  */
 export const writeRecord = (buffer: FrameBuffer, record: LedgerRecord): number =>
   buffer.add(encodeHead(record), 'decrees' in record ? record.decrees : NO_DECREES)
@@ -51,7 +53,7 @@ function encodeHead(record: LedgerRecord): string {
     case 'NextBal':
       return JSON.stringify({ type: record.type, ballot: ballotJson(record.ballot) })
     case 'Voted':
-      // The same text as JSON.stringify makes, and faster: votes are by far the most frequent records.
+      // Produces the same text as `JSON.stringify`, but faster: votes are by far the most frequent records.
       return `{"type":"Voted","ballot":${ballotJsonText(record.ballot)},"from":${record.from},"lengths":[${lengthsOf(record.decrees).join()}]}`
     case 'Learnt':
       return JSON.stringify({ type: record.type, from: record.from, lengths: lengthsOf(record.decrees) })
@@ -77,7 +79,10 @@ function encodeHead(record: LedgerRecord): string {
   }
 }
 
-/** The lengths of the decrees in bytes. An olive-day decree has no bytes: -3 stands for three of them in a row. */
+/**
+ * Returns the decrees' lengths in bytes. Olive-day (no-op) decrees are empty and run-length encoded: -3 stands for
+ * three in a row.
+ */
 function lengthsOf(decrees: readonly Decree[]): number[] {
   const lengths: number[] = []
   for (const decree of decrees) {
@@ -153,9 +158,7 @@ export function readRecord(frame: Frame): LedgerRecord {
   }
 }
 
-/**
- * Below are readers for the core's types, from the JSON that a ledger has for them. All of them throw MalformedError.
- */
+/** Readers for the consensus types in their on-disk JSON form. All throw `MalformedError` on invalid input. */
 
 export function readBallot(value: unknown): Ballot {
   const [round, by] = asArray(value)

@@ -1,18 +1,20 @@
 import type { Disk } from '../disk/disk.js'
 
 /**
- * A ledger that keeps everything may still have to go on from a snapshot. What it had before then becomes an archive:
- * a folder with `ledger` and `snapshots` like a priest's own, which is never written again.
+ * A priest that keeps all history may still have to skip ahead to a peer's snapshot. Its earlier files then become an
+ * archive: a folder with `ledger` and `snapshots`, like the priest's own, that is never written again.
  */
 export interface Archive {
   readonly folder: string
-  /** The decree with which the ledger went on. */
+  /** The decree at which the live ledger resumed. */
   readonly before: number
 }
 
 /**
- * @param folder the priest's own
- * @param birth of the ledger, since a later one may go on from the same snapshot
+ * Returns the archive for the decrees below `before`.
+ *
+ * @param folder the priest's own folder
+ * @param birth the ledger's storage id. It is part of the name because a later ledger may resume from the same snapshot
  */
 export const archiveOf = (folder: string, before: number, birth: string): Archive => ({
   folder: `${folder}/archive/before-${before}-${birth}`,

@@ -30,31 +30,37 @@ import { removeFailedSyncNote } from './torn-write.js'
 
 export interface OpenOptions {
   readonly disk: Disk
-  /** The priest's own folder, DIR/NAME: the pages lie in `ledger` below it, the lock beside that. */
+  /** The priest's own folder, DIR/NAME. It holds the lock file, and the pages in the subfolder `ledger`. */
   readonly folder: string
   readonly name: Name
-  /** Draws 64 random bits; called when the folder is empty or in doubt. */
+  /**
+   * Generates a birth (storage id) of 64 random bits. Called if the folder is empty or the ledger in it cannot be
+   * trusted.
+   */
   readonly drawBirth: () => Identity['birth']
   /** Milliseconds of a monotonic clock. */
   readonly now: () => number
   /**
-   * Calls back, but not in the same turn: `setImmediate`, for instance. It is used between two pages of an opening, so
-   * that other work can go on, and for reads that find nothing.
+   * Schedules a callback asynchronously, like `setImmediate`. Used to let other work run between pages during recovery,
+   * and to answer reads that find nothing.
    */
   readonly later: (call: () => void) => void
   /** The size of a page; {@link PAGE_BYTES} by default. */
   readonly pageBytes?: number
-  /** Asked between two pages. Once it returns false, the lock is released and the opening fails with ABORTED. */
+  /**
+   * Polled between pages during recovery. Once it returns false, the lock is released and `openLedger` fails with
+   * ABORTED.
+   */
   readonly isWanted?: () => boolean
-  /** The highest format of pages that is read; default: the highest that this program knows. */
+  /** The highest page format to accept; default: the highest that this program knows. */
   readonly latestFormat?: number
-  /** Pages that a snapshot from others replaces become an archive, and are not removed. */
+  /** Whether to archive pages that a peer's snapshot replaces, instead of removing them. */
   readonly keepsAll?: boolean
 }
 
 export const PAGE_BYTES = 8 * 1024 * 1024
 /**
- * Every opening ends with a fresh page, which is small: a priest that is started again and again must not fill its
+ * The size of the page that each open creates. It is small so that a priest that restarts repeatedly does not fill its
  * disk.
  */
 const FIRST_PAGE_BYTES = 256 * 1024
@@ -70,17 +76,17 @@ export type OpenResult =
   | { readonly ok: false; readonly error: ParliamentError }
 
 /**
- * Opens the ledger of a priest, or makes one in an empty folder.
+ * Opens and recovers a priest's ledger, or creates one in an empty folder.
  *
- * Whatever is found, the opening ends with a fresh page in a new file, synced. It begins with a checkpoint of all that
- * must not be forgotten, and repeats the last batch. Only then may the priest answer anything: a last batch that can be
- * read may be in memory only, and after a sync that failed no later sync of the same file saves it.
+ * Opening always ends by writing and syncing a fresh page, with a checkpoint of the durable state and a copy of the
+ * last batch. Only then may the priest answer anything: a last batch that is readable may exist only in the OS cache,
+ * and after a failed fsync no later fsync of the same file makes it durable.
  */
 export function openLedger(options: OpenOptions, done: (result: OpenResult) => void): void {
   new LedgerOpening(options, done).begin()
 }
 
-/** One opening, step by step. The lock is taken first, and released if any step fails. */
+/** Runs the steps of one `openLedger` call. The lock is taken first, and released if any step fails. */
 class LedgerOpening {
   private readonly options: OpenOptions
   private readonly done: (result: OpenResult) => void
@@ -114,7 +120,10 @@ class LedgerOpening {
     })
   }
 
-  /** Writes pages again into new files, before anything rests on them: a sync may have failed for the old files. */
+  /**
+   * Copies the given pages into new files before anything depends on them, since an fsync of the old files may have
+   * failed.
+   */
   private rewritePages(opening: Opening, [next, ...rest]: readonly IntactPage[]): void {
     if (next === undefined) return this.attempt(() => this.syncSnapshots(opening))
     this.writePage(this.folder, next, () => this.rewritePages(opening, rest))
@@ -139,8 +148,8 @@ class LedgerOpening {
   }
 
   /**
-   * The fresh page may say that decrees are not needed any more, since a snapshot includes them. So the name of that
-   * snapshot must be durable before: its process may have died between the renaming and the sync.
+   * Fsyncs the snapshot folder before the fresh page is written, because that page may drop decrees that the chosen
+   * snapshot covers. The previous process may have died between renaming the snapshot and fsyncing the folder.
    */
   private syncSnapshots(opening: Opening): void {
     const { disk } = this.options
@@ -148,7 +157,8 @@ class LedgerOpening {
     if (chosen === null) return this.makeFreshPage(opening)
     disk.syncFolder(this.snapshotsFolder, (error) => {
       if (error === null) return this.attempt(() => this.beginArchive(opening))
-      // No later sync saves the name. Nothing depends on it yet, and the snapshot can be received again.
+      // Retrying the fsync would not make the snapshot's name durable, so remove the file. Nothing depends on it yet,
+      // and it can be received again.
       if (goesOnFromSnapshot) removeIfThere(disk, `${this.snapshotsFolder}/${snapshotName(chosen)}`)
       this.fail(error)
     })
@@ -159,7 +169,8 @@ class LedgerOpening {
   }
 
   /**
-   * It comes before the fresh page. So after a crash, its folder tells the next opening not to remove the cut pages.
+   * Creates the archive, if one is needed, before the fresh page. After a crash, its folder tells the next open to
+   * archive the truncated pages instead of removing them.
    */
   private beginArchive(opening: Opening): void {
     const { disk, keepsAll } = this.options
@@ -191,9 +202,9 @@ class LedgerOpening {
   }
 
   /**
-   * The fresh page is there. So the note of a failed sync is removed, and so is what was cut, unless it has an
-   * archive. Doubted pages and their snapshots are moved into a folder of their own, where they can still be read. If a
-   * crash interrupts this, the next opening does the rest.
+   * Cleans up once the fresh page is durable. Removes the failed-fsync marker, and removes or archives truncated files.
+   * Moves the pages and snapshots of an untrusted (doubted) ledger into their own folder, where they can still be read.
+   * After a crash, the next open finishes the job.
    */
   private tidyUp(opening: Opening, done: (error: Error | null) => void): void {
     const { doubted, owner, snapshots, cutPages } = opening
@@ -266,7 +277,8 @@ class LedgerOpening {
   }
 
   /**
-   * Does a step of the opening, unless the ledger is not wanted any more. No disk operation may be under way before it.
+   * Runs one step of the opening, or aborts if `isWanted` returns false. No disk operation may be in flight when this
+   * is called.
    */
   private attempt(act: () => void): void {
     const { folder, isWanted = () => true } = this.options
@@ -284,7 +296,8 @@ class LedgerOpening {
   }
 
   private fail(cause: unknown): void {
-    // Where the folder was refused it must stay as it is: it may be that of another priest.
+    // A `ParliamentError` can mean that the folder belongs to another priest, so leave its files untouched in that
+    // case.
     if (this.unlock !== null && !(cause instanceof ParliamentError))
       removePreallocatedFile(this.options.disk, this.folder)
     this.unlock?.()
@@ -299,8 +312,8 @@ class LedgerOpening {
 }
 
 /**
- * Errors of a disk or a process that lacks something. Any other error means that the folder is not one where a ledger
- * can be.
+ * Error codes for a failing disk or exhausted file descriptors. Apart from these and a full disk, a file error means
+ * that the folder is unsuitable for a ledger.
  */
 const DISK_CODES: readonly (string | null)[] = ['EIO', 'EMFILE', 'ENFILE']
 
@@ -311,7 +324,8 @@ const DISK_CODES: readonly (string | null)[] = ['EIO', 'EMFILE', 'ENFILE']
  */
 function lockFolder(disk: Disk, folder: string, pagesFolder: string): (() => void) | null {
   try {
-    // Both are made, even if the first exists: whoever made it may have been killed before its name was durable.
+    // Call `makeFolder` even for a folder that exists: its creator may have been killed before the directory entry was
+    // durable.
     disk.makeFolder(folder)
     disk.makeFolder(pagesFolder)
     disk.keepOutOfGit?.(folder, () => true)
@@ -329,7 +343,8 @@ function lockFolder(disk: Disk, folder: string, pagesFolder: string): (() => voi
 }
 
 /**
- * The decrees that were read are views into whole pages. Without copies they would keep all of these pages in memory.
+ * Replaces the decrees in `state` with copies. They are views into whole pages, and would otherwise keep those pages in
+ * memory.
  */
 function copyDecrees(state: DurableState): void {
   for (const { from, to, value } of state.entries.within())

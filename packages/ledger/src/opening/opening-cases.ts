@@ -31,11 +31,11 @@ import {
 import type { PendingBatch } from './torn-write.js'
 
 /**
- * Decides in which state a ledger is when it is opened; docs/internals/LEDGER.md has the table of cases. Nothing is
- * written here: open-ledger.ts does what was decided.
+ * Classifies a ledger when it is opened, and plans its recovery; docs/internals/LEDGER.md has the table of cases.
+ * Nothing is written here: open-ledger.ts executes the plan.
  */
 
-/** What an opening found, and what the page with which it ends begins with. */
+/** The recovery plan: what was found, and the contents of the fresh page that every open writes. */
 export interface Opening {
   readonly case: OpeningCase
   readonly findings: readonly string[]
@@ -45,26 +45,32 @@ export interface Opening {
   readonly index: DecreeIndex
   readonly before: ChainLink
   /**
-   * The first batch of the fresh page: it repeats the last batch that was found. Nobody knows whether that one was ever
-   * synced, since the process may have died between the write and the sync, and the old file may never be synced again.
+   * The first batch of the fresh page, a copy of the last batch found. The original may not be durable: the process may
+   * have died between write and fsync, and the old file may never be synced again.
    */
   readonly batch: Batch
   /** The number of the fresh page: a new one, or that of the last page, which it then replaces. */
   readonly page: number
-  /** To be written again first: after a sync that failed, their last batch or their name may be in memory only. */
+  /**
+   * Pages to copy into new files first: after a failed fsync, their last batch or directory entry may exist only in the
+   * OS cache.
+   */
   readonly pagesToRewrite: readonly IntactPage[]
-  /** Pages to be moved into a folder of their own once the fresh page is there. */
+  /** Pages of an untrusted ledger, to be moved into their own folder once the fresh page is durable. */
   readonly doubted: readonly number[]
-  /** Pages that were cut from the ledger, to be removed once the fresh page is there. */
+  /** Truncated pages, to be removed once the fresh page is durable. */
   readonly cutPages: readonly number[]
   /** The sizes of the pages that stay, without the fresh one. */
   readonly pageSizes: ReadonlyMap<number, number>
   readonly snapshots: SnapshotFolder
   /** The snapshot from which the law starts. */
   readonly chosen: SnapshotInfo | null
-  /** Whether the ledger held less than that snapshot, and goes on from it. */
+  /** Whether the ledger lacks decrees that `chosen` covers, and so skips ahead to that snapshot. */
   readonly goesOnFromSnapshot: boolean
-  /** Where that leaves decrees behind: the pages that stay, and may have the last of them. Null where it does not. */
+  /**
+   * If skipping ahead drops stored decrees: the retained pages that may hold the last of them, which an archive must
+   * copy. Otherwise null.
+   */
   readonly sharedPages: readonly number[] | null
 }
 
@@ -73,25 +79,31 @@ export interface LedgerFolders {
   readonly snapshots: string
 }
 
-/** @param folder the priest's own folder, DIR/NAME, or where else a ledger lies */
+/**
+ * Returns the paths of a ledger's page and snapshot folders. @param folder the priest's folder, DIR/NAME, or both paths
+ */
 export const foldersIn = (folder: string | LedgerFolders): LedgerFolders =>
   typeof folder === 'string' ? { pages: `${folder}/ledger`, snapshots: `${folder}/snapshots` } : folder
 
-/** Who opens the ledger, and where a new birth comes from. */
+/** The name of the priest that opens the ledger, and the generator of a new birth (storage id). */
 export interface LedgerOpener {
   readonly name: Name
   readonly drawBirth: () => Identity['birth']
-  /** The highest format of pages that is read; default: the highest that this program knows. */
+  /** The highest page format to accept; default: the highest that this program knows. */
   readonly latestFormat?: number
 }
 
-/** The reason for a doubt is kept in page headers, which have one block. */
+/**
+ * The length limit for the reason why a ledger is in doubt. It is stored in page headers, which must fit into one
+ * block.
+ */
 const DOUBT_CHARACTERS_MAX = 500
 
 /**
- * Reads the folder of a ledger and decides on its case, and reads its snapshots. Yields between pages.
- * @throws ParliamentError USAGE for the folder of another name or a later format, WRONG_PARLIAMENT for pages of two
- *    parliaments
+ * Reads a ledger's pages and snapshots, and returns the recovery plan. Yields between pages.
+ *
+ * @throws ParliamentError USAGE for another priest's folder or a newer format, WRONG_PARLIAMENT for pages of two
+ * parliaments
  */
 export function* readOpening(
   disk: Disk,
@@ -104,7 +116,7 @@ export function* readOpening(
     ...begun,
     cutPages: [],
     pageSizes: new Map(),
-    // Those that are there belong to another birth.
+    // The ledger has a new birth (storage id), so any snapshots found belong to an earlier ledger.
     snapshots: readSnapshotFolder(disk, snapshotsFolder, begun.owner.me.birth),
     chosen: null,
     goesOnFromSnapshot: false,
@@ -123,12 +135,12 @@ export function* readOpening(
   return continued(found, scanned, scanned.last, found.lastHeader, choice)
 }
 
-/** A ledger that begins, without what only one that goes on can have. */
+/** The plan for a ledger that starts empty: `Opening` without the fields about existing pages and snapshots. */
 type Begun = Omit<Opening, 'cutPages' | 'pageSizes' | 'snapshots' | 'chosen' | 'goesOnFromSnapshot' | 'sharedPages'>
 
 const PAGES_GONE = 'pages were put aside here, and those that took their place are gone'
 
-/** Case "foreign". */
+/** Case "foreign": throws if the pages belong to another priest, or to several parliaments. */
 function refuseForeign(folder: string, found: LedgerFolder, name: Name): void {
   const parliaments = new Set<string>()
   for (const { header } of found.pages) {
@@ -147,7 +159,7 @@ function refuseForeign(folder: string, found: LedgerFolder, name: Name): void {
     )
 }
 
-/** Case "new". */
+/** Case "new": plans the first page of an empty folder. */
 const newLedger = (opener: LedgerOpener): Begun => ({
   case: 'new',
   findings: [],
@@ -168,7 +180,10 @@ const newLedger = (opener: LedgerOpener): Begun => ({
   doubted: [],
 })
 
-/** Cases "whole", "torn" and "damaged, restated": the ledger goes on with the same birth. */
+/**
+ * Cases "whole", "torn" and "damaged, restated": no promise or vote was lost, so the ledger continues under the same
+ * birth (storage id).
+ */
 function continued(
   found: LedgerFolder,
   scanned: ScanResult,
@@ -213,15 +228,15 @@ function continued(
     snapshots,
     chosen,
     goesOnFromSnapshot,
-    // Behind damage, any number of pages may stay that have only later decrees.
+    // If the ledger reaches the snapshot despite a damaged gap, share only the first retained page: any number of
+    // others may hold only later decrees.
     sharedPages: leavesDecrees ? staying.slice(0, whole.writtenTo < chosen.number ? undefined : 1) : null,
   }
 }
 
 /**
- * Whether the last page holds byte for byte what the fresh one will, and nothing else. Then the fresh page replaces it:
- * a priest that is started and killed again and again while it replays its law must not fill its disk with a page for
- * each start.
+ * Whether the last page holds exactly what the fresh page would, in which case the fresh page replaces it. Otherwise a
+ * priest that is repeatedly killed while replaying its ledger would fill its disk with one page per start.
  */
 function repeatsLastPage(found: LedgerFolder, scanned: ScanResult, last: PendingBatch, header: Header): boolean {
   const { state, torn } = scanned
@@ -232,9 +247,9 @@ function repeatsLastPage(found: LedgerFolder, scanned: ScanResult, last: Pending
 }
 
 /**
- * Case "in doubt": the ledger gets a new birth. That is on no roll, so the priest neither promises nor votes with it.
- * Only the founding and the addresses are kept, which tell the learner to which parliament it belongs and whom it can
- * ask, and how far the ledgers of its peers had got.
+ * Case "in doubt": the ledger may have lost a promise or vote, so it restarts empty under a new birth (storage id).
+ * That birth is on no roll, so the priest is a learner and neither promises nor votes. It keeps only the founding and
+ * the addresses, to find its parliament, and the recorded progress of its peers' ledgers.
  */
 function inDoubt(found: LedgerFolder, scanned: ScanResult | null, opener: LedgerOpener, why: string): Begun {
   const { lastHeader, pages, nextPage } = found
@@ -267,37 +282,39 @@ function inDoubt(found: LedgerFolder, scanned: ScanResult | null, opener: Ledger
   }
 }
 
-/** The law gave this birth a seat after the header was written, and the incarnation comes with the seat. */
+/**
+ * Returns `me` with the incarnation from the `Seated` record, if any. The priest may have joined the roll after the
+ * page header was written.
+ */
 const withSeatedIncarnation = (me: Identity, { incarnation }: DurableState): Identity =>
   incarnation === null ? me : { ...me, incarnation }
 
-/** Why pages do not belong together, although each of them may be intact; null where they do. */
+/** Returns why the pages do not form one ledger, even if each is intact, or null if they do. */
 export const doubtOfPages = (found: LedgerFolder, lastHeader: Header): string | null =>
   newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader)
 
 /**
- * The pages of the last birth are gone, and older pages are left that a crash kept from being moved away. These may be
- * intact, and yet do not know the promises that were made since.
+ * Detects that the newest ledger's pages are gone, while pages of a discarded ledger remain because a crash interrupted
+ * moving them. Those may be intact, but lack the promises made since.
  */
 const newestPagesGone = (found: LedgerFolder, lastHeader: Header): string | null =>
   found.lastBirthAt > lastHeader.since ? PAGES_GONE : null
 
-/** A page of another birth was put among the pages of this one, by hand for instance. */
+/** Detects a page with another birth (storage id) among this ledger's pages, for instance one copied in by hand. */
 function mixedBirths(found: LedgerFolder, lastHeader: Header): string | null {
   const stray = found.currentPages.find(({ header }) => header !== null && header.me.birth !== lastHeader.me.birth)
   return stray === undefined ? null : `${pageName(stray.page)} is of another birth`
 }
 
 /**
- * Why this birth must not vote any more, by a record `Doubted`: a peer remembers more of it than the ledger holds, or
- * its seat was given to another ledger.
+ * Returns the reason in a new `Doubted` record, or null. That record bars the ledger from voting, because a peer
+ * remembers more of it than it holds, or its seat on the roll went to another ledger.
  */
 function recordedDoubt(scanned: ScanResult, lastHeader: Header): string | null {
   const { doubted } = stateWithLastBatch(scanned)
   return doubted === lastHeader.doubt ? null : doubted
 }
 
-/** The state including the last batch. */
 function stateWithLastBatch(scanned: ScanResult): DurableState {
   const state = copyOfState(scanned.state)
   for (const { record } of scanned.last?.batch.records ?? []) applyRecord(state, record)

@@ -7,19 +7,19 @@ import { BLOCK_BYTES } from '../file/page.js'
 import { isIntact, readSnapshotHeader, snapshotFileName, snapshotFileOf } from '../snapshots/snapshot-file.js'
 import { type SnapshotInfo, SnapshotList } from '../snapshots/snapshot-store.js'
 
-/** Finds the snapshot from which a law starts, and goes on from it where the ledger holds less. */
+/** Chooses the snapshot from which the law starts, and advances a ledger that is behind that snapshot. */
 
 /** The complete snapshots of a ledger, and what to do with the other files in their folder. */
 export interface SnapshotFolder {
-  /** In the order of their numbers. */
+  /** The snapshots with a valid header, sorted by decree number. */
   readonly complete: readonly SnapshotInfo[]
-  /** Snapshots of earlier births, which are put aside with their pages. */
+  /** File names of snapshots that belong to an earlier, discarded ledger. They are moved aside with its pages. */
   readonly ofOthers: readonly string[]
-  /** What other priests have sent parts of. */
+  /** Snapshots partially received from other priests. */
   readonly received: readonly { readonly number: number; readonly name: string }[]
-  /** What is damaged, or was never finished. */
+  /** Files to delete, such as damaged or unfinished snapshots. */
   readonly useless: readonly string[]
-  /** Those of the useless ones that were complete, and whose header is damaged. */
+  /** The subset of `useless` that was completely written but has a damaged header. */
   readonly withBadHeader: readonly string[]
   readonly findings: readonly string[]
 }
@@ -30,7 +30,7 @@ export interface SnapshotChoice {
   readonly chosen: SnapshotInfo | null
 }
 
-/** Reads the headers. */
+/** Classifies the files in a snapshot folder by their names and headers. */
 export function readSnapshotFolder(disk: Disk, folder: string, birth: Birth | null): SnapshotFolder {
   const list = new SnapshotList()
   const ofOthers: string[] = []
@@ -48,7 +48,7 @@ export function readSnapshotFolder(disk: Disk, folder: string, birth: Birth | nu
     if (file.kind === 'writing' || isDamaged) continue
     const { number, digest, bytes } = header
     if (header.birth !== birth) ofOthers.push(name)
-    // A crash has left both names of a snapshot that had just been agreed.
+    // A crash can leave a snapshot under both its `saved` and its `agreed` name. Prefer the agreed one.
     else if (list.find(number)?.agreed !== true) list.put({ number, digest, bytes, agreed: file.kind === 'agreed' })
   }
   const findings = withBadHeader.map((name) => `${name}: its header is damaged`)
@@ -59,7 +59,9 @@ export const snapshotName = ({ number, agreed }: SnapshotInfo): string =>
   snapshotFileName({ kind: agreed ? 'agreed' : 'saved', number })
 
 /**
- * Looks for the newest agreed snapshot that is intact and that the ledger can go on from. Yields between pieces.
+ * Finds the newest agreed snapshot that is intact and leaves no gap before the ledger's first decree. Yields between
+ * chunks.
+ *
  * @param keptFrom the first decree of the ledger
  */
 export function* chooseSnapshot(
@@ -88,9 +90,11 @@ export function* chooseSnapshot(
 }
 
 /**
- * Goes on from a snapshot, where decrees that it includes are not in the ledger: these are known to have passed, so
- * that no vote for them is needed any more. The decrees from the last missing one on stay.
- * @param freshPage the page with which the opening ends
+ * Advances `state` and `index` to a snapshot that covers decrees missing from the ledger. The covered decrees have
+ * passed, so votes for them are dropped. The ledger is truncated up to the last missing one. Returns `owner` with that
+ * truncation point.
+ *
+ * @param freshPage the number of the page that this open will write
  */
 export function goOnFrom(
   { number }: SnapshotInfo,
@@ -113,8 +117,8 @@ export function goOnFrom(
 }
 
 /**
- * Leaves out the snapshots after which the next decrees are not in the ledger any more, since no law can start from
- * them, and parts of snapshots that are not newer than the chosen one.
+ * Marks files as useless: snapshots that the retained decrees do not follow without a gap, since the law cannot start
+ * from them, and partial downloads that are not newer than the chosen snapshot.
  */
 export function withoutOutdated({ snapshots: folder, chosen }: SnapshotChoice, keptFrom: number): SnapshotFolder {
   const isOutdated = ({ number }: SnapshotInfo): boolean => number + 1 < keptFrom

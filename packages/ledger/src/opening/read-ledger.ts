@@ -17,7 +17,7 @@ import {
   scanPages,
 } from './read-pages.js'
 
-/** Reads a ledger without opening it: to print or audit it, or to find out whose ledger it is. */
+/** Read-only access to a ledger, without taking its lock: to print or audit it, or to find out whose it is. */
 
 /** A decree as a ledger holds it. */
 export interface HeldDecree {
@@ -28,44 +28,45 @@ export interface HeldDecree {
   readonly passed: boolean
 }
 
-/** What a reader sees of a ledger, as it was at one moment. */
+/** A read-only view of a ledger at one point in time. */
 export interface LedgerReading {
-  /** Null where no header can be read. */
+  /** The ledger's identity; null if no page header is readable. */
   readonly me: Identity | null
-  /** Null while unfounded. */
+  /** The parliament's id; null until it is founded. */
   readonly parliament: string | null
   readonly start: number
-  /** The first decree that is kept: 1 if none was cut. */
+  /** The first decree retained after truncation; 1 if the ledger was never truncated. */
   readonly keptFrom: number
   /**
-   * All votes for decrees from this number on are there: 1 if none was cut. For decrees between {@link keptFrom} and
-   * this one, votes in earlier ballots may have been cut.
+   * The first decree number from which all votes are still stored; 1 if the ledger was never truncated. Between
+   * {@link keptFrom} and this number, votes in earlier ballots may be gone.
    */
   readonly votesFrom: number
-  /** The complete snapshots of this ledger, by their headers. {@link readSnapshot} reads the rest of one. */
+  /** The ledger's complete snapshots, judged by their headers only. {@link readSnapshot} reads the contents. */
   readonly snapshots: readonly SnapshotInfo[]
   readonly durableState: DurableState
   /**
-   * Why the next start of the priest would find this ledger in doubt (docs/internals/LEDGER.md); null where it would
-   * not. A record `Doubted` is not looked at here: `durableState` has it.
+   * Why the priest's next start would distrust this ledger (case "in doubt" in docs/internals/LEDGER.md), or null.
+   * Ignores `Doubted` records; see `durableState` for those.
    */
   readonly doubt: string | null
-  /** Why the ledger before this one was put aside. `durableState.doubted` repeats it until there is a new doubt. */
+  /**
+   * Why the previous ledger was discarded, if one was. `durableState.doubted` has the same text until a new `Doubted`
+   * record replaces it.
+   */
   readonly earlierDoubt: string | null
-  /** The last batch that counts; 0 where there is none. */
+  /** The number of the last valid batch; 0 if there is none. */
   readonly batch: number
   /**
-   * Damage and files that cannot be read, as sentences that name the file. {@link decrees} adds to them what it finds.
-   * A torn write is not among them, since it never counted.
+   * Descriptions of damage and unreadable files, each naming the file. Iterating {@link decrees} may add more. Torn
+   * writes are not listed, since they were never acknowledged.
    */
   readonly findings: readonly string[]
-  /** The pages that the system does not let us read. They are among the findings too. */
+  /** The pages that the operating system refused to read. They also appear in `findings`. */
   readonly refused: readonly RefusedPage[]
-  /**
-   * Whether the priest, which is running, has cut decrees since the reading began. {@link decrees} leaves them out then.
-   */
+  /** Whether the running priest has truncated decrees since reading began, in which case {@link decrees} omits them. */
   readonly wasCutSince: boolean
-  /** In order of their numbers, from {@link keptFrom} on. Numbers that the ledger does not hold are left out. */
+  /** Yields the decrees in order from {@link keptFrom} on, skipping numbers that the ledger does not hold. */
   decrees(): Generator<HeldDecree>
 }
 
@@ -87,11 +88,11 @@ export interface WrittenRecord {
   readonly offset: number
 }
 
-/** Is called with all records of a ledger, in the order in which they were written. */
+/** A visitor that receives all records of a ledger in write order. */
 export interface RecordReader {
-  /** Reading begins, or begins again because the priest has written meanwhile. Forget what was seen before. */
+  /** Called when reading begins, or restarts because the priest wrote concurrently. Discard the records seen so far. */
   begin(): void
-  /** Records that were written before the next one seen are gone: by damage, or because the ledger was cut. */
+  /** Called at a gap: records before the next one were lost to damage or truncation. */
   missing(): void
   see(written: WrittenRecord): void
 }
@@ -103,19 +104,21 @@ export interface RecordReader {
 const ATTEMPTS_MAX = 5
 
 /**
- * Reads the ledger of a priest, which may be running. Takes no lock and writes nothing. Damage and pages that cannot be
- * read are reported in the result, not thrown.
+ * Reads the ledger of a priest, which may be running. Takes no lock and writes nothing. Damage and unreadable pages are
+ * reported in the result, not thrown.
+ *
  * @param folder the priest's own folder, DIR/NAME, or one of {@link doubtedLedgersIn}
- * @param reader is called with every record of the current birth that is there
- * @returns null where there is no ledger
+ * @param reader receives every stored record, except those of earlier, discarded ledgers
+ * @returns null if there is no ledger
  * @throws ParliamentError USAGE for a ledger in another format
- * @throws the error of the file system where the folder itself cannot be read
+ * @throws the file system's error if the folder itself cannot be read
  */
 export function readLedger(disk: Disk, folder: string | LedgerFolders, reader?: RecordReader): LedgerReading | null {
   const { pages } = foldersIn(folder)
   for (let left = ATTEMPTS_MAX - 1; ; left--) {
     try {
-      // A page that cannot be read may just have been moved.
+      // A running priest may just have moved a page, so retry on a read error. Only the last attempt records it as a
+      // finding.
       const found = runToEnd(readPageHeaders(disk, pages, left === 0 ? 'note' : 'throw'))
       if (found.pages.length === 0) return null
       const onBatch = batchesFor(reader)
@@ -129,8 +132,8 @@ export function readLedger(disk: Disk, folder: string | LedgerFolders, reader?: 
 }
 
 /**
- * The ledgers that a priest has put aside because they were in doubt. The one that took their place began without
- * decrees, so these may have votes and passed decrees that are nowhere else.
+ * Returns the folders of ledgers that a priest has discarded as untrustworthy ("in doubt"). Their replacement began
+ * empty, so they may hold votes and passed decrees that exist nowhere else.
  */
 export function doubtedLedgersIn(disk: Disk, folder: string): readonly LedgerFolders[] {
   const { pages } = foldersIn(folder)
@@ -138,7 +141,7 @@ export function doubtedLedgersIn(disk: Disk, folder: string): readonly LedgerFol
   return names.map((name) => ({ pages: `${pages}/${name}`, snapshots: `${pages}/${name}` }))
 }
 
-/** Begins a reader, and gives it the records of each batch. */
+/** Calls `reader.begin`, and returns a callback that feeds each batch's records to `reader`. */
 function batchesFor(reader: RecordReader | undefined): OnBatch {
   if (reader === undefined) return () => {}
   let last = 0
@@ -152,16 +155,17 @@ function batchesFor(reader: RecordReader | undefined): OnBatch {
 }
 
 /**
- * The complete snapshots of a ledger, by their headers.
- * @param folder that of the ledger, as for {@link readLedger}
- * @throws the error of the file system where they cannot be read
+ * Lists a ledger's complete snapshots, judged by their headers only.
+ *
+ * @param folder as for {@link readLedger}
+ * @throws the file system's error if they cannot be read
  */
 export function snapshotsIn(disk: Disk, folder: string | LedgerFolders, me: Identity | null): readonly SnapshotInfo[] {
   for (let left = ATTEMPTS_MAX - 1; ; left--) {
     try {
       return readSnapshotFolder(disk, foldersIn(folder).snapshots, me?.birth ?? null).complete
     } catch (error) {
-      // A running priest renames each snapshot twice, and removes old ones.
+      // Retry on ENOENT: a running priest renames each snapshot twice, and removes old ones.
       if (errorCode(error) !== 'ENOENT' || left === 0) throw error
     }
   }
@@ -171,16 +175,17 @@ const snapshotsOf = (disk: Disk, folder: string | LedgerFolders, me: Identity | 
   nullIfRefused(() => snapshotsIn(disk, folder, me)) ?? []
 
 /**
- * Reads a snapshot as a whole.
- * @param folder that of the ledger, as for {@link readLedger}
- * @returns null where it is damaged, cannot be read or is not there any more
+ * Reads a whole snapshot into memory.
+ *
+ * @param folder as for {@link readLedger}
+ * @returns null if it is damaged, unreadable or gone
  */
 export function readSnapshot(disk: Disk, folder: string | LedgerFolders, info: SnapshotInfo): Uint8Array | null {
   const path = `${foldersIn(folder).snapshots}/${snapshotName(info)}`
   return nullIfRefused(() => readWhole(disk, path, info.bytes))
 }
 
-/** What is left of the snapshots of a ledger. */
+/** The result of {@link checkSnapshots}. */
 export interface SnapshotCheck {
   readonly intact: readonly SnapshotInfo[]
   /** The names of damaged files. */
@@ -188,9 +193,10 @@ export interface SnapshotCheck {
 }
 
 /**
- * Reads all snapshots of a ledger whole. Its priest may be running, and replace some meanwhile.
- * @param folder that of the ledger, as for {@link readLedger}
- * @returns null where they cannot be read
+ * Verifies the checksums of all snapshots of a ledger. The priest may be running and replacing snapshots meanwhile.
+ *
+ * @param folder as for {@link readLedger}
+ * @returns null if they cannot be read
  */
 export function checkSnapshots(disk: Disk, folder: string | LedgerFolders, me: Identity | null): SnapshotCheck | null {
   const { snapshots } = foldersIn(folder)
@@ -207,10 +213,10 @@ export function checkSnapshots(disk: Disk, folder: string | LedgerFolders, me: I
 }
 
 /**
- * Gives the records of a ledger to a reader page by page, and pauses before each page: for whoever reads several
- * ledgers side by side.
- * @param birth of the ledger that is meant. Of another one that has taken its place, no records are given
- * @throws the error of the file system where a page cannot be read, or is not there any more
+ * Feeds a ledger's records to `reader`, yielding before each page so that several ledgers can be read side by side.
+ *
+ * @param birth the expected ledger's storage id. If another ledger has replaced it, no records are delivered
+ * @throws the file system's error if a page is unreadable or gone
  */
 export function* readRecords(
   disk: Disk,
@@ -227,14 +233,15 @@ export function* readRecords(
 }
 
 /**
- * Opens a ledger to take its decrees in order. At first only the last page is read, since it restates all that is not a
- * passed decree. The other pages are read as their decrees are taken. `findings` are complete once all were taken; if
- * they are asked for earlier, the whole ledger is read.
+ * A lazy {@link readLedger} for iterating over decrees in order. Initially it reads only the last page, whose
+ * checkpoint has everything but the passed decrees; other pages are read as iteration reaches them. `findings` is
+ * complete after iteration. Accessing it earlier reads the whole ledger.
  *
- * A ledger that is known to be damaged is read as a whole at first. If a page has damage that its priest has not met
- * yet, `durableState` still has the decrees in it as held.
- * @returns null where there is no ledger
- * @throws what {@link readLedger} does
+ * A ledger with known damage is read completely up front. If a page has damage that the priest has not noticed yet,
+ * `durableState` still counts its decrees as held.
+ *
+ * @returns null if there is no ledger
+ * @throws the same errors as {@link readLedger}
  */
 export function openReading(disk: Disk, folder: string): LedgerReading | null {
   const opened = nullIfRefused(() => readLastPage(disk, `${folder}/ledger`))
@@ -274,7 +281,8 @@ export function openReading(disk: Disk, folder: string): LedgerReading | null {
       for (const place of pages.keys()) {
         const lying = indexOf(place)
         if (lying === null) {
-          // What the page has lost may have been learnt again, and lie in any later page.
+          // This page is damaged. Its lost decrees may have been learnt again into any later page, so fall back to
+          // reading the whole ledger.
           const whole = readLedger(disk, folder)
           for (const held of whole?.decrees() ?? []) if (held.number > taken) yield held
           findings = whole?.findings ?? []
@@ -299,13 +307,13 @@ interface LastPage {
   readonly earlierDoubt: string | null
   readonly pages: LedgerFolder['currentPages']
   readonly state: DurableState
-  /** The last batch that counts. */
+  /** The number of the last valid batch. */
   readonly batch: number
-  /** The decrees that lie in this page. */
+  /** The index of the decrees in this page. */
   readonly index: DecreeIndex
 }
 
-/** @returns null where the last page alone does not say what the ledger holds */
+/** Recovers the ledger's state from its last page alone. Returns null if that page is not sufficient. */
 function readLastPage(disk: Disk, folder: string): LastPage | null {
   const found = runToEnd(readPageHeaders(disk, folder))
   const { currentPages: pages, lastHeader } = found
@@ -318,7 +326,7 @@ function readLastPage(disk: Disk, folder: string): LastPage | null {
   return { me, start, keptFrom: kept?.from ?? 1, earlierDoubt: doubt, pages, state, batch: last.batch.number, index }
 }
 
-/** Whether all pages of a birth that were not cut are there, with intact headers. */
+/** Whether all retained pages of the ledger are present, with intact headers. */
 const isUnbroken = (pages: LedgerFolder['currentPages'], kept: Kept | null): boolean =>
   (pages[0]?.header?.before.batch === 0 || pages[0]?.page === kept?.page) &&
   pages.every(({ page, header }, place) => header !== null && page === (pages[0]?.page ?? 0) + place)
@@ -332,8 +340,7 @@ const isUnbroken = (pages: LedgerFolder['currentPages'], kept: Kept | null): boo
 export const parliamentIn = (disk: Disk, folder: string): string | null =>
   nullIfRefused(() => {
     const { lastHeader } = runToEnd(readPageHeaders(disk, `${folder}/ledger`))
-    // A header says of which parliament the priest was when the page was made. One that was founded since is found in
-    // the records.
+    // The header has no parliament if the page was created before the founding. In that case search the records.
     return lastHeader === null ? null : (lastHeader.parliament ?? readLedger(disk, folder)?.parliament ?? null)
   })
 
@@ -351,7 +358,10 @@ export function parliamentOfSnapshot(disk: Disk, path: string): string | null {
 export const ownerIn = (disk: Disk, folder: string): Name | null =>
   nullIfRefused(() => runToEnd(readPageHeaders(disk, `${folder}/ledger`, 'note')).lastHeader?.me.name ?? null)
 
-/** For where a page may just be being moved, or the system does not let us read it: others are told why. */
+/**
+ * Returns the result of `read`, or null on a file system error, such as a page that was just moved or is not
+ * accessible. Other code reports the reason.
+ */
 function nullIfRefused<T>(read: () => T): T | null {
   try {
     return read()
@@ -378,7 +388,8 @@ function readingOf(
 ): LedgerReading {
   const { state, index, last, damaged } = scanned
   const met: Met = { findings: [...damaged, ...(doubt === null ? [] : [doubt])], wasCutSince: false }
-  // A priest does not start while a page cannot be read, and goes on with its ledger once it can.
+  // An inaccessible last page does not put the ledger in doubt: the priest refuses to start, and continues normally
+  // once the page is readable.
   const isRefused = typeof found.currentPages.at(-1)?.refusal === 'string'
   if (last !== null) {
     onBatch(last.batch, last.page, last.offset)
@@ -406,7 +417,7 @@ function readingOf(
   }
 }
 
-/** What is met while decrees are taken. */
+/** Problems encountered while iterating over decrees. */
 interface Met {
   readonly findings: string[]
   wasCutSince: boolean
@@ -429,7 +440,7 @@ function* heldDecrees(
   }
 }
 
-/** Whether the priest, which is running, does not need a page any more that it had when the reading began. */
+/** Whether the running priest has truncated `page` since reading began. */
 const isCutSince = (disk: Disk, folder: string, page: number): boolean =>
   page < (nullIfRefused(() => runToEnd(readPageHeaders(disk, folder, 'note')).lastHeader?.kept?.page) ?? 0)
 

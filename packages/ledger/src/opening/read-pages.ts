@@ -28,29 +28,28 @@ import {
 } from './torn-write.js'
 
 /**
- * Reads the pages of a ledger back: first the header and the checkpoint of each ({@link readPageHeaders}), then all
- * batches ({@link scanPages}). What it finds is judged elsewhere: the last page in torn-write.ts, the whole ledger in
- * opening-cases.ts.
+ * Reads a ledger's pages: first the header and checkpoint of each ({@link readPageHeaders}), then all batches
+ * ({@link scanPages}). torn-write.ts classifies damage in the last page, and opening-cases.ts the ledger as a whole.
  */
 
-/** What the pages of a ledger say. */
+/** The result of replaying a ledger's pages. */
 export type ScanResult = Verdict & {
-  /** All that can be believed, without the batch `last`. */
+  /** The recovered state, with every trusted batch applied except `last`. */
   readonly state: DurableState
   readonly index: DecreeIndex
-  /** Damage that does not put the ledger in doubt, since a later page has a checkpoint. One sentence for each place. */
+  /** Descriptions of tolerable damage: a later page's checkpoint preserves the promises and votes. */
   readonly damaged: readonly string[]
   /**
-   * Bytes that never counted: those after the last seal, and a batch whose sync never ended. One sentence for each
-   * place.
+   * Descriptions of discarded writes that were never acknowledged: bytes after the last seal, or a batch whose fsync
+   * never completed.
    */
   readonly torn: readonly string[]
   /**
-   * Pages that count although the page after them is lost. After a sync that failed, their last batch or their name may
-   * be in memory only, so they are written again before anything rests on them.
+   * Pages whose successor is lost. After a failed fsync their last batch or directory entry may exist only in the OS
+   * cache, so they must be rewritten before anything depends on them.
    */
   readonly pagesToRewrite: readonly IntactPage[]
-  /** Votes for decrees from this number on are in no page that was cut. */
+  /** The first decree number from which no vote was lost to truncation. */
   readonly votesFrom: number
 }
 
@@ -59,14 +58,12 @@ export interface IntactPage {
   readonly bytes: Buffer
 }
 
-/**
- * Called for each batch that counts, once and in the order in which they were written, with the place where it lies.
- */
+/** Called once for each valid batch, in write order, with its location. */
 export type OnBatch = (batch: Batch, page: number, offset: number) => void
 
 /**
- * Reads the batches of the pages of one birth, in order. Yields before each page, so that the caller can let other work
- * run. A page counts up to the batch that the next intact page goes on from: what follows in it was cut, or is repeated
+ * Replays the batches of one ledger's pages in order. Yields before each page, so that the caller can let other work
+ * run. A page is read up to the batch named in the next intact header; anything after that was discarded or is repeated
  * in the next page.
  */
 export function* scanPages(
@@ -84,8 +81,8 @@ export function* scanPages(
 }
 
 /**
- * Reads one of the pages of a birth. Its checkpoint stands for the pages before it, so that the state is complete. The
- * index has the decrees that lie in this page; `holes` are those that the checkpoint names.
+ * Replays only `pages[place]`. The state is complete, because the page's checkpoint replaces the earlier pages. The
+ * index covers only this page, and `holes` comes from the checkpoint.
  */
 export function scanPage(disk: Disk, folder: string, pages: readonly PageSummary[], place: number): ScanResult {
   const scan = new PageScanner(disk.bootId, () => {}, keptOf(pages), place === 0)
@@ -93,7 +90,7 @@ export function scanPage(disk: Disk, folder: string, pages: readonly PageSummary
   return scan.result()
 }
 
-/** What the last intact header says of pages that were cut. */
+/** Returns the truncation point in the last intact header. */
 const keptOf = (pages: readonly PageSummary[]): Kept | null =>
   pages.findLast(({ header }) => header !== null)?.header?.kept ?? null
 
@@ -106,8 +103,8 @@ function scanPlace(scan: PageScanner, disk: Disk, folder: string, pages: readonl
   const isLast = place === pages.length - 1
   const following = pages[place + 1]
   const isFollowed = following?.page === page + 1 && following.header !== null
-  // A page that may be written again must be read whole: it would lose for good what the disk only fails to read this
-  // time.
+  // A page without an intact successor may be rewritten, so it must be read whole or not at all. Skipping bad sectors
+  // would make a transient read error permanent.
   const read = isLast || isFollowed ? readSkippingBadSectors : readOrNull
   const bytes = header && read(disk, `${folder}/${pageName(page)}`, 0, size)
   if (header === null || bytes === null || !hasIntactCheckpoint(header, bytes)) {
@@ -121,8 +118,7 @@ function scanPlace(scan: PageScanner, disk: Disk, folder: string, pages: readonl
 }
 
 /**
- * The checkpoint was intact when the header was read, and is checked again: a failing disk may not read it a second
- * time.
+ * Verifies the checkpoint again, although `readPageHeaders` already did: a failing disk may not read it a second time.
  */
 const hasIntactCheckpoint = (header: Header, page: Buffer): boolean =>
   isIntactCheckpoint(header, page.subarray(BODY_FROM, BODY_FROM + header.restatement.bytes))
@@ -140,7 +136,7 @@ class PageScanner {
   private readonly kept: Kept | null
   private isFirst: boolean
 
-  /** @param isFirst whether the next page is the first of its birth that there is */
+  /** @param isFirst whether the scan starts at the ledger's first existing page */
   constructor(bootId: string | null, onBatch: OnBatch, kept: Kept | null, isFirst = true) {
     this.bootId = bootId
     this.onBatch = onBatch
@@ -156,16 +152,16 @@ class PageScanner {
   }
 
   /**
-   * A page that others follow. Where it is damaged, no decree above `writtenTo` can be believed: a record that was lost
-   * may have replaced it.
+   * Replays a page other than the last. Drops decrees above `writtenTo` from the index: if the page is damaged, a lost
+   * record may have replaced them.
    *
    * @param next the header of the next page that has an intact one
-   * @param isFollowed whether that is the very next page. Otherwise a page is lost between them which may have repeated
-   *    the last batch of this one, because nobody knew whether that batch was synced (seed 10407363)
+   * @param isFollowed whether `next` belongs to the very next page. If not, the lost page in between may have repeated
+   * this page's last batch, which was not known to be synced (seed 10407363)
    */
   page(header: Header, bytes: Buffer, next: Header | null, isFollowed: boolean): void {
-    // A batch that was written and never sealed was cut. The very next page would say so; where it is lost, the seals
-    // do (seed 10453253).
+    // Do not replay a batch that was written but never sealed. The very next page's header excludes such a batch; if
+    // that page is lost, rely on this page's seals (seed 10453253).
     const upTo = Math.min(
       next?.before.batch ?? Number.POSITIVE_INFINITY,
       isFollowed ? Number.POSITIVE_INFINITY : sealedTo(bytes),
@@ -173,8 +169,8 @@ class PageScanner {
     const { pending, link, offset } = this.readBatches(header, bytes, upTo)
     if (pending !== null) {
       this.apply(pending)
-      // A batch is written only after the one before it was synced. So the last batch here is known to be synced if
-      // another one follows it.
+      // A batch is written only after the previous one was synced. Unless another batch follows, the last one read may
+      // not be durable, so rewrite the page.
       if (!isFollowed && batchAt(bytes, offset, link.batch + 1) === null)
         this.pagesToRewrite.push({ page: header.page, bytes })
     }
@@ -183,7 +179,8 @@ class PageScanner {
     this.damaged.push(
       `${pageName(header.page)} at ${offset}: batches ${link.batch + 1} to ${next.before.batch} are damaged or missing`,
     )
-    // All batches are there, and yet the next page goes on from others: this is not the page that was written here.
+    // The batch numbers match but the chain hashes differ, so this is not the page originally written here. Ignore its
+    // decrees.
     if (link.batch === next.before.batch) this.index.forget(header.page)
   }
 
@@ -199,7 +196,7 @@ class PageScanner {
     }
   }
 
-  /** To be called after all pages. */
+  /** Returns the result, with `state.holes` recomputed from the index. Call after the last page. */
   finish(): ScanResult {
     const result = this.result()
     this.state.holes = this.index.missing(this.state.writtenTo, this.kept?.from)
@@ -213,8 +210,8 @@ class PageScanner {
   }
 
   /**
-   * Reads the checkpoint and the batches up to a number. Each batch is applied once the one after it is read, so that
-   * the last one is returned without being applied.
+   * Reads the checkpoint and the batches up to number `upTo`. Applies all but the last batch, which is returned as
+   * `pending`.
    */
   private readBatches(header: Header, bytes: Buffer, upTo: number): BatchesRead {
     if (this.isFirst && header.before.batch > 0 && header.page !== this.kept?.page)
@@ -246,54 +243,59 @@ class PageScanner {
   }
 }
 
-/** The last decree that the priest had voted for or learnt. */
+/** Returns the highest decree number that the priest has voted for or learnt. */
 const lastNumberIn = ({ writtenTo, entries }: DurableState): number => {
   let last = writtenTo
   for (const { to } of entries.within()) last = Math.max(last, to)
   return last
 }
 
-/** What the beginning of a page says. */
+/** What is known of a page after reading only its header and checkpoint. */
 export interface PageSummary {
   readonly page: number
   /** The file's size in bytes. */
   readonly size: number
   /** Null where the header or the checkpoint is damaged. */
   readonly header: Header | null
-  /** The error with which the system refuses to read the file; null where it does not. */
+  /** The error message if the operating system refused to read the file; otherwise null. */
   readonly refusal: string | null
 }
 
 /** The pages in the folder of a ledger. */
 export interface LedgerFolder {
-  /** In order of their numbers. */
+  /** All pages, sorted by number. */
   readonly pages: readonly PageSummary[]
-  /** The header of the last page that has an intact one: it says whose ledger this is. Null where no page has. */
+  /** The newest intact page header, which identifies the ledger; null if there is none. */
   readonly lastHeader: Header | null
-  /** The pages that are kept of the birth in that header, and damaged pages among them. */
+  /** The retained pages of the ledger that `lastHeader` identifies, including damaged ones. */
   readonly currentPages: readonly PageSummary[]
-  /** Pages that were cut from the ledger, and that a crash kept from being removed. */
+  /** Truncated pages that a crash kept from being removed. */
   readonly cutPages: readonly PageSummary[]
-  /** Pages of earlier births, which a crash kept from being moved into a folder of their own. */
+  /** Pages of earlier, discarded ledgers that a crash kept from being moved into their own folder. */
   readonly doubtedPages: readonly PageSummary[]
   /**
-   * The number of the page with which the last new birth began, as the folders of doubted pages tell; 0 where there is
+   * The page number at which the ledger last restarted empty, taken from the `doubted-N` folder names; 0 if there is
    * none.
    */
   readonly lastBirthAt: number
-  /** A number that no page has had, not even one in a folder of doubted pages. */
+  /** A page number that was never used, not even in a `doubted-N` folder. */
   readonly nextPage: number
 }
 
-/** Doubted pages are moved into a folder that is named after the page that took their place. */
+/**
+ * Returns the name of the folder for an untrusted ledger's pages. `since` is the first page of the ledger that replaced
+ * it.
+ */
 export const doubtedFolderName = (since: number): string => `doubted-${since}`
 const DOUBTED_FOLDER_NAME = /^doubted-(\d+)$/
 export const isDoubtedFolder = (name: string): boolean => DOUBTED_FOLDER_NAME.test(name)
 
 /**
  * Reads the header and the checkpoint of each page, and yields after each.
- * @param refused what to do where the system does not let us read a page, such as a folder or a broken link with the
- *    name of one. An opening must throw: the page may only be out of reach. A reader can note it and go on.
+ *
+ * @param refused what to do if the operating system refuses to read a page, such as a broken link or a folder with a
+ * page's name. Recovery must use 'throw', since the page may be only temporarily inaccessible. A read-only caller can
+ * use 'note' and continue.
  * @throws ParliamentError USAGE for pages of another format
  */
 export function* readPageHeaders(
@@ -354,7 +356,7 @@ function summarizeIfAllowed(disk: Disk, folder: string, page: number, latestForm
   }
 }
 
-/** Whether these bytes are the checkpoint that the header announces. */
+/** Whether `found` has the checkpoint's length and CRC as given in the header. */
 const isIntactCheckpoint = ({ restatement: { bytes, crc } }: Header, found: Buffer): boolean =>
   found.length === bytes && crc32(found) === crc
 
@@ -362,6 +364,6 @@ const isIntactCheckpoint = ({ restatement: { bytes, crc } }: Header, found: Buff
 export const latestFormat = (found: LedgerFolder): number =>
   found.pages.reduce((format, { header }) => Math.max(format, header?.format ?? 1), 1)
 
-/** The largest count of openings in any intact header; 0 where there is none. */
+/** Returns the highest `start` (how often the ledger was opened) in any intact header; 0 if there is none. */
 export const latestStart = (found: LedgerFolder): number =>
   found.pages.reduce((start, { header }) => Math.max(start, header?.start ?? 0), 0)

@@ -4,11 +4,11 @@ import { writeFrame } from '../file/checksummed-frame.js'
 import { type Header, readSeal, type Seal, sealOffset } from '../file/page.js'
 
 /**
- * Tells a torn write from damage in the last page of a ledger.
+ * Distinguishes a torn write from damage in the last page of a ledger.
  *
- * A torn write is a batch whose sync never ended: the machine went down, or the sync failed. Nobody was ever told of
- * it, so it is cut. Damage is a batch that was synced and cannot be read any more: then the priest may have forgotten a
- * vote, and the ledger is in doubt.
+ * A torn write is a batch whose fsync never completed, because the machine crashed or the fsync failed. It was never
+ * acknowledged, so it is safe to discard. Damage is a synced batch that has become unreadable: the priest may have
+ * forgotten a vote, so the ledger is "in doubt" and must not vote again.
  */
 
 /** A batch that was read and is not yet part of the state. */
@@ -21,16 +21,16 @@ export interface PendingBatch {
 
 /** How far a page could be read: `link` is its last intact batch, which ends at `offset`. */
 export interface BatchesRead {
-  /** That batch; null where not even the first one of the page is intact. */
+  /** The last intact batch; null if even the page's first batch is damaged. */
   readonly pending: PendingBatch | null
   readonly link: ChainLink
   readonly offset: number
 }
 
 export type Verdict =
-  /** `last` is the last sealed batch. Nobody knows whether it was synced. */
+  /** The ledger can be trusted. `last` is its last sealed batch, which may or may not have been synced. */
   | { readonly doubt: null; readonly last: PendingBatch }
-  /** Something that was sealed is damaged or missing, and no later page has a checkpoint with it. */
+  /** The ledger cannot be trusted: committed data is damaged or missing, and no later checkpoint covers it. */
   | { readonly doubt: string; readonly last: null }
 
 export interface Seals {
@@ -39,8 +39,8 @@ export interface Seals {
 }
 
 /**
- * The two seals of a page; null where one is damaged, or where they are not of two batches in a row. A page is made
- * with both, so one that cannot be read is always damage.
+ * Returns a page's two seals (commit records), or null if one is damaged or they are not for consecutive batches. Every
+ * page is created with both, so an unreadable seal always means damage.
  */
 export function sealsOf(page: Buffer): Seals | null {
   const even = readSeal(page, sealOffset(0))
@@ -51,8 +51,8 @@ export function sealsOf(page: Buffer): Seals | null {
 }
 
 /**
- * The last batch that can have been sealed in a page. Where only one seal is intact, the other may have been of the
- * batch after it.
+ * Returns the highest batch number that may have been sealed in a page. If only one seal is intact, the other may have
+ * been for the next batch.
  */
 export function sealedTo(page: Buffer): number {
   const [even, odd] = [readSeal(page, sealOffset(0)), readSeal(page, sealOffset(1))]
@@ -62,10 +62,12 @@ export function sealedTo(page: Buffer): number {
 }
 
 /**
- * Whether all that is sealed in the last page is there, with the exception of a batch that was never synced.
+ * Decides whether the last page can be trusted: every sealed batch must be intact, except a final one that was never
+ * synced.
+ *
  * @param read what could be read of the page, up to its newest seal
- * @param where names the place in the text of a doubt
- * @param isFailedSyncNoted whether the sync of the batch with this seal is known to have failed
+ * @param where the location to name in the `doubt` message
+ * @param isFailedSyncNoted whether the fsync of the batch with this seal is known to have failed
  */
 export function judgeLastPage(
   page: Buffer,
@@ -92,10 +94,10 @@ export function judgeLastPage(
 const inDoubt = (where: string, what: string): Verdict => ({ doubt: `${where}: ${what}`, last: null })
 
 /**
- * Whether the seal of a batch reached the disk and some of the batch's sectors did not: then its sync never ended, and
- * nobody was told of it. Such sectors are still zeros. Zeros prove it only if the machine has gone down since, which
- * another boot id shows, or if that sync is noted as failed. Under the same boot the system keeps all that was written,
- * so that zeros are damage.
+ * Whether a batch was torn: its seal reached the disk but some of its sectors are still zeros, so its fsync never
+ * completed and it was never acknowledged. Zeros prove this only if the machine has rebooted since (the boot id
+ * differs) or the fsync is recorded as failed. Otherwise the OS would have kept everything written, so zeros mean
+ * damage.
  */
 function wasTorn(page: Buffer, seal: Seal, bootId: string | null, isFailedSyncNoted: (seal: Seal) => boolean): boolean {
   if (seal.end > page.length || zeroSectors(page.subarray(seal.from, seal.end)) <= seal.zeros) return false
@@ -104,15 +106,18 @@ function wasTorn(page: Buffer, seal: Seal, bootId: string | null, isFailedSyncNo
 }
 
 /**
- * A note that names the batch whose sync failed. After a failed sync the system counts the sectors as clean and may
- * drop them from memory. The next opening, under the same boot, would take what is left for damage. Every opening
- * removes the note before it answers anything.
+ * The path of a marker file that names the batch whose fsync failed. After such a failure the OS marks the sectors
+ * clean and may evict them. Without the marker, the next open in the same boot would mistake the missing sectors for
+ * damage. Every open removes the marker before the priest answers anything.
  */
 const failedSyncPath = (folder: string): string => `${folder}/unsynced`
 
 type PageIdentity = Pick<Header, 'page' | 'start'>
 
-/** `start` is part of the note because a page that replaces another has the same number. */
+/**
+ * Encodes the failed-fsync marker. It includes `start` (the open count) because a replacement page reuses the page
+ * number.
+ */
 function encodeNote({ page, start }: PageIdentity, { batch, chain, boot }: Seal): Buffer {
   const sector = Buffer.alloc(SECTOR_BYTES)
   writeFrame(sector, 0, JSON.stringify({ page, start, batch, chain, boot }))
@@ -120,8 +125,8 @@ function encodeNote({ page, start }: PageIdentity, { batch, chain, boot }: Seal)
 }
 
 /**
- * The note is not synced, since it only counts under this boot. If the disk refuses it, the next opening may find the
- * ledger in doubt.
+ * Writes the marker for a failed fsync, best effort. It is not synced, since it is valid only until the next reboot. If
+ * the write fails, the next open may distrust the ledger.
  */
 export function noteFailedSync(disk: Disk, folder: string, page: PageIdentity, seal: Seal): void {
   try {
@@ -134,7 +139,7 @@ export function noteFailedSync(disk: Disk, folder: string, page: PageIdentity, s
   } catch {}
 }
 
-/** Whether the note names this very batch, and was written under this boot. */
+/** Whether the failed-fsync marker names exactly this batch, and was written since the last boot. */
 export function isFailedSyncNoted(disk: Disk, folder: string, page: PageIdentity, seal: Seal): boolean {
   if (seal.boot === null || seal.boot !== disk.bootId) return false
   try {
@@ -145,7 +150,10 @@ export function isFailedSyncNoted(disk: Disk, folder: string, page: PageIdentity
   }
 }
 
-/** @throws the error of the disk if the note is still there: then nothing may be answered */
+/**
+ * Removes the failed-fsync marker. @throws the disk's error if the marker remains; the priest must then not answer
+ * anything
+ */
 export function removeFailedSyncNote(disk: Disk, folder: string): void {
   try {
     disk.remove(failedSyncPath(folder))

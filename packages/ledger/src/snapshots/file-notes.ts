@@ -2,7 +2,9 @@ import { asBuffer, asErrno, type Disk, removeIfThere, writeAll } from '../disk/d
 import { FrameBuffer, frameAt } from '../file/checksummed-frame.js'
 import type { FileOperationQueue } from '../file/next-page.js'
 
-/** The law as of a decree. Its digests tell whether notes are of the same past. */
+/**
+ * Identifies the law's state after decree `number`. The digests show whether stored notes belong to the same history.
+ */
 export interface NotedLaw {
   readonly number: number
   readonly digest: string
@@ -11,24 +13,27 @@ export interface NotedLaw {
 
 export interface FileNotesOptions {
   readonly disk: Disk
-  /** That of the snapshots, so that the sync of a snapshot's name also makes the names of earlier notes durable. */
+  /**
+   * The snapshot folder. Sharing it means that the folder fsync for a snapshot also makes earlier note files' names
+   * durable.
+   */
   readonly folder: string
   /** Shared with the snapshots, so that notes are synced before a snapshot that is begun after them. */
   readonly fileOperations: FileOperationQueue
 }
 
-/** The notes of the decrees after `after`, up to `to`, a line for each. */
+/** One file of notes (change records), with a line for each decree from `after + 1` to `to`. */
 interface Part {
   readonly name: string
   readonly after: number
   readonly to: number
-  /** Null once they are in their file. */
+  /** The contents; null once they are written to the file. */
   lines: Buffer | null
 }
 
-/** Notes gather in memory until they have so many bytes, or until a snapshot is saved. */
+/** Notes are buffered in memory until they reach this size, or until a snapshot is saved. */
 export const NOTES_FILE_BYTES = 256 * 1024
-/** So many files that could not be written wait in memory for another attempt. */
+/** The maximum number of files kept in memory for a retry after a failed write. */
 const UNWRITTEN_MAX = 16
 const FIRST_BYTES = 1024
 const LINE_END = 0x0a
@@ -38,16 +43,16 @@ const placeOf = ({ number, decreesDigest, digest }: NotedLaw): string =>
 const NAME = /^notes-(\d+\.[0-9a-f]{16})-(\d+\.[0-9a-f]{16})$/
 
 /**
- * A short note for each decree that the law has carried out. The name of a file has the law's digests before and after
- * its decrees. Only an unbroken chain of names that ends at the present state counts, so a note that is missing or of
- * another past shortens what is known, and never passes for "nothing has changed".
+ * Stores a short note (change record) for each applied decree, so that watches can replay the history. Each file's name
+ * has the law's digests before and after its decrees. Only an unbroken chain of names that ends at the current state is
+ * used. A missing or foreign file therefore shortens the history, and is never mistaken for "nothing changed".
  */
 export class FileNotes {
-  /** A file could not be written or read, so the notes now begin after this decree. */
+  /** Called when a file could not be written or read, so that the notes only begin after decree `to`. */
   onLost: (to: number, why: string) => void = () => {}
   private readonly options: FileNotesOptions
   private parts: Part[] = []
-  /** The notes that are in no part yet. */
+  /** The newest notes, buffered until they form a `Part`. */
   private open = { after: 0, place: '', lines: Buffer.alloc(0), length: 0 }
   private to = 0
   private lastRead: { readonly part: Part; readonly lines: Buffer } | null = null
@@ -58,12 +63,15 @@ export class FileNotes {
     this.options = options
   }
 
-  /** Each decree from this one on has its note. */
+  /** The first decree from which every applied decree has a note. */
   get from(): number {
     return (this.parts[0] ?? this.open).after + 1
   }
 
-  /** The law was put back to this state. Later notes go, and are written again as it carries out its decrees. */
+  /**
+   * Resumes from the state `law`, keeping only the chain of files that ends there. Later notes are removed, and written
+   * again as the law replays its decrees.
+   */
   goOnFrom(law: NotedLaw): void {
     const names = new Set([...this.namesOnDisk(), ...this.parts.map(({ name }) => name)])
     const byEnd = new Map([...names].map((name) => [NAME.exec(name)?.[2], name]))
@@ -79,8 +87,9 @@ export class FileNotes {
   }
 
   /**
-   * Adds the note of the decree that the law has just carried out. It must have no line end.
-   * @param isSaved a snapshot as of this decree is begun next
+   * Adds the note of the decree that the law has just applied. The note must not contain a newline.
+   *
+   * @param isSaved whether a snapshot as of this decree is about to begin
    */
   add(law: NotedLaw, note: Uint8Array, isSaved: boolean): void {
     if (law.number !== this.to + 1) return this.goOnFrom(law)
@@ -102,8 +111,8 @@ export class FileNotes {
   }
 
   /**
-   * Reads the notes of up to `count` decrees after this one. It may give fewer, and gives none below {@link from}.
-   * It may call back in the same turn.
+   * Reads the notes of up to `count` decrees after decree `after`. May return fewer, and returns none below
+   * {@link from}. May call `done` synchronously.
    */
   read(after: number, count: number, done: (notes: readonly Uint8Array[]) => void): void {
     if (after + 1 < this.from) return done([])
@@ -128,13 +137,13 @@ export class FileNotes {
     )
   }
 
-  /** Removes the files that have no note from this decree on. */
+  /** Removes the files whose notes are all for decrees below `before`. */
   cut(before: number): void {
     for (const { name, to } of this.parts) if (to < before) this.remove(name)
     this.parts = this.parts.filter(({ to }) => to >= before)
   }
 
-  /** No further operation begins, since the folder may belong to another opening. */
+  /** Stops starting file operations, since the folder may next belong to whoever reopens the ledger. */
   close(): void {
     this.isClosed = true
   }
@@ -173,7 +182,10 @@ export class FileNotes {
     })
   }
 
-  /** If the operation fails, a part that is not in memory is lost, and all before it are of no use. */
+  /**
+   * Queues a file operation on `part`. After a failure, a part that is still in memory is kept for a retry, up to a
+   * limit. Otherwise it is lost, and all earlier parts are dropped with it.
+   */
   private run(part: Part, operation: (end: (error: unknown) => void) => void, done?: () => void): void {
     this.options.fileOperations.run((finished) => {
       if (this.isClosed) return finished()

@@ -37,12 +37,14 @@ export interface FileSnapshotsOptions {
   readonly folder: string
   readonly now: () => number
   readonly later: (call: () => void) => void
-  /** Shared with the ledger, so that the two never have more than one operation beside the batch under way. */
+  /**
+   * The queue shared with the ledger, so that together they run at most one file operation besides the batch in flight.
+   */
   readonly fileOperations: FileOperationQueue
   readonly birth: Birth
-  /** The parliament that the ledger belongs to by now. */
+  /** Returns the id of the ledger's parliament, or null before the founding. */
   readonly parliament: () => string | null
-  /** What the opening found. */
+  /** The complete snapshots found when the ledger was opened. */
   readonly found: readonly SnapshotInfo[]
   readonly history: () => KeptHistory
 }
@@ -50,14 +52,14 @@ export interface FileSnapshotsOptions {
 type Done = (error: Error | null) => void
 
 /**
- * The snapshots in a priest's folder. Everything that touches a file is an operation in the queue. Once the ledger is
- * closed no operation begins, and nobody is called back: the folder may belong to another opening.
+ * The snapshots in a priest's folder. File operations run through the shared queue. After `close`, no operation starts
+ * and no callback runs, since the folder may belong to whoever reopens the ledger.
  */
 export class FileSnapshots implements SnapshotStore {
   private readonly options: FileSnapshotsOptions
   private readonly list: SnapshotList
   private readonly writers: { own: FileWriter | null; received: FileWriter | null } = { own: null, received: null }
-  /** A buffer that no read uses, and that is lent to nobody. */
+  /** A read buffer for reuse; null while it is in use. */
   private spare: Buffer | null = null
   private isClosed = false
 
@@ -86,7 +88,8 @@ export class FileSnapshots implements SnapshotStore {
     const file: SnapshotFile = { kind: 'receiving', number: info.number, digest: info.digest }
     this.removeParts(({ number, digest }) => number !== info.number || digest !== info.digest)
     const writer = new FileWriter(this.writing(file), info)
-    // Otherwise a disk that is nearly full would have the same bytes sent again and again.
+    // Fail early if the rest will not fit. Otherwise the peer would send the same bytes again and again to a nearly
+    // full disk.
     if (this.options.disk.freeBytes(this.options.folder) < DISK_RESERVE_BYTES + info.bytes - writer.offset)
       throw noSpaceError()
     this.writers.received = writer
@@ -120,14 +123,14 @@ export class FileSnapshots implements SnapshotStore {
       const buffer = this.spare ?? frameBuffer()
       this.spare = null
       const arrived = (error: Error | null, bytes: Uint8Array): void => {
-        // The next read may begin here, and must find this buffer taken.
+        // `finished` may start the next read synchronously, so `buffer` must not go back into `spare` before this call.
         finished()
         const piece = error === null ? readPiece(asBuffer(bytes), pieceAt, info.bytes) : null
         if (piece === null) answer(null, error?.message ?? 'its bytes are damaged there', error)
         else answer(piece.subarray(offset - pieceAt, offset - pieceAt + maxBytes))
         this.spare = buffer
       }
-      // The name is looked up here, since it changes when the snapshot is agreed.
+      // Look up the path only when the read starts, since the file is renamed when the snapshot is agreed.
       disk.readLater(this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
     })
   }
@@ -139,11 +142,12 @@ export class FileSnapshots implements SnapshotStore {
       const info = this.list.find(number)
       if (info?.agreed !== false) return finished()
       const end = (error: unknown): void => {
-        // The new name may be in memory only, and no later sync would save it.
+        // After a failure the new name may exist only in the OS cache, and no later fsync would make it durable. Drop
+        // the snapshot.
         if (error !== null) this.remove(number)
-        // It may have been removed meanwhile.
+        // The snapshot may have been removed during the fsync.
         else if (this.list.find(number) === info) this.keep({ ...info, agreed: true })
-        // The next operation may read the snapshot, and needs to know its new name.
+        // Release the queue only after updating `list`: the next operation may read the snapshot under its new name.
         finished()
       }
       try {
@@ -168,7 +172,7 @@ export class FileSnapshots implements SnapshotStore {
     return this.list.giveUpHeldDecrees(this.options.history())
   }
 
-  /** No further operation begins. Call it before the ledger's lock is released. */
+  /** Stops starting file operations. Must be called before the ledger's lock is released. */
   close(): void {
     this.isClosed = true
     for (const writer of [this.writers.own, this.writers.received]) writer?.close()
@@ -190,7 +194,7 @@ export class FileSnapshots implements SnapshotStore {
     }
   }
 
-  /** Gives a file that was read back the name of a snapshot. */
+  /** Renames a written and verified file to its snapshot name, fsyncs the folder, and adds it to `list`. */
   private publish(file: SnapshotFile, info: SnapshotInfo, isWanted: () => boolean, done: Done): void {
     const { disk, folder } = this.options
     const { number, agreed } = info
@@ -203,8 +207,8 @@ export class FileSnapshots implements SnapshotStore {
         if (isWanted()) done(error === null ? null : asErrno(error))
       }
       if (!isWanted()) return finished()
-      // This priest may write a snapshot again that a majority has agreed on, since it carries out decrees again after
-      // a start.
+      // While replaying decrees after a restart, this priest may rewrite a snapshot that is already agreed. Discard the
+      // duplicate.
       if (!agreed && this.list.find(number)?.agreed === true) {
         this.removeFile(file)
         finished()
@@ -228,7 +232,7 @@ export class FileSnapshots implements SnapshotStore {
       try {
         this.removeParts(({ number }) => number <= info.number)
       } catch {
-        // The next snapshot or opening removes them.
+        // Ignore the error: the next snapshot or open removes the partial files.
       }
       finished()
     })
@@ -238,7 +242,7 @@ export class FileSnapshots implements SnapshotStore {
     for (const { number } of this.list.superseded(this.options.history())) this.remove(number)
   }
 
-  /** If the removal fails, the next opening removes the file. */
+  /** Queues the removal of a file. If it fails, the next open removes the file. */
   private removeFile(file: SnapshotFile): void {
     this.run((finished) => {
       removeIfThere(this.options.disk, this.path(file))
@@ -246,7 +250,7 @@ export class FileSnapshots implements SnapshotStore {
     })
   }
 
-  /** Removes what was received of snapshots that are of no use any more. */
+  /** Removes the partially received snapshots that `isUseless` selects. */
   private removeParts(isUseless: (part: Pick<SnapshotInfo, 'number' | 'digest'>) => boolean): void {
     const { disk, folder } = this.options
     for (const name of disk.list(folder) ?? []) {
@@ -279,38 +283,39 @@ interface WritingOptions {
   readonly number: number
   readonly now: () => number
   readonly later: (call: () => void) => void
-  /** Does an operation when it is its turn. */
+  /** Adds an operation to the ledger's queue of file operations. */
   readonly run: (operation: (finished: () => void) => void) => void
   readonly headerOf: (info: Omit<SnapshotInfo, 'agreed'>) => SnapshotHeader
-  /** Makes the file a snapshot, once it was read back, unless it is not wanted any more by then. */
+  /** Renames the verified file to its snapshot name, unless `isWanted` returns false by then. */
   readonly publish: (info: SnapshotInfo, isWanted: () => boolean, done: Done) => void
   readonly removeFile: () => void
 }
 
 /**
- * Writes one file, a frame at a time. A received frame is synced before the next one is written, since a transfer goes
- * on after a crash. An unfinished snapshot of this priest's own is removed then, so its frames may share a sync.
+ * Writes one snapshot file, a frame at a time. A received frame is synced before the next is written, since a transfer
+ * resumes after a crash. This priest's own unfinished snapshot is deleted after a crash, so its frames may share an
+ * fsync.
  */
 class FileWriter implements SnapshotWriter {
   readonly offset: number
   /** Finished, abandoned or failed: nothing more is written. */
   isOver = false
-  /** A snapshot of this priest's own is of no use, also if all of it was written. */
+  /** Whether this priest's own snapshot was abandoned. It is then not published, even if completely written. */
   private isGivenUp = false
   private readonly options: WritingOptions
-  /** What another priest has promised to send; null for a snapshot of this priest's own. */
+  /** The number, digest and size that the sending priest announced; null for this priest's own snapshot. */
   private readonly promised: Omit<SnapshotInfo, 'agreed'> | null
-  /** Of a snapshot of this priest's own. */
+  /** The running digest of the written bytes. Used only for this priest's own snapshot. */
   private readonly hash = createHash('sha256')
   private readonly frames = new FrameBuffer()
-  /** The next frame's bytes, of which the first `gathered` are there. */
+  /** The buffer for the next frame. Its first `gathered` bytes are filled. */
   private readonly piece = Buffer.allocUnsafe(PIECE_BYTES)
   private gathered = 0
   private readonly pace = new SyncPace()
   /** Where in the snapshot the next frame begins. */
   private writtenTo: number
   private file: DiskFile | null = null
-  /** An operation on the file is under way, so that it must not be closed. */
+  /** Whether a file operation is in flight, during which the file must not be closed. */
   private isBusy = false
 
   constructor(options: WritingOptions, promised: Omit<SnapshotInfo, 'agreed'> | null) {
@@ -362,7 +367,7 @@ class FileWriter implements SnapshotWriter {
     this.options.removeFile()
   }
 
-  /** Leaves the file as it is. */
+  /** Stops writing and closes the file, without removing it. */
   close(): void {
     this.isOver = true
     if (this.isBusy) return
@@ -372,7 +377,7 @@ class FileWriter implements SnapshotWriter {
 
   private writeFrame(file: DiskFile): void {
     const { disk, folder } = this.options
-    // Promises and votes need the room more than a snapshot.
+    // Leave the disk reserve for promises and votes, which matter more than a snapshot.
     if (disk.freeBytes(folder) < DISK_RESERVE_BYTES + PIECE_FRAME_BYTES) throw noSpaceError()
     const piece = this.piece.subarray(0, this.gathered)
     writeAll(file, encodePiece(this.frames, this.writtenTo, piece), frameOffset(this.writtenTo))
@@ -390,7 +395,10 @@ class FileWriter implements SnapshotWriter {
     return { ...promised, agreed: true }
   }
 
-  /** What the disk gives back counts, and not what was given to it. */
+  /**
+   * Reads the file back to verify its header, checksums and digest, and then publishes it. A successful write alone is
+   * not trusted.
+   */
   private readBack(done: (info: SnapshotInfo | null, error: Error | null) => void): void {
     const info = this.infoOfWritten()
     const hash = createHash('sha256')

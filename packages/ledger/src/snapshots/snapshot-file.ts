@@ -21,9 +21,13 @@ import type { SnapshotInfo } from './snapshot-store.js'
  * its offset. Only the last frame may be shorter. The header is written last.
  */
 const MAGIC = Buffer.from('PAXONSNP', 'latin1')
-/** A frame is written at a time. Between two of them a batch has its turn at the disk. */
+/**
+ * The size of a frame on disk. Frames are written one at a time, so that ledger batches can use the disk in between.
+ */
 const STEP_BYTES = 256 * 1024
-/** The head of a frame says where its bytes belong, so that no frame can take another's place. */
+/**
+ * The length of a frame's head, which holds the frame's offset in the snapshot so that a misplaced frame is detected.
+ */
 const PLACE_CHARACTERS = 16
 /** How many bytes of a snapshot are in one frame. */
 export const PIECE_BYTES = STEP_BYTES - FRAME_HEAD_BYTES - PLACE_CHARACTERS
@@ -33,17 +37,17 @@ export interface SnapshotHeader {
   readonly digest: string
   readonly bytes: number
   readonly parliament: string | null
-  /** The ledger that the snapshot belongs to: one of an earlier birth does not count. */
+  /** The storage id of the ledger that the snapshot belongs to. Snapshots of an earlier ledger are not used. */
   readonly birth: Birth
 }
 
 /**
- * What a file is tells its name, so that one rename changes it:
+ * A snapshot file's state, which is encoded in its name so that one rename changes it:
  *
  * - `agreed`: a majority has the same snapshot.
- * - `saved`: this priest has written it, and it was read back.
- * - `writing`: this priest writes it. The next opening removes it.
- * - `receiving`: another priest sends it. The digest in the name tells whether it can be gone on with.
+ * - `saved`: this priest has written and verified it.
+ * - `writing`: this priest is writing it. The next open removes it.
+ * - `receiving`: another priest is sending it. The digest in the name shows whether a transfer can resume it.
  */
 export type SnapshotFile =
   | { readonly kind: 'agreed' | 'saved' | 'writing'; readonly number: number }
@@ -56,7 +60,7 @@ export const snapshotFileName = (file: SnapshotFile): string =>
 
 const FILE_NAME = /^(\d{1,16})\.(?:(snapshot|saved|writing)|([0-9a-f]{32})\.receiving)$/
 
-/** Null for other files. */
+/** Parses a snapshot's file name. Returns null for other files. */
 export function snapshotFileOf(name: string): SnapshotFile | null {
   const [, digits, kind, digest] = FILE_NAME.exec(name) ?? []
   const number = Number(digits)
@@ -72,7 +76,7 @@ export function encodeSnapshotHeader(header: SnapshotHeader): Buffer {
   return block
 }
 
-/** Null where the block is damaged. */
+/** Decodes a snapshot header, or returns null if the block is damaged. */
 export function readSnapshotHeader(block: Buffer): SnapshotHeader | null {
   const frame = frameAt(block, MAGIC.length, Math.min(block.length, BLOCK_BYTES))
   if (frame === null || MAGIC.compare(block, 0, MAGIC.length) !== 0) return null
@@ -88,10 +92,10 @@ export function readSnapshotHeader(block: Buffer): SnapshotHeader | null {
   })
 }
 
-/** Where the frame lies that has the byte at this offset of the snapshot. */
+/** Returns the file offset of the frame that contains byte `offset` of the snapshot. */
 export const frameOffset = (offset: number): number => BLOCK_BYTES + Math.floor(offset / PIECE_BYTES) * STEP_BYTES
 
-/** Encodes the bytes that begin at an offset, which is a multiple of {@link PIECE_BYTES}. */
+/** Encodes a chunk of a snapshot as a frame. `offset` must be a multiple of {@link PIECE_BYTES}. */
 export function encodePiece(buffer: FrameBuffer, offset: number, piece: Uint8Array): Buffer {
   buffer.clear()
   buffer.add(placeOf(offset), [piece])
@@ -99,8 +103,9 @@ export function encodePiece(buffer: FrameBuffer, offset: number, piece: Uint8Arr
 }
 
 /**
- * Reads back what {@link encodePiece} wrote. Null where it is damaged.
- * @param bytes of the file, from {@link frameOffset} on
+ * Reads back what {@link encodePiece} wrote, or returns null if it is damaged.
+ *
+ * @param bytes the file's bytes from {@link frameOffset} on
  */
 export function readPiece(bytes: Buffer, offset: number, total: number): Uint8Array | null {
   const frame = frameAt(bytes, 0, bytes.length)
@@ -110,23 +115,23 @@ export function readPiece(bytes: Buffer, offset: number, total: number): Uint8Ar
 
 const placeOf = (offset: number): string => String(offset).padEnd(PLACE_CHARACTERS)
 
-/** How many bytes of the file a piece takes at most. */
+/** The maximum size of one encoded chunk in the file. */
 export const PIECE_FRAME_BYTES = STEP_BYTES
 
 /**
- * Room for one frame. Whoever reads many frames uses it for all of them: after each 64 MiB of new buffers V8 marks the
- * whole heap, which takes seconds with a large store.
+ * Allocates a buffer for one frame. Reuse it across frames: after each 64 MiB of new buffers V8 marks the whole heap,
+ * which takes seconds with a large store.
  */
 export const frameBuffer = (): Buffer => Buffer.allocUnsafe(STEP_BYTES)
 
 /**
- * How much of a snapshot that was being received can be gone on with. Each frame was written after the one before it
- * was synced. So only the last one may be torn, or its sync may have failed: it is written again.
+ * Returns the snapshot offset at which an interrupted transfer resumes. Each frame was written after the previous one
+ * was synced, so only the last may be torn or unsynced. That frame is received again.
  */
 export const receivedBytes = (fileSize: number): number =>
   Math.max(0, Math.ceil((fileSize - BLOCK_BYTES) / STEP_BYTES) - 1) * PIECE_BYTES
 
-/** All bytes of a snapshot of this length; null where it is damaged. */
+/** Reads a whole snapshot of `length` bytes, or returns null if it is damaged. */
 export function readWhole(disk: Disk, path: string, length: number): Uint8Array | null {
   const bytes = new Uint8Array(length)
   const buffer = frameBuffer()
@@ -139,7 +144,7 @@ export function readWhole(disk: Disk, path: string, length: number): Uint8Array 
   return bytes
 }
 
-/** Reads all of a snapshot, and yields after each piece. @returns whether all of it is intact */
+/** Returns whether every frame of a snapshot is intact. Yields after each frame. */
 export function* isIntact(disk: Disk, path: string, { bytes }: SnapshotInfo): Generator<void, boolean> {
   const buffer = frameBuffer()
   for (let offset = 0; offset < bytes; offset += PIECE_BYTES) {

@@ -1,11 +1,10 @@
 import type { ParliamentError } from '@paxon/wire'
 
 /**
- * Snapshots of the law in a priest's folder. The bytes are the law's own: a store neither knows nor checks what they
- * mean.
+ * Describes a snapshot of the law in a priest's folder. Its bytes are opaque to the store.
  *
- * A snapshot that a priest has written is *agreed* once a majority has one with the same digest. Only agreed ones start
- * a law, are given to other priests, or let decrees go from the ledger.
+ * A snapshot is *agreed* once a majority has one with the same digest. Only agreed snapshots are used to start a law,
+ * are sent to other priests, or allow the ledger to be truncated.
  */
 
 export interface SnapshotInfo {
@@ -20,62 +19,64 @@ export interface SnapshotInfo {
 export type PieceRead = (bytes: Uint8Array | null, error: ParliamentError | null) => void
 
 export interface SnapshotStore {
-  /** All that are complete on the disk, in the order of their numbers. */
+  /** The complete snapshots on disk, sorted by decree number. */
   readonly all: readonly SnapshotInfo[]
   /** Begins a snapshot of this priest's own law. One at a time: an earlier one must be finished or abandoned. */
   write(number: number): SnapshotWriter
   /**
-   * For an agreed snapshot that another priest sends. Goes on with what is there of the same number and digest, also
-   * after a restart; what is there of any other is removed. One at a time.
+   * Begins receiving an agreed snapshot from another priest, one at a time. Resumes a partial file with the same number
+   * and digest, even after a restart, and removes other partial files.
    */
   receive(info: Omit<SnapshotInfo, 'agreed'>): SnapshotWriter
-  /** With how many bytes {@link receive} would go on. */
+  /** Returns the byte offset at which {@link receive} would resume. */
   receivedOf(info: Omit<SnapshotInfo, 'agreed'>): number
   /**
-   * Reads from an offset on, `maxBytes` at most, and fewer where the snapshot ends or where that is easier to read.
-   * Gives no bytes at the end. What it gives was verified against checksums. Never calls back in the same turn.
+   * Reads up to `maxBytes` at `offset`, verified against checksums. May return fewer bytes, and returns none at the end
+   * of the snapshot. Never calls `done` synchronously.
    */
   read(number: number, offset: number, maxBytes: number, done: PieceRead): void
-  /** As {@link read}, but the bytes are valid only until `done` returns, since their buffer is used again. */
+  /** Like {@link read}, but the bytes are valid only until `done` returns, since their buffer is reused. */
   lend(number: number, offset: number, maxBytes: number, done: PieceRead): void
   /**
-   * A majority has the same snapshot. `all` tells it once that is durable. The last two agreed ones are kept, and those
-   * that the history needs. Does nothing where there is no such snapshot.
+   * Records that a majority has the same snapshot; `all` reflects this once it is durable. The last two agreed
+   * snapshots are kept, plus those that the history needs. Does nothing if there is no such snapshot.
    */
   agree(number: number): void
   remove(number: number): void
   /**
-   * Keeps a snapshot and all decrees after it, while another priest needs them. Returns the function that lets them go.
+   * Pins a snapshot and all decrees after it, while another priest needs them. Returns the function that releases the
+   * hold.
    */
   hold(number: number): () => void
   /**
-   * For a disk that is short of room, which a slow taker would otherwise fill: the decrees that only holds keep may be
-   * cut. The snapshots stay. Returns whether there were such decrees.
+   * Allows truncating the decrees that are kept only because of {@link hold}; the held snapshots stay. Call when disk
+   * space is low, since a slow receiver could otherwise fill the disk. Returns whether there were such decrees.
    */
   giveUpHeldDecrees(): boolean
 }
 
 export interface SnapshotWriter {
-  /** Where to go on: the number of bytes that are there already. 0 for a new file. */
+  /** The offset at which writing resumes: the number of bytes already stored, or 0 for a new file. */
   readonly offset: number
   /**
-   * Writes the next bytes, in small steps between which the ledger has its turn at the disk. They must not change until
-   * `done` is called, and the next piece may only be given then. After an error the snapshot is given up. Never calls
-   * back in the same turn.
+   * Writes the next bytes, in small steps so that the ledger can use the disk in between. Until `done` is called, do
+   * not modify `piece` or call `write` again. An error abandons the snapshot. Never calls `done` synchronously.
    */
   write(piece: Uint8Array, done: (error: Error | null) => void): void
   /**
-   * Makes the snapshot durable and reads it back; then it is in `all`. A received one must have the promised length and
-   * digest, and is agreed. Never calls back in the same turn.
+   * Makes the snapshot durable, verifies it by reading it back, and adds it to `all`. A received snapshot must have the
+   * announced length and digest, and counts as agreed. Never calls `done` synchronously.
    */
   finish(done: (info: SnapshotInfo | null, error: Error | null) => void): void
-  /** Gives the snapshot up. What was received stays, so that {@link SnapshotStore.receive} can go on with it. */
+  /** Abandons the snapshot. A partially received file stays, so that {@link SnapshotStore.receive} can resume it. */
   abandon(): void
 }
 
-/** What decides which older snapshots stay. */
+/** The inputs that decide which older snapshots are retained for replaying history. */
 export interface KeptHistory {
-  /** At least half of so many bytes of the ledger shall follow the oldest state. */
+  /**
+   * The configured history size. At least half this many bytes of the ledger should follow the oldest retained state.
+   */
   readonly bytes: number
   readonly keptFrom: number
   readonly bytesAfter: (number: number) => number
@@ -84,9 +85,9 @@ export interface KeptHistory {
 /** How many agreed snapshots are kept, and how many that no majority has agreed on. */
 const KEPT = 2
 
-/** Which snapshots there are, and which of them must stay. */
+/** Tracks the existing snapshots, and decides which must be retained. */
 export class SnapshotList {
-  /** In the order of their numbers. */
+  /** Sorted by decree number. */
   private infos: readonly SnapshotInfo[]
   private readonly holds = new Set<{ readonly number: number; keepsDecrees: boolean }>()
 
@@ -102,7 +103,7 @@ export class SnapshotList {
     return this.infos.find((info) => info.number === number)
   }
 
-  /** Takes the place of a snapshot with the same number. */
+  /** Adds a snapshot, replacing any with the same number. */
   put(info: SnapshotInfo): void {
     this.infos = [...this.infos.filter(({ number }) => number !== info.number), info].sort(
       (a, b) => a.number - b.number,
@@ -113,7 +114,7 @@ export class SnapshotList {
     this.infos = this.infos.filter((info) => info.number !== number)
   }
 
-  /** @param released is called when the hold ends */
+  /** Pins a snapshot and the decrees after it until the returned function is called, which then calls `released`. */
   hold(number: number, released: () => void): () => void {
     const hold = { number, keepsDecrees: true }
     this.holds.add(hold)
@@ -122,7 +123,10 @@ export class SnapshotList {
     }
   }
 
-  /** The holds that are in the way of a cut keep only their snapshots from now on. @returns whether there were any */
+  /**
+   * Makes the holds that block truncation pin only their snapshots, not the decrees after them. Returns whether there
+   * were any.
+   */
   giveUpHeldDecrees(history: KeptHistory): boolean {
     const first = this.firstOwnNeeded(history)
     const inTheWay = [...this.holds].filter(({ number, keepsDecrees }) => keepsDecrees && number + 1 < first)
@@ -130,7 +134,10 @@ export class SnapshotList {
     return inTheWay.length > 0
   }
 
-  /** Those that may go: all but the last two agreed, the last two that are not agreed, and the history's starts. */
+  /**
+   * Returns the snapshots that may be deleted. Retains the last two agreed snapshots, the last two unagreed ones
+   * (unless older than both agreed ones), held snapshots, and those from which history is replayed.
+   */
   superseded(history: KeptHistory): readonly SnapshotInfo[] {
     const oldest = this.agreed.at(-KEPT)?.number ?? 0
     const waiting = this.infos.filter(({ agreed }) => !agreed).slice(0, -KEPT)
@@ -145,8 +152,9 @@ export class SnapshotList {
   }
 
   /**
-   * The same without the holds. It follows the older of the last two agreed snapshots, so that a priest can start even
-   * if the newer one is damaged, or an earlier one if that leaves too little history.
+   * Like `firstNeeded`, but ignoring holds. Returns the decree after the older of the last two agreed snapshots, so
+   * that a priest can start even if the newer one is damaged. Uses an earlier snapshot if that would leave too little
+   * history.
    */
   private firstOwnNeeded(history: KeptHistory): number {
     const older = this.agreed.at(-KEPT)
@@ -157,8 +165,9 @@ export class SnapshotList {
   }
 
   /**
-   * The states from which the history starts, now or after later cuts, with the bytes that follow each. They lie at
-   * least half of the history apart, so that there are at most three, however many backups are made.
+   * Returns the snapshots (0 for the empty state) from which history is replayed, now or after later truncations, with
+   * the ledger bytes that follow each. They are at least half the history size apart, so there are at most three,
+   * however many backups are made.
    */
   private startsOf({ bytes: wanted, keptFrom, bytesAfter }: KeptHistory) {
     let starts: { readonly number: number; readonly bytes: number }[] = []

@@ -1,14 +1,17 @@
-/** A sync of the ledger may have to wait for one of a snapshot, so that should take no longer than this, ms. */
+/** The target duration of one snapshot fsync, kept short because a ledger fsync may have to wait for it. */
 const SYNC_MS = 8
-/** 4 MiB. More frames save next to nothing. */
+/** The most frames per fsync (4 MiB). More would save almost no time. */
 const FRAMES_MAX = 16
 
-/** Decides how many frames share a sync: as many as the disk takes in a short time. On a slow disk that is one. */
+/**
+ * Decides how many snapshot frames share one fsync: as many as the disk can sync in `SYNC_MS`. On a slow disk that is
+ * one.
+ */
 export class SyncPace {
   private frames = 1
   private unsynced = 0
 
-  /** A frame was written. @returns whether a sync is due */
+  /** Counts a written frame, and returns whether an fsync is due. */
   wrote(): boolean {
     this.unsynced += 1
     return this.unsynced >= this.frames
