@@ -11,27 +11,28 @@ import {
   TIMING,
 } from '@paxon/synod'
 
-/** A priest that owes a message is absent after this many election times. */
+/** A peer counts as absent once a message from it has been awaited for this many election timeouts. */
 const SILENT_ELECTIONS = 2
 
-/** Why a seat is empty. */
+/** Why a member of the roll counts as absent. */
 export interface Absence {
   readonly name: Name
   /**
    * `gone`: nothing listens at its address. `unreachable`: no connection can be made. `silent`: it is connected and
-   * does not answer. `rejected`: one side does not accept the other. `no vote`: its ledger does not have the seat.
+   * does not answer. `rejected`: one side does not accept the other. `no vote`: its ledger is not the one that holds
+   * the seat.
    */
   readonly why: 'gone' | 'unreachable' | 'silent' | 'another secret' | 'rejected' | 'no vote'
-  /** What the network or the peer said to the last attempt to connect. */
+  /** The error of the last attempt to connect. */
   readonly detail?: string
 }
 
-/** The seats of the roll in force, as one priest sees them. */
+/** Which members of the current roll are present, as one priest sees it. */
 export interface RollCall {
   readonly seats: number
   /** How many seats a majority needs. */
   readonly majority: number
-  /** How many seats are taken, this priest's own included. */
+  /** How many members are present, including this priest. */
   readonly present: number
   readonly absent: readonly Absence[]
 }
@@ -44,23 +45,23 @@ interface AttendanceOptions {
 
 interface Peer {
   birth: Birth
-  /** It has sent heartbeats and not resigned since, so it always owes the next one. */
+  /** Whether the peer has sent heartbeats and not resigned since, so another is expected. */
   presides: boolean
-  /** For how long it has owed a message, without the time in which this process stood still; null while it owes none. */
+  /** How long a message from the peer has been awaited, excluding pauses of this process; null if none is expected. */
   owedMs: number | null
 }
 
 /**
- * Knows who is in the chamber, from the connections and from the messages that the protocol sends anyway. The protocol
- * does not ask it. Followers send each other nothing while a president works, so a follower that is frozen is missed
- * by the president first.
+ * Tracks which priests are present, from the connections and the ordinary protocol messages. The protocol does not
+ * depend on it. Followers send each other nothing while there is a president, so the president notices a frozen
+ * follower first.
  */
 export class Attendance {
   private readonly options: AttendanceOptions
   private readonly silentMs: number
   private readonly peers = new Map<Name, Peer>()
   private tickedAt: number
-  /** False while a frame would change nothing, whoever it is from. Most frames come then. */
+  /** False while no incoming frame could change any `owedMs`, so that `heard` can skip most frames. */
   private isWaiting = false
 
   constructor(options: AttendanceOptions, now: number) {
@@ -80,13 +81,13 @@ export class Attendance {
     return { seats, majority: Math.floor(seats / 2) + 1, present: seats - absent.length, absent }
   }
 
-  /** How many other priests are connected whose names are on no roll. */
+  /** The number of connected learners, whose names are on no roll. */
   get learnerCount(): number {
     const { core, messenger } = this.options
     return core.learners.filter((name) => messenger.isConnected(name)).length
   }
 
-  /** A frame has arrived. It may have no message of the protocol. */
+  /** Records that a frame has arrived, even one without a protocol message. */
   heard(from: Identity): void {
     if (this.isWaiting) this.settle(from.name)
   }
@@ -104,7 +105,7 @@ export class Attendance {
     }
   }
 
-  /** @param presides left out where that has not changed */
+  /** Records that the peer was heard from. @param presides omitted if unchanged */
   private settle(name: Name, presides?: boolean): void {
     const peer = this.peers.get(name)
     if (peer === undefined) return
@@ -116,7 +117,7 @@ export class Attendance {
 
   private met({ name, birth }: Identity): void {
     const { core, messenger } = this.options
-    // Priests without a seat come and go under any name.
+    // Forget disconnected learners. They may use any name, so `peers` would grow without bound.
     for (const other of this.peers.keys())
       if (!messenger.isConnected(other) && !core.roll.some((seat) => seat.name === other)) this.peers.delete(other)
     this.peers.set(name, { birth, presides: false, owedMs: null })

@@ -1,25 +1,25 @@
 import type { Name } from '@paxon/synod'
 
-/** The part of the messenger that carries bytes to a peer unread. */
+/** The part of the messenger that sends opaque bytes to a peer. */
 export interface Carrier {
   forward(to: Name, bytes: Uint8Array): void
-  /** Bytes that the peer has not taken yet. */
+  /** Bytes still buffered for the peer. */
   bufferedBytes(name: Name): number
 }
 
 export interface RequestCarrier extends Carrier {
-  /** What is forwarded to a peer that is not connected is lost. */
+  /** Whether the peer is connected. Bytes forwarded to a disconnected peer are lost. */
   isConnected(name: Name): boolean
 }
 
-// The first byte of a carried part says what it is.
+// The first byte of a forwarded payload identifies its kind.
 export const FORWARDED_REQUESTS = 0
 export const FORWARDED_REPLIES = 1
 export const DIGESTS = 2
 export const SNAPSHOTS = 3
-/** From feature level 4 on. */
+/** Requests with the name of their rights entry. Since feature level 4. */
 export const OWNED_REQUESTS = 4
-/** From feature level 6 on. */
+/** Messages of `Confirmations`. Since feature level 6. */
 export const CONFIRMATIONS = 5
-/** From feature level 9 on. */
+/** Requests with their account's name and version. Since feature level 9. */
 export const STAMPED_REQUESTS = 6

@@ -1,27 +1,30 @@
 import type { Environment } from './environment.js'
 
-/** The heap allows one connection of a citizen for so many of its bytes. An idle one takes less than a tenth. */
+/** Heap budgeted for each citizen connection. An idle one uses less than a tenth. */
 const HEAP_BYTES_OF_CONNECTION = 128 * 1024
-/** It allows this many however small it is. */
+/** The connection limit for even the smallest heap. */
 const CONNECTIONS_MIN = 1_024
-/** The descriptors that citizens leave for all else: peers, god, HTTP, unfinished handshakes and files. */
+/** File descriptors that citizens cannot use, reserved for peers, god, HTTP, unfinished handshakes and files. */
 const DESCRIPTORS_KEPT = 4_096
-/** Of these, so many are kept from the port altogether, for files and for connections that the priest dials. */
+/** The part of `DESCRIPTORS_KEPT` that is reserved for files and outgoing connections. */
 const DESCRIPTORS_FOR_FILES = 256
 
-/** HTTP grows into what citizens leave, except for so many descriptors for peers and unfinished handshakes. */
+/** HTTP may use the descriptors that citizens cannot, except this many for peers and unfinished handshakes. */
 const DESCRIPTORS_SPARE = 768
 
 /** How many connections a priest accepts. */
 export interface ConnectionLimits {
   readonly citizens: number
-  /** Of callers of HTTP, whose door has a limit of its own besides. */
+  /** HTTP connections. The HTTP endpoint also has its own limit. */
   readonly http: number
-  /** Of all kinds together. */
+  /** Connections of all kinds together. */
   readonly sockets: number
 }
 
-/** A low limit of open files is shared out in fractions, so that each kind of connection has some room. */
+/**
+ * Derives the connection limits from the heap size and the open-file limit. A low open-file limit is split into
+ * fractions, so that each kind of connection gets some.
+ */
 export function connectionLimitsOf({
   heapLimitBytes = 0,
   openFilesMax: files = Number.MAX_SAFE_INTEGER,

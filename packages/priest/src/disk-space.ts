@@ -4,7 +4,7 @@ import type { Log } from './logging/log.js'
 
 /** How often the free space of the disk is read, ms. */
 const DISK_CHECK_MS = 500
-/** If a sync takes longer, the disk may hang, and reading its free space could block the process, ms. */
+/** While an fsync has run this long, in ms, free space is not read: the disk may hang and block the process. */
 const HUNG_SYNC_MS = 300
 
 interface DiskSpaceOptions {
@@ -15,9 +15,12 @@ interface DiskSpaceOptions {
   readonly onChange: (isFull: boolean) => void
 }
 
-/** Watches the ledger's disk. Its last 64 MiB are kept for promises and votes, so petitions are refused before. */
+/**
+ * Monitors the free space of the ledger's disk. The last 64 MiB are reserved for promises and votes, so writes are
+ * refused before the disk is full.
+ */
 export class DiskSpace {
-  /** The last reading. It is infinite before the first, and where the disk does not tell. */
+  /** The last reading; infinite before the first, or if the disk reports none. */
   freeBytes = Number.POSITIVE_INFINITY
   private readonly options: DiskSpaceOptions
   private checkedAt = Number.NEGATIVE_INFINITY

@@ -7,10 +7,12 @@ import { type Disk, NodeDisk } from '@paxon/ledger'
 import { type Clock, type Network, systemClock, WebSocketNetwork } from '@paxon/messenger'
 import { oldGenerationBytes } from './old-generation.js'
 
-/** Everything outside of a priest that it uses. The simulator provides its own. */
+/** A priest's access to the outside world. The simulator provides its own. */
 export interface Environment {
   readonly clock: Clock
-  /** The Unix time in ms, which a president notes in decrees for `history`. Without it they have no dates. */
+  /**
+   * Returns the Unix time in ms, which a president records in decrees for `history`. Without it, decrees have no dates.
+   */
   readonly date?: () => number
   readonly network: Network
   readonly disk: Disk
@@ -18,15 +20,13 @@ export interface Environment {
   readonly chance: () => number
   /** This many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
-  /** Calls back after everything that has already arrived in this turn of the event loop was handed over. */
+  /** Calls back after the I/O that is ready in this event loop iteration has been handled, like `setImmediate`. */
   readonly endOfTurn: (call: () => void) => void
-  /**
-   * Calls back after the present call (of a connection, the disk or a timer), before anything else that has arrived.
-   */
+  /** Calls back right after the current I/O or timer callback, before any other, like `queueMicrotask`. */
   readonly endOfCall: (call: () => void) => void
-  /** Bytes of memory that the process holds; never throws. */
+  /** Returns the resident memory of the process; never throws. */
   readonly residentBytes: () => number
-  /** How much data the heap can keep before the process ends, if there is a limit. */
+  /** How much data the heap can hold before the process crashes, if limited. */
   readonly heapLimitBytes?: number
   /** The memory of the process's container, or else of its machine. */
   readonly memoryBytes?: number
@@ -36,8 +36,8 @@ export interface Environment {
 }
 
 /**
- * Node reads this number from a file. If no file descriptor is left, the last known one is returned, which is 0 at
- * first.
+ * Returns a function that reads the resident memory. Node needs a file descriptor for that; if none is left, the
+ * function returns the last known value, initially 0.
  */
 function residentBytesReader(): () => number {
   let last = 0
@@ -45,16 +45,16 @@ function residentBytesReader(): () => number {
     try {
       last = process.memoryUsage.rss()
     } catch {
-      // A status with an old number is better than none.
+      // Return the stale value rather than fail the status request.
     }
     return last
   }
 }
 
-/** Only Linux tells its limit of open files cheaply. Elsewhere this one is assumed, which is the usual one of macOS. */
+/** The open-file limit assumed outside Linux, where it cannot be read cheaply. It is the usual limit of macOS. */
 const OPEN_FILES_ASSUMED = 10_240
 
-/** Node has raised the soft limit to the hard one when it started. */
+/** Returns the soft limit of open files, which Node raises to the hard limit at startup. */
 function openFilesMax(): number {
   try {
     return Number(
@@ -66,7 +66,7 @@ function openFilesMax(): number {
 }
 
 function memoryLimits(): Pick<Environment, 'heapLimitBytes' | 'memoryBytes'> {
-  // Without a container, Node gives 0, undefined or 2^64, depending on its version.
+  // Outside a container, `constrainedMemory` returns 0, undefined or 2^64, depending on Node's version.
   const memoryBytes = Math.min(totalmem(), process.constrainedMemory?.() || Number.POSITIVE_INFINITY)
   const heapLimitBytes = oldGenerationBytes({
     limitBytes: getHeapStatistics().heap_size_limit,

@@ -5,84 +5,90 @@ import type { ClientRecord } from './requests/client-record.js'
 import type { Here } from './requests/in-process.js'
 
 /**
- * Between a priest and its door for HTTP. The door is a client of the priest, so it lies in a package above this one,
- * and is given to a priest as the option `http`.
+ * The interfaces between a priest and its HTTP endpoint ("door"). The endpoint is a client of the priest, so it lives
+ * in a higher package and is passed in as the option `http`.
  */
 
-/** What the door may ask of its priest. */
+/** What a priest provides to its HTTP endpoint. */
 export interface HttpHost {
   readonly name: string
   readonly clock: Clock
   readonly endOfTurn: (call: () => void) => void
   /** The longest round trip to expect, ms. */
   readonly roundTripMs: number
-  /** For how many connections of HTTP the process has descriptors. */
+  /** The most HTTP connections that the process can hold. */
   readonly connectionsMax?: number
   /** Whether requests need a token. */
   readonly hasSecret: boolean
   /**
-   * Whom a token belongs to now; null if it is not accepted.
+   * Returns whom a token belongs to; null if it is not accepted.
    * @param token undefined for a request without one
    */
   bearerOf(token: string | undefined): Bearer | null
-  /** Whether a token is of an accepted secret whose file was saved with other line ends. */
+  /** Whether the token matches an accepted secret saved with other line endings (CRLF or LF). */
   hasOtherLineEnds?(token: string): boolean
   /**
-   * Brings the accounts up to date, since a token may be that of a new one.
-   * @param done gets whether a token that is still unknown is wrong
+   * Brings the accounts up to date, since a token may belong to a new account.
+   * @param done gets true if a token that is still unknown can be rejected as wrong
    */
   catchUp?(done: (isCaughtUp: boolean) => void): void
   /**
-   * How a citizen with the rights of that entry reaches the priest.
-   * @param version of the account of that name, whose rights it has instead. `ended` aborts with that version
+   * Returns in-process access to the priest, with the rights of `entry`.
+   * @param version if given, `entry` names an account, and `ended` aborts when this version of it ends
    */
   hereAs(entry: string | null, version?: number): Here & { readonly ended?: AbortSignal }
-  /** Puts a caller into the priest's list of clients, until its record is told that it has left. */
+  /** Lists a caller among the priest's clients until `leave` is called on the returned record. */
   recordOf(address: string, userAgent: string | undefined, entry: string | null, secret?: ProvedSecret): CallerRecord
   /**
-   * How a citizen with all rights reaches the connected priests, if the history of this one lacks changes after that
-   * decree. Null if it has them, or if nobody is connected.
+   * If this priest's history lacks changes after decree `after`, returns how to reach the connected peers with all
+   * rights. Otherwise, or without peers, returns null.
    */
   peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */
   urls(): readonly string[]
-  /** The last decree that its law has applied. */
+  /** The last decree that the priest's law has applied. */
   applied(): number
-  /** Whether it hears a president, and its law may answer. */
+  /** Whether the priest hears a president, and its law may be read. */
   isInTouch(): boolean
-  /** A request was refused for its token, its origin or its host. */
+  /** Reports a request refused for its token, origin or host. */
   onTurnedAway(remote: string, reason: string): void
-  /** The door has refused a request by itself, for want of room. @param account whose limit is the cause */
+  /**
+   * Reports a request that the endpoint refused for lack of capacity.
+   * @param account the account whose limit was reached
+   */
   onRefused?(error: ParliamentError, account?: string): void
-  /** A request has caused an exception, which is a bug. */
+  /** Reports an exception in a request, which is a bug. */
   onBroken(error: unknown): void
 }
 
-/** Where the requests of a caller are counted. */
+/** The request counters of one HTTP caller. */
 export type CallerRecord = Pick<
   ClientRecord,
   'entry' | 'secret' | 'asked' | 'passed' | 'touched' | 'keepHead' | 'sent' | 'refused' | 'keeps' | 'watches' | 'leave'
 >
 
-/** Those who show the token of one secret. */
+/** The identity behind a token. */
 export interface Bearer {
-  /** The entry of the rights or the account; null for all rights. */
+  /** The name of the rights entry or account; null for all rights. */
   readonly entry: string | null
   readonly secret?: ProvedSecret
-  /** Those of its account, as this priest's law has them at the time of the call. */
+  /** Returns the account's current limits, according to this priest's law. */
   limits?(): Pick<AccountRights, 'rate' | 'bandwidth'> | null
   /**
-   * A connection rests on this token from now on.
+   * Registers a connection that was authenticated with this token.
    * @param end called when the secret is no longer accepted, or the prefixes of its entry change
-   * @returns to be called when the connection has ended, or shows another token
+   * @returns a function to call when the connection closes or presents another token
    */
   hold(end: () => void): () => void
 }
 
-/** What a priest asks of its door. */
+/** The HTTP endpoint, as its priest uses it. */
 export interface HttpDoor extends HttpService {
   readonly counts: HttpCounts
-  /** The priest is about to leave. Takes no more requests, and calls back soon, when the open ones are answered. */
+  /**
+   * Stops accepting requests before the priest leaves. Calls `done` once the open ones are answered, or after a
+   * timeout.
+   */
   finish(done: () => void): void
   close(): void
 }
@@ -90,6 +96,6 @@ export interface HttpDoor extends HttpService {
 export interface HttpCounts {
   readonly connections: number
   readonly streams: number
-  /** By their status. */
+  /** The number of responses, by HTTP status. */
   readonly answers: Readonly<Record<string, number>>
 }

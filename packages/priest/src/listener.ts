@@ -11,7 +11,7 @@ export interface PriestListenerOptions {
   readonly requiresTls: boolean
   readonly citizen: Door
   readonly socketsMax: number
-  /** Null while no peer may connect. */
+  /** Returns the endpoint for peers; null while none may connect. */
   readonly peer: () => Pick<Door, 'onConnection'> | null
   readonly health: () => Health
   readonly metrics: () => Promise<HttpAnswer>
@@ -43,13 +43,13 @@ export class PriestListener {
   /** Where peers and citizens find this priest. */
   get address(): Address {
     const { peer, citizens } = advertised(this.options.options, this.port)
-    // Those who do not require TLS themselves dial an address as it is written.
+    // Advertise wss://, since callers that do not require TLS themselves dial an address as written.
     return this.options.requiresTls ? { peer: withTls(peer), citizens: withTls(citizens) } : { peer, citizens }
   }
 
   /**
-   * @throws ParliamentError USAGE: the port is not available, or the address to advertise is invalid and no peer would
-   * keep it
+   * @throws ParliamentError USAGE: the port is not available, or the address to advertise is invalid, so peers would
+   * discard it
    */
   async open(): Promise<void> {
     const { me, network, options, citizen, http, socketsMax } = this.options
@@ -93,7 +93,7 @@ export class PriestListener {
   }
 }
 
-/** Where the options say that peers and citizens find a priest that listens at this port. */
+/** Returns the addresses that a priest listening on `port` advertises to peers and citizens. */
 export function advertised({ listen, advertise, advertiseCitizens }: PriestOptions, port: number): Address {
   const url = `ws://${hostAndPort(listen, port)}`
   return { peer: normalized(advertise ?? url), citizens: normalized(advertiseCitizens ?? url) }
@@ -104,7 +104,7 @@ function hostAndPort(listen: PriestOptions['listen'], port: number): string {
   return `${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-/** An address in the only form that citizens accept: a host in lower case, always a port, no slash at the end. */
+/** Converts an address to the only form that citizens accept: lower-case host, explicit port, no trailing slash. */
 function normalized(address: string): string {
   if (!isAddress({ peer: address, citizens: address }) || !URL.canParse(address)) return address
   const { protocol, hostname, port, pathname, search } = new URL(address)

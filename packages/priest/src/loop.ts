@@ -26,19 +26,19 @@ import type { Messagebook } from './messagebook/messagebook.js'
 export interface PeerSender {
   send(to: Name, message: Message, sentAt?: number): void
   flush(): void
-  /** Bytes that the peer has not taken yet. */
+  /** Bytes still buffered for the peer. */
   bufferedBytes(to: Name): number
   transitOf(to: Name): Transit
 }
 
 interface SentPage {
-  /** The number after which it began. */
+  /** The page began after this decree number. */
   readonly after: number
-  /** Monotonic ms. It is never on its way while it is being read, or if it is empty. */
+  /** Monotonic ms; -Infinity while the page is being read or if it is empty, so that it does not count as in flight. */
   sentAt: number
 }
 
-/** Who wants to know what becomes of petitions and inquiries. */
+/** Receives the loop's callbacks, such as the results of writes and reads. */
 export interface LoopListener {
   onProposed(tag: Tag, number: number): void
   onFailed(tag: Tag, why: 'unproposed' | 'abandoned'): void
@@ -46,16 +46,15 @@ export interface LoopListener {
   /** The law has applied a passed decree; called in the order of the numbers. */
   onApplied(number: number, outcome: DecreeOutcome): void
   onNotice(notice: Notice): void
-  /** The turn is about to end; petitions that are given to the core now still belong to it. */
+  /** Called before the turn ends; petitions given to the core now are still part of it. */
   onTurnEnds(): void
   /** Everything from this turn was given to the messenger and the ledger. */
   onTurnEnded(): void
   /**
-   * The ledger cannot read a page that a peer or this priest itself has asked for. Whoever asked will ask another
-   * priest.
+   * The ledger cannot read a requested page of decrees. The requester, a peer or this priest, will ask another priest.
    */
   onUnreadable(error: Error): void
-  /** A peer has asked for the decrees after a number. @param isCut they were cut from the ledger */
+  /** A peer has asked for the decrees after `after`. @param isCut they were truncated from the ledger */
   onPageWanted(from: Name, after: number, isCut: boolean): void
   /** Called regularly, for deadlines. @param lateMs by how much the tick came later than it should */
   onTick(now: number, lateMs: number): void
@@ -66,7 +65,7 @@ export interface LoopOptions {
   readonly core: LegislatorCore
   readonly ledger: Ledger
   readonly messenger: PeerSender
-  /** `apply` returns null while the outcome is not known; `appliedInRebuild` then tells it. */
+  /** `apply` returns null during a rebuild; the outcome then arrives through `appliedInRebuild`. */
   readonly law: {
     readonly number: number
     readonly level: number
@@ -85,11 +84,9 @@ export interface LoopOptions {
   readonly onBroken: (error: Error) => void
 }
 
-/** How often the core is told the time while it asks for that at once, ms. */
+/** The shortest interval between ticks, used while the core has work due, ms. */
 export const TICK_MS = 25
-/**
- * A priest that is awake anyway ticks after this time, so that what is due shares the messages and the sync of a turn.
- */
+/** A turn begins with a tick if the last one is this old, so that timed work shares the turn's messages and fsync. */
 const AWAKE_TICK_MS = 2 * TICK_MS
 /** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
 const SLEEP_MS_MAX = 200
@@ -99,30 +96,28 @@ const PAGE_BYTES = 1024 * 1024
 const PAGE_DECREES = 16_384
 
 /**
- * Joins the core, the ledger, the messenger and the law. Whatever happens to a priest is posted as an event and handled
- * in turns:
- *
- * 1. Each event of the turn is one step of the core, whose effects are carried out.
- * 2. Messages that depend on no unwritten record leave, and the batch with this turn's records is written to the
- *    ledger.
+ * The event loop of a priest, which connects the core, the ledger, the messenger and the law. Everything that happens
+ * is posted as an event and handled in turns:
+ * 1. Each event is one step of the core, whose effects are executed.
+ * 2. Messages that depend on no unwritten record are sent, and the turn's records are written to the ledger as one
+ *    batch.
  * 3. The law applies the decrees that have passed, and their citizens are answered.
- * 4. The request table gives the core new petitions. What follows from them is sent and written as well.
+ * 4. The request table gives the core new petitions, whose effects are sent and written as well.
  *
- * A promise or a vote must not leave before the ledger holds it: if the machine lost power in between, the priest would
- * have forgotten what others rely on. Such messages wait in `waitingForSync`, and `onSynced` lets them go once the sync
- * of their batch has ended.
+ * A promise or a vote must not be sent before it is durable: after a power loss, the priest would have forgotten what
+ * others rely on. Such messages wait in `waitingForSync` until `onSynced` reports their batch.
  */
 export class PriestLoop {
   private readonly options: LoopOptions
   private events: Event[] = []
   private isScheduled = false
   private isStopped = false
-  /** How many records the ledger has been given, by the core and by others, and how many of them are durable. */
+  /** How many records have been appended to the ledger, by the core or others, and how many of them are durable. */
   private position = 0
   private synced = 0
-  /** Done in this order, each once the ledger is durable up to its position. */
+  /** Actions to run in order, each once the ledger is durable up to its `position`. */
   private readonly waitingForSync: { readonly position: number; readonly act: () => void }[] = []
-  /** The core counts only its own records: which count of the core belongs to which position of the ledger. */
+  /** Maps ledger positions to the core's, which count only the core's own records. */
   private readonly positions: { readonly ledger: number; readonly core: number }[] = []
   private coreSynced = 0
   private readonly applyQueue: ApplyQueue
@@ -130,16 +125,16 @@ export class PriestLoop {
   private leftNotice: Notice | null = null
   /** Peers for which a page is being read from the ledger. */
   private readonly readingFor = new Set<Name>()
-  /** By peer, since it last connected. */
+  /** The last page sent to each peer since it connected. */
   private readonly lastPages = new Map<Name, SentPage>()
-  /** By peer: the page that it asked for while it could not be sent. */
+  /** For each peer, the `after` of a requested page that could not be sent yet. */
   private readonly postponedPages = new Map<Name, number>()
-  /** This priest's last question for a page, if its law is so far behind that it need not catch up faster. */
+  /** This priest's last `PageWanted`, held back while the apply queue is half full. */
   private heldQuestion: { readonly to: Name; readonly message: Message } | null = null
   private lastTickAt: number
   /** When the timer fires for the next tick. */
   private dueAt = Number.POSITIVE_INFINITY
-  /** Since when the law has let syncs go first. */
+  /** Since when applying decrees has been deferred in favour of fsyncs. */
   private lawWaitsSince: number | null = null
   private cancelTick: () => void = () => {}
 
@@ -161,7 +156,7 @@ export class PriestLoop {
     this.schedule()
   }
 
-  /** Makes a turn end soon, even if no event was posted. */
+  /** Schedules a turn, even if no event was posted. */
   schedule(): void {
     if (this.isScheduled || this.isStopped) return
     this.isScheduled = true
@@ -175,7 +170,7 @@ export class PriestLoop {
     return this.position
   }
 
-  /** The ledger is durable up to this position, which is the end of this batch. */
+  /** Called when the ledger is durable up to `position`, the end of `batch`. */
   onSynced(position: number, batch: number, tookMs?: number): void {
     invariant(position >= this.synced, 'a record that is durable stays so')
     this.synced = position
@@ -190,8 +185,8 @@ export class PriestLoop {
   }
 
   /**
-   * While the law is rebuilt, it has applied a decree that passed earlier. The core is told at once, ahead of the
-   * events of this turn: it has to know of a change of the roll before anything that follows from later decrees.
+   * Reports a decree that was applied during a rebuild. The core is stepped immediately, ahead of this turn's events:
+   * it must know of a roll change before anything that follows from later decrees.
    */
   appliedInRebuild(number: number, outcome: DecreeOutcome): void {
     const change = rollChangeBy(outcome)
@@ -201,8 +196,7 @@ export class PriestLoop {
   }
 
   /**
-   * The law did not finish in its slice of time. Before it goes on, the next turn has to handle everything that has
-   * arrived.
+   * Whether the law ran out of its time slice. It continues only after the next turn has handled all that has arrived.
    */
   get isLawBehind(): boolean {
     return this.applyQueue.isBehind
@@ -213,13 +207,13 @@ export class PriestLoop {
     return this.applyQueue.decrees
   }
 
-  /** Ends all turns, ticks and messages. */
+  /** Stops all turns, ticks and messages. */
   stop(): void {
     this.isStopped = true
     this.cancelTick()
   }
 
-  /** One step of the core, within the turn that is about to end. */
+  /** Runs one step of the core immediately, as part of the current turn. */
   step(event: Event): void {
     if (this.isStopped) return
     const { core, clock, me, messagebook, onEffects } = this.options
@@ -235,7 +229,7 @@ export class PriestLoop {
     if (event.type === 'Synced') this.releaseSynced()
   }
 
-  /** After an error nothing goes on: an invariant does not hold, or the law threw. */
+  /** Runs `act`, and stops the loop if it throws, as for a broken invariant or an exception in the law. */
   private stopOnError(act: () => void): void {
     if (this.isStopped) return
     try {
@@ -257,12 +251,12 @@ export class PriestLoop {
       if (event !== undefined) this.step(event)
     }
     this.events = []
-    // New decrees are on their way to the disk and to the peers before the law applies the ones before them.
+    // Start writing and sending new decrees before the law applies earlier ones.
     const lawWaits = !this.applyQueue.isEmpty && this.flush() && !core.presides && !this.isLawBehind
     if (!lawWaits) this.applySlice()
     listener.onTurnEnds()
     if (!lawWaits) this.applyPassed()
-    // Calls of `schedule` up to here were for this turn.
+    // Cleared only here, since this turn has served all calls of `schedule` so far.
     this.isScheduled = false
     if (this.events.length > 0 || this.isLawBehind) this.schedule()
     this.flush()
@@ -273,9 +267,8 @@ export class PriestLoop {
 
   /**
    * Sends the messages and writes the batch of this turn.
-   * @returns whether a sync has begun. In that case the law of a priest that does not preside waits for a turn
-   * without one, or for the next tick. No citizen waits for this law, and on a busy machine the thread that runs the
-   * sync might get no processor until the law is done.
+   * @returns whether an fsync has begun. A follower then defers applying decrees to a turn without one, or to the next
+   * tick: no citizen waits for its law, and on a busy machine the law could starve the fsync thread of CPU.
    */
   private flush(): boolean {
     const { messenger, ledger, messagebook } = this.options
@@ -298,7 +291,7 @@ export class PriestLoop {
     for (const { tag, number } of effects.proposed) listener.onProposed(tag, number)
     for (const { tag, why } of effects.failed) listener.onFailed(tag, why)
     this.applyQueue.add(effects.passed)
-    // The listener may ask the law when it gets a notice, or end this loop.
+    // Apply first: on a notice, the listener may read the law or stop this loop.
     if (effects.notices.length > 0) this.applyPassed()
     for (const notice of effects.notices) this.notify(notice)
     for (const { tag, atLeast } of effects.confirmed) listener.onConfirmed(tag, atLeast)
@@ -323,13 +316,16 @@ export class PriestLoop {
     this.notify(leftNotice)
   }
 
-  /** The notice that the priest has left ends it, so the citizens whose decrees have passed are answered first. */
+  /**
+   * Passes a notice to the listener. `left` shuts the priest down, so it is delayed until all passed decrees are
+   * applied and answered.
+   */
   private notify(notice: Notice): void {
     if (notice.event === 'left' && this.isLawBehind) this.leftNotice = notice
     else this.options.listener.onNotice(notice)
   }
 
-  /** Acts once everything written so far is durable, and after all that was held back earlier. */
+  /** Runs `act` once everything written so far is durable, and after all actions queued earlier. */
   private afterSync(act: () => void): void {
     if (this.waitingForSync.length === 0 && this.position <= this.synced) act()
     else this.waitingForSync.push({ position: this.position, act })
@@ -346,8 +342,8 @@ export class PriestLoop {
   }
 
   /**
-   * A priest is a voter like any other: its own promises and votes come back to it as messages once its ledger holds
-   * them.
+   * Sends a promise or vote that has become durable. Those for this priest itself are queued as received messages, so
+   * it votes like any other.
    */
   private sendSynced({ to, message }: Outgoing<MessageAfterSync>): void {
     const { me, messagebook } = this.options
@@ -366,20 +362,20 @@ export class PriestLoop {
   }
 
   /**
-   * Sends a page of decrees to a peer that is behind: one at a time, and none while the peer has not taken what it was
-   * sent before, so that memory stays bounded. A page that it asks for meanwhile is sent as soon as there is room.
-   * Otherwise a peer on a slow link would have to ask again, and nothing would pass while a majority needs it.
+   * Sends a page of decrees to a peer that is behind. To bound memory, pages go one at a time, and not while the peer's
+   * send buffer is full. A request that arrives meanwhile is served later; if it were dropped, a peer on a slow link
+   * would have to ask again, and nothing would pass while a majority needs it.
    */
   private sendPage(to: Name, after: number): void {
     const { me, ledger, core, listener, messenger, clock } = this.options
     const last = this.lastPages.get(to)
     if (this.readingFor.has(to) || !this.hasRoomForPage(to)) {
-      // If it asks for the last page again, that one is still on its way.
+      // Ignore a repeated request for the last page, which is still in flight.
       if (last?.after !== after) this.postponedPages.set(to, after)
       return
     }
     this.postponedPages.delete(to)
-    // Over a slow link, each copy would hold up the heartbeats for seconds.
+    // Do not resend a page that is in flight: over a slow link, each copy would delay heartbeats for seconds.
     if (last?.after === after && isOnItsWay(messenger.transitOf(to), last.sentAt)) return
     const sent = { after, sentAt: Number.NEGATIVE_INFINITY }
     this.lastPages.set(to, sent)
@@ -401,7 +397,10 @@ export class PriestLoop {
     )
   }
 
-  /** A page for this priest itself goes to its law, which may be slower than its disk. */
+  /**
+   * Whether `to` can take another page. For this priest itself the limit is the apply queue, since the law may be
+   * slower than the disk.
+   */
   private hasRoomForPage(to: Name): boolean {
     const { me, messenger } = this.options
     return to === me.name ? !this.applyQueue.isHalfFull : messenger.bufferedBytes(to) <= PAGE_BYTES
@@ -412,7 +411,7 @@ export class PriestLoop {
     this.postponedPages.delete(name)
   }
 
-  /** Sets the one timer of the loop. It is left alone unless it would come too late, or much too early. */
+  /** Sets the timer for the next tick. A running timer is kept unless it would fire too late, or much too early. */
   private sleep(): void {
     const { clock, core, ledger } = this.options
     const now = clock.now()
@@ -424,7 +423,7 @@ export class PriestLoop {
       this.lastTickAt + SLEEP_MS_MAX,
     )
     const dueAt = Math.max(now, wantedAt, this.lastTickAt + TICK_MS)
-    // An overdue tick stays overdue, since the core must learn how late it is.
+    // Do not reschedule an overdue tick, since the core must learn how late it is.
     if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
     // If this turn has outlasted the longest sleep, the next tick counts as late.

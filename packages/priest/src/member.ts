@@ -66,9 +66,12 @@ import { Store } from './store/store.js'
 
 export interface MemberOptions {
   readonly founding: Founding
-  /** Why this birth must not vote any more; null when it may. */
+  /** Why this ledger must not vote any more; null if it may. */
   readonly doubted: string | null
-  /** An error has stopped the last run. A law that throws now was not corrected, and stops the priest again. */
+  /**
+   * Whether an error stopped the previous run. If the law throws again, it was not corrected, and the priest stops
+   * again.
+   */
   readonly wasBroken: boolean
   /** The last decree that the ledger held when the priest was given its law. */
   readonly loadedAt: number
@@ -77,7 +80,7 @@ export interface MemberOptions {
   readonly messenger: Messenger
   readonly door: CitizensDoor
   readonly environment: Environment
-  /** Marks the requests that this member forwards. */
+  /** Identifies this run in forwarded requests. */
   readonly life: Life
   readonly knownBatches: KnownBatches
   readonly counts: Counts
@@ -90,7 +93,10 @@ export interface MemberOptions {
   readonly requestLimits: Partial<RequestLimits>
   /** The highest feature level that this priest supports. */
   readonly latestLevel: number
-  /** It lets the parliament rise no higher, but follows one that has risen. */
+  /**
+   * The highest feature level that this priest lets the parliament rise to. It still follows one that is already
+   * higher.
+   */
   readonly holdLevel: number
   /** Opens the messagebook; returns null where none is kept. */
   readonly openBook: (core: LegislatorCore, durableState: DurableState) => Messagebook | null
@@ -99,30 +105,30 @@ export interface MemberOptions {
   readonly onBroken: (error: Error) => void
   /** Called with each tick. @param roll null while the law may have an old one */
   readonly onTick: (now: number, roll: RollState | null, hearsPresident: boolean) => void
-  /** Gets the accounts before anything is served that their law has carried out, from the start on. */
+  /** Called with the accounts at the start and on each change, before anything is served from that state. */
   readonly onAccounts: (accounts: Accounts) => void
-  /** The core has left the chamber. */
+  /** Called when the core has finished leaving. */
   readonly onLeft: () => void
-  /** The ledger is in doubt, and a record in it says so. */
+  /** Called when the ledger is in doubt, and has recorded that. */
   readonly onDoubted: (member: Member) => void
 }
 
 /**
- * After decrees have passed, the ledger remembers how far those of the peers have got: with the next batch, at most
- * once in this time, ms. What the peers did since may be forgotten if all priests end at once.
+ * The minimum interval between records of how far the peers' ledgers have got, ms. Their progress since the last record
+ * may be forgotten if all priests stop together.
  */
 const REMEMBER_MS = 250
 
-/** For how many election times a priest stays ready while it connects to the president again. */
+/** For how many election timeouts a priest stays ready while it reconnects to the president. */
 const RECONNECT_ELECTIONS = 3
 
-/** After a read from its own law, a priest expects more of them for this time, ms. */
+/** After serving a read from its own law, a priest expects more for this long, ms. */
 const READER_MS = 10_000
 
 /** How often the deadlines of requests are checked, ms. */
 const EXPIRE_MS = 100
 
-/** How much of the ledger is read at once at the start. */
+/** Bytes per ledger read at startup. */
 const REPLAY_BYTES = 4 * 1024 * 1024
 
 /** A priest that belongs to a parliament. It connects its core, loop, law, store and request table. */
@@ -133,10 +139,10 @@ export class Member implements LoopListener, MemberFacts {
   readonly lawKeeper: LawKeeper
   readonly backups: BackupSender
   readonly accountCatchUp: AccountCatchUp
-  /** As they were last given to `onAccounts`. */
+  /** The accounts last passed to `onAccounts`. */
   private accounts: Accounts
   readonly attendance: Attendance
-  /** Null with a law of the user's own. */
+  /** Null with a user-defined law. */
   readonly store: Store | null
   /** Null with the built-in law. */
   readonly ownLaw: OwnLaw | null
@@ -156,20 +162,20 @@ export class Member implements LoopListener, MemberFacts {
   readonly memoryCheck: MemoryCheck
   private isDisputedSeat = false
   private expiredAt = 0
-  /** As the core was last told. */
+  /** The value of the last `Watched` event given to the core. */
   private isWatched = false
   /** When this priest last had a live connection to the president, or presided. */
   private reachedPresidentAt = Number.NEGATIVE_INFINITY
   /** The roll at the end of the last turn, and whether this priest was removed from it. */
   private lastRoll: { readonly state: RollState; readonly isRemoved: boolean }
-  /** Whether it has asked for a snapshot as president, and that decree has not passed. */
+  /** Tracks whether this president's `save` (snapshot) decree is in flight. */
   private readonly save = {
     isUnderWay: false,
     failed() {
       this.isUnderWay = false
     },
   }
-  /** When the ledger last remembered how far its peers were, and what had passed by then. */
+  /** The time and `passedTo` at the last `PeerLedgers` record. */
   private remembered: { readonly at: number; readonly passedTo: number }
 
   /**
@@ -319,7 +325,7 @@ export class Member implements LoopListener, MemberFacts {
       hearsPresident: () => core.presidentName !== null,
       isBehind: () =>
         core.knownTo > this.lawKeeper.number || (this.lawKeeper.number === 0 && core.learnerReason !== null),
-      // The answer about the roll is a linearizable read that asks no law of the user's own.
+      // A `roll` request serves as a linearizable read that runs no user-defined code.
       read: (requester, left) =>
         this.requestTable.submit(pendingRequest(requester, { type: 'roll', id: 1, left }, clock.now() + left)),
       patienceMs: times.catchUpMs,
@@ -360,15 +366,18 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Whether it lacks decrees that others have, or its law is far behind. Under load the law is always a little behind:
-   * by as many decrees as may be under way.
+   * Whether this priest lacks decrees that others have, or its law is far behind. Under load, a lag of up to α decrees
+   * is normal.
    */
   get isCatchingUp(): boolean {
     const { core, lawKeeper, options } = this
     return core.isBehind || core.knownTo - lawKeeper.number > options.founding.alpha
   }
 
-  /** Hearing the president is not enough: a priest that cannot dial out neither votes nor forwards a request. */
+  /**
+   * Whether this priest is or was recently connected to the president. Hearing it is not enough: a priest that cannot
+   * dial out can neither vote nor forward requests.
+   */
   get reachesPresident(): boolean {
     const { environment, timing } = this.options
     return (
@@ -382,7 +391,7 @@ export class Member implements LoopListener, MemberFacts {
     return presides || (presidentName !== null && this.options.messenger.isConnected(presidentName))
   }
 
-  /** A frame from a peer: messages of the protocol, and parts for the law and the request table. @throws BadFrame */
+  /** Dispatches the protocol messages and forwarded payloads in a peer's frame. @throws BadFrame */
   received(from: Identity, frame: PeerFrame): void {
     this.attendance.heard(from)
     for (const message of frame.messages) {
@@ -418,7 +427,10 @@ export class Member implements LoopListener, MemberFacts {
     this.store?.watches.verdictChanged()
   }
 
-  /** The core hears of a dispute and of its end only at a tick, since most end as soon as a third digest arrives. */
+  /**
+   * Reports the start or end of a dispute to the core. Called only on ticks, since most disputes end as soon as a third
+   * digest arrives.
+   */
   private followDispute(): void {
     const { isDisputedSeat } = this.lawKeeper.verdict
     if (isDisputedSeat === this.isDisputedSeat) return
@@ -431,7 +443,10 @@ export class Member implements LoopListener, MemberFacts {
     this.loop.post({ type: 'Law', answers: mayPreside && !this.isDisputedSeat, isHalted: halt !== null })
   }
 
-  /** From here on older programs must neither open this ledger nor take part: they would go on wrongly. */
+  /**
+   * Locks out releases that do not support `level`, from this ledger and as peers: they would apply later decrees
+   * wrongly.
+   */
   private levelReached(level: number): void {
     logHold(this.options.log, level, this.options)
     if (level === FIRST_LEVEL) return
@@ -440,8 +455,9 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * The first release does not stop at a raise, and would carry out the decrees after it wrongly. So the batch that
-   * says that a raise has passed must already have the later format. The law comes to the raise only after its sync.
+   * Raises the ledger's format in the same batch that records a `raise` decree as passed. The first release does not
+   * stop at a `raise`, and would apply later decrees wrongly. `levelReached` is too late, since it may run after that
+   * batch's fsync.
    */
   private raiseFormatBefore({ passed, writes }: Effects): void {
     const { core } = this
@@ -454,7 +470,7 @@ export class Member implements LoopListener, MemberFacts {
     }
   }
 
-  /** Ends all turns, after a reply to every request that is still open. */
+  /** Shuts down, after replying to every open request. */
   stop(): void {
     this.lawKeeper.stop()
     this.accountCatchUp.stop()
@@ -468,7 +484,7 @@ export class Member implements LoopListener, MemberFacts {
     this.messagebook?.close()
   }
 
-  /** Ends all turns without a reply to anybody, because this priest has failed. */
+  /** Shuts down after a failure, without replying to anybody. */
   halt(): void {
     this.lawKeeper.stop()
     this.accountCatchUp.stop()
@@ -497,7 +513,8 @@ export class Member implements LoopListener, MemberFacts {
   onApplied(number: number, outcome: DecreeOutcome): void {
     this.options.counts.applied(number, outcome)
     if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
-    // Watches get their changes first: a mirror takes an answer as of this decree to mean that it has got them.
+    // Notify watches before replying: a client's mirror takes a reply as of this decree to mean that it has received
+    // the changes.
     this.store?.applied(number)
     this.requestTable.writes.applied(number, outcome)
     this.requestTable.reads.applied(number)
@@ -514,7 +531,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onNotice(notice: Notice): void {
-    // At the end of the turn, the warning would stand behind the news that settles it.
+    // Check now: at the end of the turn, the lost-ledger warning would be logged after the readmission that resolves
+    // it.
     if (notice.event === 'readmitted') this.lostLedgerLog.check(true)
     this.noticeLog.noticed(notice, this.options.environment.clock.now())
     if (notice.event === 'presides')
@@ -540,7 +558,7 @@ export class Member implements LoopListener, MemberFacts {
     this.options.door.flushForwarded()
   }
 
-  /** While somebody waits for this law, the president sends each Success at once. */
+  /** Tells the core whether anybody waits for this law, so that the president sends it each Success immediately. */
   private followReaders(): void {
     const { reads } = this.requestTable
     const isWatched =
@@ -552,7 +570,10 @@ export class Member implements LoopListener, MemberFacts {
     this.isWatched = isWatched
   }
 
-  /** Looks once a turn, so that a priest that catches up does not tell of each roll of the past. */
+  /**
+   * Logs and announces roll changes. Runs once per turn, so that a priest that is catching up does not report every
+   * past roll.
+   */
   private followRoll(): void {
     const { lastRoll, options } = this
     const [state, { isRemoved }] = [this.lawKeeper.roll, this.core]
@@ -572,7 +593,10 @@ export class Member implements LoopListener, MemberFacts {
     own.propose(save, { kind: 'save' })
   }
 
-  /** The replies so far leave before the scheduler spends its budget. If they had no time to, its own wait too. */
+  /**
+   * Sends pending replies, then lets the scheduler serve waiting work. If sending ran out of time, the new replies wait
+   * for the next turn too.
+   */
   onTurnEnded(): void {
     const { door, messenger } = this.options
     const haveLeft = door.flush()
@@ -613,7 +637,10 @@ export class Member implements LoopListener, MemberFacts {
     this.options.door.tick(now)
   }
 
-  /** A ledger that has never had a seat may be empty, and cannot tell by itself how much it lacks. */
+  /**
+   * Whether the law's roll is current. A ledger that never had a seat may be empty, and needs a president to know how
+   * far behind it is.
+   */
   private get knowsRoll(): boolean {
     return (
       !this.isCatchingUp &&
@@ -622,7 +649,10 @@ export class Member implements LoopListener, MemberFacts {
     )
   }
 
-  /** Writes only after decrees have passed. Otherwise idle priests would answer each other's batches for ever. */
+  /**
+   * Records how far the peers' ledgers have got. Does so only after decrees have passed, or idle priests would record
+   * each other's batches forever.
+   */
   private rememberPeers(now: number): void {
     const { passedTo } = this.core
     const { remembered, lawKeeper } = this
@@ -632,7 +662,7 @@ export class Member implements LoopListener, MemberFacts {
   }
 }
 
-/** What exists before a member does, since the law first carries out the decrees of the ledger. */
+/** The law and its helpers, which replay the ledger before the `Member` is constructed. */
 interface MemberLaw extends LawParts {
   /** Null with the built-in law. */
   readonly past: AgreedPast | null
@@ -641,7 +671,7 @@ interface MemberLaw extends LawParts {
   readonly faultLog: FaultLog
 }
 
-/** @throws if the law cannot give its first state */
+/** @throws if the law cannot snapshot its initial state */
 function lawOf(options: MemberOptions, state: DurableState): MemberLaw {
   const { law, founding, latestLevel, ledger, snapshots, log, environment } = options
   const { roll, alpha, format } = founding

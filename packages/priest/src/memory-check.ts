@@ -2,14 +2,14 @@ import type { Environment } from './environment.js'
 import type { Log } from './logging/log.js'
 
 const MIB = 2 ** 20
-/** What Node, the code and the buffers take of a container beside the heap. */
+/** The memory that Node, the code and buffers need outside the heap. */
 const BESIDE_HEAP_BYTES = 128 * MIB
 
 interface Limited {
   readonly use: { readonly usedBytes: number; readonly limitBytes: number | null }
 }
 
-/** Tells whether the store could outgrow this process. memory-budget.ts counts on a heap of twice its limit. */
+/** Warns if the store could outgrow this process. memory-budget.ts assumes a heap of twice the store's limit. */
 export class MemoryCheck {
   private readonly store: Limited | null
   private readonly log: Log
@@ -31,7 +31,7 @@ export class MemoryCheck {
     this.tick()
   }
 
-  /** The highest safe limit, while the store may be larger than that. */
+  /** Reports the highest safe memory limit, if the store could exceed it. */
   get status(): { readonly safeLimitBytes?: number } {
     return this.largestBytes > this.safeBytes ? { safeLimitBytes: this.safeBytes } : {}
   }
@@ -41,7 +41,10 @@ export class MemoryCheck {
     return this.store?.use.usedBytes ?? null
   }
 
-  /** A lower limit deletes nothing, and a store of the first release has none. */
+  /**
+   * The larger of the store's limit and its usage: lowering the limit deletes nothing, and stores from the first
+   * release have no limit.
+   */
   private get largestBytes(): number {
     const use = this.store?.use
     return Math.max(use?.limitBytes ?? 0, use?.usedBytes ?? 0)

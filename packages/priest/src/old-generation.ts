@@ -5,7 +5,7 @@ const SEMI_SPACE_MIB = 64
 export interface HeapFacts {
   /** V8's `heap_size_limit`, which is that of both generations together. */
   readonly limitBytes: number
-  /** Of the container, or else of the machine. */
+  /** Memory of the container, or else of the machine. */
   readonly memoryBytes: number
   /** NODE_OPTIONS, and then Node's own arguments. */
   readonly flags: string
@@ -14,9 +14,9 @@ export interface HeapFacts {
 }
 
 /**
- * The part of the heap that can keep data. The young generation keeps none, and has up to 192 MiB on Node 24. V8 tells
- * only the sum, so this takes the first setting that explains it: a program may have changed NODE_OPTIONS since its
- * start.
+ * Estimates the size limit of V8's old generation, the only part of the heap that holds long-lived data. V8 reports
+ * only the sum with the young generation (up to 192 MiB on Node 24). This picks the first setting consistent with that
+ * sum, since a program may have changed NODE_OPTIONS after starting.
  */
 export function oldGenerationBytes({ limitBytes, memoryBytes, flags, workerMiB = 0 }: HeapFacts): number {
   const given = [...flags.replaceAll('_', '-').matchAll(/--max-([a-z-]{1,30})[= ]"?([\d.]+)/g)]

@@ -20,12 +20,15 @@ export function logOpened(log: Log, opened: Opened, port: number): void {
     else log.warn({ event: 'ledger', case: found }, `reports on its ledger: ${whyText(finding)}`)
 }
 
-/** The pause before a ledger that got no file descriptor is opened again, ms. A leaving priest can wait so long. */
+/**
+ * Delay in ms before retrying to open a ledger when file descriptors have run out. Short enough for a leaving priest to
+ * wait.
+ */
 const OPEN_AGAIN_MS = 1_000
 
 /**
- * Opens the ledger in `DIR/NAME`, and waits for a free file descriptor if there is none.
- * @returns null if it was no longer wanted; the folder is not locked then
+ * Opens the ledger in `DIR/NAME`, retrying while no file descriptor is free.
+ * @returns null if `isWanted` became false; the folder is then not locked
  * @throws ParliamentError as {@link openLedger} does
  */
 export function openLedgerOf(

@@ -3,13 +3,16 @@ import { type Ballot, compareBallots, type LegislatorCore, type Tag } from '@pax
 import type { LawKeeper } from './law/law-keeper.js'
 import type { PriestLoop } from './loop.js'
 
-/** Who has asked for a decree of the president's own, and hears what the core does with it. */
+/** The component that requested an internal decree. Its callbacks report what the core did with the decree. */
 export interface Proposer {
   proposed?(number: number): void
   failed?(): void
 }
 
-/** The decrees that a president proposes for no citizen. Their tags are negative, and those of requests positive. */
+/**
+ * Proposes a president's internal decrees, which no citizen requested. Their tags are negative; requests have positive
+ * tags.
+ */
 export class OwnDecrees {
   private readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
   private readonly law: Pick<LawKeeper, 'namedBallot'>
@@ -34,12 +37,12 @@ export class OwnDecrees {
     return this.core.presides ? this.core.presidingBallot : null
   }
 
-  /** Whether the core would take a decree now. */
+  /** Whether the core would accept another proposal. */
   get hasRoom(): boolean {
     return this.core.petitionRoom > 0
   }
 
-  /** If the core proposes the decree, the proposer hears its number before this returns. */
+  /** Proposes a decree. If the core accepts it, `proposer.proposed` is called before this returns. */
   propose(proposer: Proposer, envelope: Envelope): void {
     if (!this.proposers.includes(proposer)) this.proposers.push(proposer)
     const tag = -1 - this.proposers.indexOf(proposer)
@@ -52,8 +55,8 @@ export class OwnDecrees {
   }
 
   /**
-   * An earlier roll may have had a higher ballot than ours. If the law has named that one, it ignores decrees that name
-   * ours, so the core tries a ballot above it. @returns whether that was needed
+   * Moves the core above the ballot recorded in the law, if that is higher than ours, as it can be after a roll change.
+   * The law would otherwise ignore decrees that name our ballot. @returns whether that was needed
    */
   goAboveNamed(): boolean {
     const { namedBallot } = this.law
@@ -63,5 +66,5 @@ export class OwnDecrees {
   }
 }
 
-/** A ballot as a decree names it. */
+/** Converts a ballot to its form inside a decree. */
 export const numberOf = ({ round, by }: Ballot): BallotNumber => [round, by.name, by.incarnation]

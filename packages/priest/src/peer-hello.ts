@@ -8,11 +8,11 @@ export interface HelloFacts {
   readonly versions: readonly [number, number]
   readonly holdLevel?: number | undefined
   readonly opened: Opened
-  /** As the law knows this priest. */
+  /** This priest's identity according to the law. */
   readonly me: Identity
-  /** Its present run; see `Life` in requests/forwarding.ts. */
+  /** Random id of this run of the priest; see `Life` in requests/forwarding.ts. */
   readonly life: string
-  /** The last synced batch of its ledger. */
+  /** Number of the ledger's last synced batch. */
   readonly batch: number
   readonly founding: Founding | null
   readonly law: { readonly name: string; readonly version: number }
@@ -22,7 +22,7 @@ export interface HelloFacts {
   readonly reaches?: readonly Name[]
 }
 
-/** What a priest says of itself at the beginning of each connection with a peer. */
+/** Builds the handshake message that a priest sends first on each peer connection. */
 export function helloOf({
   versions: [level, latest],
   holdLevel = latest,
@@ -39,7 +39,7 @@ export function helloOf({
   const { start } = opened
   return {
     type: 'hello',
-    // A president of any release raises the level only as far as the second number says.
+    // Capping the second number enforces `holdLevel`: no president, of any release, raises the feature level beyond it.
     versions: [level, Math.min(latest, Math.max(level, holdLevel))],
     ...(holdLevel < latest ? { supports: latest } : {}),
     name: me.name,
@@ -59,7 +59,7 @@ export function helloOf({
 
 export interface CheckFacts {
   readonly founding: Founding | null
-  /** Whether the law gives this ledger a seat. */
+  /** Whether this identity has a seat on the roll. */
   readonly isSeated: (who: Identity) => boolean
   /** Whether this priest has voted for another founding. */
   readonly hasVotedAgainst: (founding: Founding) => boolean
@@ -67,9 +67,10 @@ export interface CheckFacts {
 }
 
 /**
- * Decides whether a peer may connect. It may not if it belongs to another parliament, keeps another law, or speaks for
- * a name whose seat another connected process has, as when a ledger was copied and both copies were started.
- * @param connected who has connected under the same name before @returns null when the peer may connect
+ * Decides whether a peer may connect. It is refused if it belongs to another parliament, runs another law, or claims a
+ * name whose seat another connected process holds, as when two copies of a ledger were started.
+ * @param connected the peer already connected under that name
+ * @returns null if the peer may connect
  */
 export function checkPeerHello(hello: PeerHello, connected: Identity | null, facts: CheckFacts): CloseReason | null {
   const refused = (reason: string): CloseReason => ({ code: CLOSE.WRONG_PARLIAMENT, reason })
@@ -104,9 +105,9 @@ export function wrongLawReason({ law: theirs }: Founding, ours: CheckFacts['law'
 }
 
 /**
- * The event that tells the core of a peer's hello.
- * @param ours this priest's ledger and its present life
- * @param hasDialled the peer has dialled this priest, and sends its messages over this connection
+ * Builds the core's `PeerMet` event from a peer's hello.
+ * @param ours this priest's ledger and the id of its current run
+ * @param hasDialled the peer opened this connection, and sends its messages over it
  */
 export function peerMetEvent(
   hello: PeerHello,
@@ -129,20 +130,19 @@ function whatPeerRemembers(
   return { remembers: 0, remembersBefore: Math.max(batch, before), remembersLater: start >= opened.start }
 }
 
-/** The most births remembered; of more, the one without a seat that was silent for longest is forgotten. */
+/** Maximum number of peer ledgers (births) tracked. Beyond it, the longest-silent one without a seat is forgotten. */
 const REMEMBERED_MAX = 64
 
 type KnownBatch = Omit<PeerLedger, 'birth'>
 
 /**
- * How far the ledgers of the peers have got: the largest batch that each birth has told of. Each hello repeats it, and
- * this priest's own ledger remembers it for the next start. If
- * somebody puts a ledger back from an old copy, its priest learns from its peers that it has forgotten promises or
- * votes, and stops voting under that birth. The batches of a peer's present life are kept apart from earlier ones,
- * because the ledger did not hold them when that life began.
+ * Detects ledger rollbacks by tracking the highest batch number that each peer ledger (birth) has reported. The numbers
+ * are sent in every hello and persisted in our ledger. A priest restored from an old copy thus learns that it has lost
+ * promises or votes, and stops voting under that birth. Batches from a peer's current run (life) are tracked
+ * separately, because its ledger did not hold them when that run began.
  */
 export class KnownBatches {
-  /** The birth that was silent for longest comes first. */
+  /** Ordered by last contact, oldest first. */
   private readonly births = new Map<Birth, KnownBatch>()
   private readonly hasSeat: (birth: Birth) => boolean
 
@@ -155,15 +155,14 @@ export class KnownBatches {
     for (const { birth, ...known } of peers) if (!this.births.has(birth)) this.keep(birth, known)
   }
 
-  /** What the ledger has to remember. */
+  /** The state to persist in the ledger. */
   get peerLedgers(): PeerLedger[] {
     return [...this.births].map(([birth, known]) => ({ birth, ...known }))
   }
 
   /**
-   * A peer has said hello. It begins a new life or goes on with the last one. Starts are counted in the ledger: if this
-   * one is not above the last, the hello is a late one from an earlier life, or the ledger was put back from a copy.
-   * What is known then stays as it is.
+   * Records a peer's hello, from its current run or a new one. A new run must have a higher start counter. Otherwise
+   * the hello is a late one from an earlier run, or the ledger was restored from a copy, and it is ignored.
    */
   helloReceived(birth: Birth, { life, start, batch }: Pick<PeerHello, 'life' | 'start' | 'batch'>): void {
     const known = this.births.get(birth)
@@ -172,7 +171,7 @@ export class KnownBatches {
     else if (start > known.start) this.keep(birth, { life, start, batch, before: Math.max(known.before, known.batch) })
   }
 
-  /** A heartbeat of a peer, or an answer to one, tells how far its ledger has got. */
+  /** Records the batch number from a peer's heartbeat or heartbeat answer. */
   batchReceived(birth: Birth, batch: number): void {
     const known = this.births.get(birth)
     if (known !== undefined) this.keep(birth, { ...known, batch: Math.max(known.batch, batch) })

@@ -24,123 +24,129 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   /** A lower-case letter, and up to 30 more of `a-z`, `0-9` and `-`. */
   readonly name: string
   /**
-   * The data folder. This priest's ledger is in `DIR/NAME/ledger`. A relative path counts from the working folder
-   * when the Priest is made.
+   * The data folder. This priest's ledger is in `DIR/NAME/ledger`. A relative path is resolved against the working
+   * directory when the Priest is constructed.
    */
   readonly dir: string
   /**
-   * Addresses of gods, `ws://host:port`. They found the parliament and tell where the others are. Not needed once the
-   * ledger knows that.
+   * Addresses of gods (supervisor processes), as `ws://host:port`. A god founds the parliament and distributes the
+   * priests' addresses. Not needed once the ledger has both.
    */
   readonly god?: readonly string[] | undefined
   /**
-   * A secret of at least 16 bytes that priests, citizens and god must all know; none unless given. It may be the
-   * content of the secret's file, since white space around it does not count.
+   * A secret of at least 16 bytes shared by priests, citizens and god; none unless given. Surrounding white space is
+   * ignored, so a secret file's content can be passed as is.
    */
   readonly secret?: Secret | undefined
   /**
    * `{ cert, key, ca }`, each the content of a PEM file; none unless given. With a certificate the priest advertises
-   * `wss://` and makes no plain connection, unless `allowPlain` is true. {@link Priest.setTls} exchanges the three.
+   * `wss://` and makes no unencrypted connection, unless `allowPlain` is true. {@link Priest.setTls} replaces the
+   * three.
    */
   readonly tls?: TlsOptions | undefined
   /** Allow other machines to connect although there is no secret. */
   readonly insecure?: boolean | undefined
-  /** Where it listens for priests and citizens; default: a free port of 127.0.0.1. Port 0 stands for a free one. */
+  /** Where to listen for priests and citizens; default: a free port of 127.0.0.1. Port 0 picks a free port. */
   readonly listen?: { readonly host: string; readonly port: number } | undefined
   /**
-   * Where other priests find this one; default `ws://HOST:PORT` as in `listen`. Behind a reverse proxy that chooses by
-   * the path, the address has that path.
+   * The address at which other priests reach this one; default `ws://HOST:PORT` as in `listen`. Behind a reverse proxy
+   * that routes by path, include the path.
    */
   readonly advertise?: string | undefined
-  /** Where citizens find it. Unlike the flag it does not follow `advertise`: the default is the address of `listen`. */
+  /**
+   * The address at which citizens reach this priest. The default is the address of `listen`; unlike the command-line
+   * flag, it does not follow `advertise`.
+   */
   readonly advertiseCitizens?: string | undefined
   /**
-   * The longest round trip to expect to other priests, god and citizens, in ms; default 300, at most 2,000. The times
-   * that wait for the network grow with it, and a smaller value shortens none. Priests need not agree on it.
+   * The longest round trip to expect to other priests, god and citizens, in ms; default 300, at most 2,000. Larger
+   * values scale up the network timeouts; smaller ones shorten none. Priests need not agree on it.
    */
   readonly roundTripMs?: number | undefined
-  /** With `httpDoor` the priest also answers HTTP at its port (docs/reference/HTTP.md). Default: it does not. */
+  /** Pass `httpDoor` to also serve the HTTP API on the priest's port (docs/reference/HTTP.md). Default: off. */
   readonly http?: ((host: HttpHost) => HttpDoor) | undefined
   /**
-   * The result of `defineLaw`, or a `Law`. Of that, each `Priest` needs a new one, also when it follows one of the same
-   * name. Default: the built-in key-value law.
+   * The state machine: the result of `defineLaw`, or a `Law`. A `Law` instance cannot be reused, even by a later
+   * `Priest` of the same name. Default: the built-in key-value law.
    */
   readonly law?: Law | DefinedLaw | undefined
   /** A logger such as pino, which gets the events of docs/reference/LOGS.md. By default nothing is logged. */
   readonly log?: Log | undefined
-  /** Start although a STOPPED.json says that this priest has stopped by itself. */
+  /** Start even if a STOPPED.json records that this priest stopped itself after a failure. */
   readonly resume?: boolean | undefined
   /**
-   * This priest is meant to stay a learner: while its name has no seat, it is {@link Priest.ready} once it has caught
-   * up. A change of the roll that names it still gives it a seat.
+   * Marks an intended learner (non-voting member): without a seat, it is {@link Priest.ready} once it has caught up. A
+   * roll change that names it still gives it a seat.
    */
   readonly noSeat?: boolean | undefined
   /**
-   * This priest is far away or weak, and should preside only if no other can. It votes as always. While another priest
-   * presides, its clients move there.
+   * Preside only if no other priest can; meant for a distant or weak machine. The priest votes as usual. While another
+   * priest presides, this one's clients move there.
    */
   readonly lastResort?: boolean | undefined
   /**
-   * The metrics name each account and each prefix with a memory limit. Default false, since `GET /metrics` needs no
-   * secret.
+   * Expose metrics labelled by account and by each prefix with a memory limit. Default false, since `GET /metrics`
+   * needs no secret.
    */
   readonly teamMetrics?: boolean | undefined
   /**
-   * While this priest has a seat, the feature level does not rise above this one, so that an upgrade can be taken back.
-   * A level that is higher already stays. Default: it rises once all priests support the next one.
+   * While this priest has a seat, the feature level does not rise above this value, so that an upgrade can be rolled
+   * back. A level that is already higher stays. Default: it rises once all priests support the next one.
    */
   readonly holdLevel?: number | undefined
   /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
   readonly messagebook?: BookForm | undefined
-  /** The size at which the messagebook ends, as it does on a full disk; none unless given. The priest goes on. */
+  /** Size at which the messagebook stops recording, as on a full disk; none unless given. The priest keeps running. */
   readonly messagebookLimitBytes?: number | undefined
   /**
-   * How many bytes of old decrees the ledger keeps at least, once snapshots stand for them; default 64 MiB. `all` keeps
-   * every decree. Watches can read at least half of it. The ledger always keeps what priests need that were absent for
-   * a short time.
+   * Minimum bytes of old decrees that the ledger retains after snapshots cover them; default 64 MiB. `all` keeps every
+   * decree. Watches can read at least half of this amount. Decrees that briefly absent priests need are always kept.
    */
   readonly history?: number | 'all' | undefined
-  /** How much passes between two snapshots while this priest presides; default 100,000 decrees or 32 MiB. */
+  /** The interval between snapshots while this priest presides; default 100,000 decrees or 32 MiB. */
   readonly snapshotIntervals?: Optional<SnapshotIntervals> | undefined
 }
 
 /** The options for tuning and tests. Most programs need none of them. */
 interface PriestTuning {
-  /** The times of the protocol. Those that are given here do not grow with `roundTripMs`. */
+  /** Protocol timeouts and intervals. Values given here are not scaled by `roundTripMs`. */
   readonly timing?: Optional<Timing> | undefined
-  /** Limits of what the protocol keeps, and of what it sends at once. */
+  /** Limits on how much the protocol buffers, and how much it sends at a time. */
   readonly bounds?: Optional<Bounds> | undefined
   /** How many requests may wait in this priest, and how many bytes they may have. */
   readonly requestLimits?: Optional<RequestLimits> | undefined
-  /** The size of the ledger's pages; default: the ledger's own. */
+  /** The size of the ledger's segment files; default: the ledger's own. */
   readonly pageBytes?: number | undefined
   /**
-   * The highest feature level that this priest supports; default: all that the program does. Tests of upgrades use a
-   * lower one to get an older release.
+   * The highest feature level that this priest supports; default: the highest of this release. Upgrade tests lower it
+   * to emulate an older release.
    */
   readonly latestLevel?: number | undefined
   /** Clock, network, disk and random numbers; default `nodeEnvironment()`. docs/reference/PLATFORMS.md shows a use. */
   readonly environment?: Environment | undefined
-  /** Default: `STOPPED.json` in the priest's folder. */
+  /** Where the priest records why it stopped itself. Default: `STOPPED.json` in the priest's folder. */
   readonly stoppedNote?: StoppedNote | undefined
-  /** @internal No other program needs this event loop, so an idle priest saves its snapshots without rests. */
+  /** @internal Nothing else shares this event loop, so an idle priest saves snapshots without pausing. */
   readonly hasOwnProcess?: boolean | undefined
-  /** Default: `messagebook.jsonl` in the priest's folder. */
+  /** Opens the messagebook's file. Default: `messagebook.jsonl` in the priest's folder. */
   readonly openBookFile?: ((path: string) => BookFile) | undefined
   /** @internal */
   readonly ownGod?: OwnGod | undefined
 }
 
-/** A god at a priest's port, behind the priest's certificate and secrets. It founds only on command. */
+/** A god that shares a priest's port, certificate and secrets. It founds a parliament only on command. */
 export interface OwnGod {
   readonly door: Door
-  /** Answers the GET requests that are not the priest's. */
+  /** Handles the GET requests that the priest does not. */
   readonly onGet: ListenOptions['onGet']
-  /** The priest has learnt where citizens find the others. */
+  /** Called when the priest learns the priests' citizen-facing addresses. */
   readonly onAddresses: (urls: ReadonlyMap<Name, string>) => void
 }
 
-/** A misspelling is refused where a priest without the option would go wrong in silence. */
+/**
+ * All option names. `true` rejects near misspellings, for options whose absence would go unnoticed; `'rare'` only
+ * warns.
+ */
 export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   name: 'rare',
   dir: 'rare',
@@ -178,11 +184,13 @@ export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
 }
 
 /**
- * Checks what a program without types may get wrong. The addresses of gods may be one text, as in a variable.
+ * Validates options from untyped callers, and normalizes `god`, which may be a single string as in an environment
+ * variable.
  * @throws ParliamentError BAD_REQUEST
  */
 export function priestOptionsFrom(options: PriestOptions): PriestOptions {
-  // A program may pass its own settings object, in which `http` means something else. Only a function is a door.
+  // A program may pass its own settings object, where `http` means something else. Only a function counts as our
+  // option.
   checkOptionsOf('a Priest', options, typeof options?.http === 'function' ? { ...OPTIONS, http: 'rare' } : OPTIONS)
   const { http, ...others } = options
   const usable = typeof http === 'function' ? options : others
@@ -204,16 +212,16 @@ export function priestOptionsFrom(options: PriestOptions): PriestOptions {
     if (typeof text === 'string') return listOf(text)
     throw badRequest(`god has ${nameValue(text)}: give addresses such as ws://god:4700.`)
   })
-  // An address without a scheme could never be dialled, so it gets ws://. Other schemes stay, since http:// works too.
+  // Add ws:// to an address without a scheme. Other schemes stay, since http:// works too.
   return { ...usable, god: gods.map((url) => (/^[a-z]+:\/\//i.test(url) ? url : `ws://${url}`)) }
 }
 
-/** Node also takes a port as text. */
+/** Node also accepts a port as a string. */
 const isPort = (port: unknown): boolean => /^\d{1,5}$/.test(String(port)) && Number(port) <= 65_535
 
 const METHODS = ['apply', 'query', 'snapshot', 'restore'] as const
 
-/** Checks a law from a program that may not check types. @returns why it is no law; null when it is one */
+/** Validates a law from an untyped caller. @returns why `given` is not a law; null if it is one */
 export function lawObjection(given: unknown): string | null {
   const fields = Object(isDefinedLaw(given) ? FunctionsLaw.of(given) : given) as Partial<Record<keyof Law, unknown>>
   const { name, version } = lawSchema.shape
@@ -226,13 +234,13 @@ export function lawObjection(given: unknown): string | null {
   return typeof given === 'function' ? 'it is a class: make one with new' : `it needs ${missing.join(', ')}`
 }
 
-/** Laws that a priest of this process keeps, or has kept. */
+/** Law instances that a priest in this process uses or has used. */
 const claimed = new WeakSet<Law>()
 
 /**
- * Takes the given law, or a new key-value law, for one priest alone. A second priest would apply its whole ledger on
- * top of the state that the law has from the first one. The same holds for the next run of the same priest.
- * @throws ParliamentError USAGE: it is no law, or a priest keeps it or has kept it
+ * Reserves the given law, or a new key-value law, for a single priest. A second priest, or a second run of the same
+ * one, would replay its whole ledger on top of the existing state.
+ * @throws ParliamentError USAGE: `given` is not a law, or is already claimed
  */
 export function claimLaw(given: PriestOptions['law'], onThrown?: (name: string, error: Error) => void): Law {
   const law = isDefinedLaw(given) ? FunctionsLaw.of(given, onThrown) : (given ?? new KeyValueLaw())
@@ -246,5 +254,5 @@ export function claimLaw(given: PriestOptions['law'], onThrown?: (name: string, 
   return law
 }
 
-/** For a priest that could not enter: its law has applied nothing, so the next priest may have it. */
+/** Undoes `claimLaw` when `enter` fails. The law has applied nothing, so another priest may use it. */
 export const releaseLaw = (law: Law): boolean => claimed.delete(law)

@@ -73,13 +73,13 @@ import {
 import { hasKeys, memoryOfLaw } from './store/store.js'
 import { citizensUrls, knownPeers, peersWithHistory } from './told-addresses.js'
 
-/** How often {@link Priest.ready} looks, and how long it may wait at most, ms. */
+/** Polling interval and maximum deadline of {@link Priest.ready}, in ms. */
 const READY_CHECK_MS = 10
 const READY_MS_MAX = 2 ** 31 - 1
 const LACKS_SNAPSHOT =
   'waits for a snapshot from another priest: decrees were cut from its ledger, and none of its own snapshots is intact'
 
-/** What is made for each opening of the ledger, and ends with it. */
+/** The components that are recreated each time the ledger is opened. */
 interface Parts {
   readonly ledger: Ledger
   readonly messenger: Messenger
@@ -88,9 +88,9 @@ interface Parts {
 }
 
 /**
- * One priest of a parliament, to embed in a program. `enter` opens its ledger and port; when a god has founded a
- * parliament with it, or its ledger says that one has, it takes part. It never ends the process:
- * {@link Priest.done} tells how it has ended.
+ * One priest (replica) of a parliament, to embed in a program. `enter` opens its ledger and port. It takes part once a
+ * god has founded a parliament with it, or its ledger records one. It never exits the process: {@link Priest.done}
+ * reports how it stopped.
  */
 export class Priest {
   readonly name: Name
@@ -108,9 +108,9 @@ export class Priest {
   private readonly tls: TlsNetwork
   private readonly log: Log
   private readonly law: Law
-  /** Tells peers this run of the priest from earlier ones. */
+  /** Random id by which peers distinguish this run of the priest from earlier ones. */
   private readonly life: string
-  /** Marks the requests that it forwards. A new one is drawn whenever their numbers start from 1 again. */
+  /** Random id attached to forwarded requests. It is regenerated whenever their ids restart from 1. */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
   private readonly access: Access
@@ -124,37 +124,39 @@ export class Priest {
   private readonly http: HttpDoor | undefined
   private readonly listener: PriestListener
   private readonly completion = new Completion()
-  /** `closing`: everything was sent and written, and the last sync has not ended. */
+  /** `closing` means that everything was sent and written, but the last fsync has not finished. */
   private state: 'new' | 'opening' | 'open' | 'leaving' | 'closing' | 'ended' = 'new'
   private present = true
   private wasBroken = false
-  /** The last decree that the ledger held when it was first opened. A later opening has the same law. */
+  /**
+   * The ledger's last decree when it was first opened. Reopening does not change this, since the law stays the same.
+   */
   private loadedAt: number | null = null
   /**
-   * While the law was still read from the ledger, a peer remembered more of this ledger than it holds. The peer may
-   * have gone by the time that the core exists, which must know of it before it votes.
+   * Evidence of a ledger rollback that arrived during replay: a peer remembered more of this ledger than it holds.
+   * Saved because the core must see it before voting, and the peer may be gone by then.
    */
   private rollbackNoticed: PeerMet | null = null
-  /** Null until the ledger is open. While it is opened again, these are the closed parts of before. */
+  /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */
   private parts: Parts | null = null
   private member: Member | null = null
   private historyCopy: HistoryCopy | null = null
   private cancelLeaveTimeout: () => void = () => {}
   private readonly entrances: Entrances
   private readonly isOpening = (): boolean => this.state === 'opening'
-  /** What this priest still does before it can take part. Null once it takes part, and if it has no parliament. */
+  /** Describes the startup step in progress. Null once the priest takes part, or if it has no parliament. */
   private readonly openingText = (): string | null => {
     if (!this.isOpening() && (this.member !== null || this.parts?.godClient.isFounded !== true)) return null
-    // The law, too, is still being read from the ledger.
+    // Replaying the ledger into the law also counts as opening it.
     return this.parts?.ledger.opened.lacksSnapshot === true ? LACKS_SNAPSHOT : OPENING_LEDGER
   }
 
   /**
    * @throws RangeError: the name is invalid
    * @throws ParliamentError BAD_REQUEST: another option is of the wrong type, or misspelt
-   * @throws ParliamentError USAGE: the secret is weak, or is missing although other machines can connect; the law is
-   * none, or another priest's; `acceptSecrets` or `rights` are not as {@link setSecrets} needs them; the certificates
-   * cannot be used
+   * @throws ParliamentError USAGE: the secret is weak, or is missing although other machines can connect; `law` is
+   * invalid or belongs to another priest; `acceptSecrets` or `rights` are invalid (see {@link setSecrets}); the
+   * certificates cannot be used
    */
   constructor(given: PriestOptions) {
     const options = priestOptionsFrom(given)
@@ -239,18 +241,18 @@ export class Priest {
   }
 
   /**
-   * For citizens in the same program: `new Citizen({ at: priest })` reaches this priest without a socket. It can do so
-   * from `enter` until the priest leaves.
+   * The in-process endpoint: `new Citizen({ at: priest })` uses it to reach this priest without a socket, from `enter`
+   * until the priest leaves.
    */
   get here(): Here {
     return this.entrances.as(undefined)
   }
 
   /**
-   * Replaces the options `secret`, `acceptSecrets` and `rights`, all three, while the priest runs. Connections that
-   * rest on a secret which is left out are closed, and so are those of an entry whose prefixes have changed.
-   * @throws ParliamentError USAGE: a secret is weak or is that of two entries, an entry is malformed, or the priest was
-   * made without a secret. Nothing has changed then
+   * Replaces all three options `secret`, `acceptSecrets` and `rights` while the priest runs. Closes connections that
+   * authenticated with a removed secret, and those of a rights entry whose prefixes have changed.
+   * @throws ParliamentError USAGE: a secret is weak or is shared by two entries, an entry is malformed, or the priest
+   * was created without a secret. Nothing has changed then
    * @example const { NEW_SECRET = '', OLD_SECRET = '' } = process.env
    * priest.setSecrets({ secret: NEW_SECRET, acceptSecrets: [OLD_SECRET] })
    */
@@ -260,11 +262,11 @@ export class Priest {
   }
 
   /**
-   * Waits until this priest is of use to others: it belongs to a parliament, has a vote unless it was given
-   * `noSeat`, has caught up and hears a president. `GET /ready` tells the same.
+   * Waits until this priest belongs to a parliament, can vote (unless it was given `noSeat`), has caught up and is in
+   * contact with a president. `GET /ready` reports the same.
    * @param options `deadlineMs`: by default it waits for as long as the priest runs
    * @throws ParliamentError NO_PRESIDENT after the deadline, with the reason why it is not ready; CLOSED when the
-   * priest has left; what `done` rejects with when it has stopped
+   * priest has left; the error of `done` when it has failed
    * @example await priest.enter(); await priest.ready({ deadlineMs: 10_000 })
    */
   async ready(options: { readonly deadlineMs?: number | undefined } = {}): Promise<void> {
@@ -284,11 +286,12 @@ export class Priest {
   }
 
   /**
-   * Listens, opens the ledger and takes part. Resolves when citizens and peers can connect, whether there is a
-   * parliament yet or not.
+   * Starts the priest: opens its port and ledger. Resolves when citizens and peers can connect, even if there is no
+   * parliament yet.
    * @throws ParliamentError USAGE: the port is taken, or the folder is in use or belongs to another priest
-   * @throws ParliamentError WRONG_PARLIAMENT: the folder has pages of two parliaments
-   * @throws ParliamentError LEDGER_FAILED, INVARIANT_BROKEN: STOPPED.json says so, or the ledger cannot be opened
+   * @throws ParliamentError WRONG_PARLIAMENT: the folder has ledger files of two parliaments
+   * @throws ParliamentError LEDGER_FAILED, INVARIANT_BROKEN: STOPPED.json records that failure, or the ledger cannot be
+   * opened
    */
   async enter(): Promise<void> {
     if (this.state !== 'new') throw new ParliamentError('USAGE', `${this.name} has entered already`)
@@ -304,7 +307,7 @@ export class Priest {
     } catch (error) {
       this.state = 'ended'
       this.cancelLeaveTimeout()
-      // A priest that was refused because of its note keeps the note as it is.
+      // If an existing STOPPED.json prevented the start, do not overwrite it.
       const reason = error instanceof StoppedBeforeError ? null : stopReasonAtEntry(error)
       if (reason !== null) this.leaveNote(reason)
       await new Promise<void>((resolve) => this.closeConnections(resolve))
@@ -316,7 +319,7 @@ export class Priest {
     this.ledgerOpened(ledger)
   }
 
-  /** @param ledger null if the priest was told to leave while it opened */
+  /** @param ledger null if `leave` was called while the ledger was opening */
   private ledgerOpened(ledger: Ledger | null): void {
     if (this.state === 'ended') return ledger?.abandon()
     this.parts = ledger === null ? null : this.partsOf(ledger)
@@ -326,8 +329,9 @@ export class Priest {
   }
 
   /**
-   * If the ledger is in doubt, a record in it says so. Opened again, it gets a new birth, which does not vote until a
-   * decree has given it the seat. If a snapshot has arrived from others, the ledger goes on from it.
+   * Closes and reopens the ledger. After a snapshot was received, the ledger continues from it. A ledger marked as in
+   * doubt (its data may be lost or wrong) gets a new birth (storage id), which does not vote until a decree gives it
+   * the seat.
    */
   private reopenLedger(member: Member | null): void {
     if (this.state !== 'open' || this.parts === null) return
@@ -349,14 +353,14 @@ export class Priest {
   }
 
   /**
-   * Leaves in order: finishes what is under way (1.5 s at most, or more with `roundTripMs`), names a successor if it
-   * presides, and syncs the last batch. Resolves when everything is closed.
-   * @param options with `all: true` no successor is named, because all priests leave
+   * Shuts down gracefully: finishes work in flight (1.5 s at most, or more with `roundTripMs`), hands over the
+   * presidency if it has it, and syncs the ledger. Resolves when everything is closed.
+   * @param options `all: true` skips the handover, for when all priests leave
    */
   leave(options: { readonly all?: boolean | undefined } = {}): Promise<void> {
     warnOfIgnored('leave', options, { all: true })
     const { state, member } = this
-    // `done` may have rejected. A caller that ignores this promise would end its program with an unhandled rejection.
+    // Swallow an earlier failure: a caller that ignores this promise would crash with an unhandled rejection.
     if (state === 'ended') return this.done.catch(() => {})
     if (state === 'leaving' || state === 'closing') return this.done
     this.state = 'leaving'
@@ -374,7 +378,10 @@ export class Priest {
     return this.done
   }
 
-  /** With false it cuts this priest off from priests and citizens, to try out a failure. God still reaches it. */
+  /**
+   * `false` cuts this priest off from priests and citizens to simulate a failure; `true` reconnects it. God can still
+   * reach it.
+   */
   setPresent(present: boolean): void {
     if (present === this.present) return
     this.present = present
@@ -385,8 +392,8 @@ export class Priest {
   }
 
   /**
-   * Exchanges the certificate with its key, the authorities, or both. What is left out stays, and so do open
-   * connections.
+   * Replaces the certificate and its key, the certificate authorities, or both. Omitted fields and open connections are
+   * unaffected.
    * @throws ParliamentError USAGE if they cannot be used; nothing has changed then
    * @example const { readFileSync } = await import('node:fs')
    * priest.setTls({ cert: readFileSync('tls.crt'), key: readFileSync('tls.key') })
@@ -395,17 +402,17 @@ export class Priest {
     this.tls.set(certificates)
   }
 
-  /** @internal Whoever reads its secrets and certificates from files replaces this. */
+  /** @internal Overridden by callers that read secrets and certificates from files. */
   hasUnusableFiles = (): boolean => false
   /** @internal `serve` replaces this. */
   charterSource = NO_CHARTER
 
-  /** @internal What a logger prints. Its fields have secrets and keys. */
+  /** @internal Keeps loggers from printing the priest's fields, which contain secrets and keys. */
   toJSON(): object {
     return { name: this.name }
   }
 
-  /** @internal The same for `console.log`. */
+  /** @internal Keeps `console.log` from printing secrets and keys. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
     return this.toJSON()
   }
@@ -484,7 +491,7 @@ export class Priest {
     return peersWithHistory(after, this.parts, this.member, this.environment.network)
   }
 
-  /** Who this priest is: the core knows that best, and until there is one, the ledger tells. */
+  /** This priest's identity, from the core or, until there is one, from the ledger. */
   private get identity(): Identity | undefined {
     return this.member?.core.me ?? this.parts?.ledger.opened.me
   }
@@ -591,7 +598,7 @@ export class Priest {
 
   private received({ snapshots }: Parts, from: Identity, frame: PeerFrame): void {
     if (this.member !== null) return this.member.received(from, frame)
-    // Without a snapshot the law cannot start, and there is no member.
+    // A priest that lacks a snapshot has no member yet, but must still be able to receive one.
     for (const part of frame.forwarded) if (part[0] === SNAPSHOTS) snapshots.received(from, part)
   }
 
@@ -657,7 +664,7 @@ export class Priest {
         if (entered instanceof Error) return this.broken(entered)
         this.member = entered
         if (this.rollbackNoticed !== null) entered.loop.post(this.rollbackNoticed)
-        // These peers dialled before the core existed, and say no other hello over the same connection.
+        // Pass on the hellos of peers that connected before the core existed; they will not send another.
         for (const hello of messenger.incomingHellos) this.peerMet(parts, hello, true)
         logMember(this.log, founding, entered.core)
         if (doubted === null) messenger.reconnectAll()
@@ -667,7 +674,7 @@ export class Priest {
   }
 
   private broken(error: Error): void {
-    // When the ledger is opened again, it finds that it lacks a snapshot, and the priest waits for one from its peers.
+    // Reopening makes the ledger notice the missing snapshot, and the priest then waits for one from its peers.
     if (error instanceof NoSnapshotError) this.environment.endOfTurn(() => this.reopenLedger(this.member))
     else if (error instanceof NewerLevelError) this.refuse(error.message)
     else this.fail(...stopReasonOf(error))
@@ -721,19 +728,19 @@ export class Priest {
     this.member?.loop.post({ type: 'PeerLost', name, refused })
   }
 
-  /** Replies to citizens wait for the end of a turn. */
+  /** Ensures that queued replies to citizens are flushed at the end of the turn. */
   private scheduleFlush(): void {
     if (this.member !== null) this.member.loop.schedule()
     else this.environment.endOfTurn(() => this.door.flush())
   }
 
-  /** The end of a priest that was told to leave: everything is sent, written and closed. */
+  /** Last step of `leave`: flushes and closes the connections and the ledger. */
   private close(): void {
     if (this.state !== 'leaving') return
     this.state = 'closing'
     this.member?.stop()
     this.parts?.messenger.flush()
-    // The lock of the ledger is released last, so that the next process that gets it finds the port free too.
+    // Release the ledger's lock last, so that the next process to acquire it also finds the port free.
     this.closeConnections(() => {
       if (this.parts === null) this.closed()
       else this.parts.ledger.close(() => this.closed())
@@ -747,7 +754,9 @@ export class Priest {
     this.completion.resolve()
   }
 
-  /** A write that still hangs was never confirmed to anybody, so giving it up loses nothing. */
+  /**
+   * Closes after `leave` has timed out. A disk write that still hangs was never acknowledged, so abandoning it is safe.
+   */
   private closeWithoutWaiting(leaveMs: number): void {
     this.close()
     this.log.warn({ event: 'left late' }, `leaves although something was still under way after ${leaveMs} ms`)
@@ -767,8 +776,8 @@ export class Priest {
   }
 
   /**
-   * The end of a priest that has failed. It sends and writes nothing more, and leaves a note so that it is not simply
-   * started again.
+   * Stops the priest after a fatal error. It sends and writes nothing more, except for STOPPED.json, which blocks a
+   * plain restart.
    */
   private fail(...reason: StopReason): void {
     if (this.state === 'ended') return
@@ -781,7 +790,7 @@ export class Priest {
     logStopped(this.log, exit, why)
   }
 
-  /** The end of a priest that was started with the wrong options. It may be started again with the right ones. */
+  /** Stops a misconfigured priest. No STOPPED.json is written, so it can be restarted with the right options. */
   private refuse(why: string): void {
     if (this.state === 'ended') return
     logStopped(this.log, EXIT_USAGE, why)

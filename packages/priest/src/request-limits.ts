@@ -1,19 +1,19 @@
 import { type CitizenReply, ParliamentError } from '@paxon/wire'
 
 /*
- * Load that a priest refuses, so that its memory stays bounded whatever citizens and other priests do. A request is
- * refused with OVERLOADED when its requester has too many open (citizens-door.ts), when too many wait here
- * (QUEUES in scheduler.ts), or when the requester does not read its replies. A citizen that reads nothing at all is
- * disconnected. Renewals and checks have room beyond what other requests can fill.
+ * Limits that keep a priest's memory bounded under any load. A request is refused with OVERLOADED when its sender has
+ * too many open (citizens-door.ts), when too many are queued (QUEUES in scheduler.ts), or when the sender does not read
+ * its replies. A citizen that reads nothing is disconnected. Lease renewals and connectivity checks have reserved
+ * capacity.
  */
 
 export interface RequestLimits {
   /**
-   * The most requests that wait for a president or for room in its window. The same limit holds for those that wait for
-   * this priest's own law, and for those that are forwarded to the president.
+   * Maximum number of requests waiting for a president or for space in its pipeline. The same limit applies separately
+   * to requests waiting for this priest's law, and to those forwarded to the president.
    */
   readonly waitingMax: number
-  /** The most bytes of bodies among the requests that wait, and among those that are forwarded. */
+  /** Maximum total body size of waiting requests, and separately of forwarded ones. */
   readonly waitingBytesMax: number
   /** @internal Lets tests expire answers sooner. */
   readonly answersKeptMs?: number
@@ -22,47 +22,47 @@ export interface RequestLimits {
 export const REQUEST_LIMITS: RequestLimits = { waitingMax: 20_000, waitingBytesMax: 64 * 1024 * 1024 }
 
 /**
- * The part by which these limits are higher for renewals and checks. Half of it is also there for the first open
- * request of each citizen, so that a few citizens cannot lock out the others.
+ * Fraction by which lease renewals and connectivity checks may exceed the limits. Each citizen's first open request may
+ * use half of it, so that a few citizens cannot lock out the others.
  */
 export const RESERVED_PART = 1 / 4
 
-/** So many open renewals and checks of one citizen get reserved room. Further ones are reads like any other. */
+/** How many open renewals and checks per citizen may use the reserved capacity. Further ones are ordinary reads. */
 export const VITAL_MAX = 64
 
-/** The most requests of one citizen, or of one priest on behalf of its citizens, that have no reply yet. */
+/** Maximum unanswered requests per citizen or forwarding priest. */
 export const OPEN_REQUESTS_MAX = 16_384
 
 /**
- * The most bytes of requests of one citizen that have no reply yet; the last request may exceed it. The others find
- * room even if one citizen sends without end.
+ * Maximum bytes of unanswered requests per citizen, so that one cannot crowd out the others. The last request may
+ * exceed it.
  */
 export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * The most bytes of forwarded requests that the network has not taken yet. Votes and answers to heartbeats wait behind
- * them. With more, a president on a slow network would not hear from a majority in time, and resign.
+ * Maximum bytes of forwarded requests in the send buffer. Votes and heartbeat answers queue behind them, so with more,
+ * a president on a slow network would miss its majority and resign.
  */
 export const FORWARDED_BYTES_MAX = 256 * 1024
 
 /**
- * With more bytes of answers that are expected from another priest or unread, the reads of a citizen are not forwarded.
- * One more answer of any size leaves room below REPLIES_BYTES_MAX for renewals, checks and the answers to writes.
+ * A citizen's reads are not forwarded while its expected and unread answers exceed this. Even one more maximum-size
+ * answer leaves space below REPLIES_BYTES_MAX for renewals, checks and answers to writes.
  */
 export const READS_BYTES_MAX = 2 * 1024 * 1024
-/** With more bytes of unread replies a requester gets errors instead of answers, until it has caught up. */
+/** Above this many bytes of unread replies, a requester gets errors instead of answers. */
 export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
-/** With more bytes of unread replies a citizen is disconnected. */
+/** Above this many bytes of unread replies, a citizen is disconnected. */
 export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
-/** With more bytes of unread replies at all citizens together, those with the most are disconnected. */
+/** If all citizens' unread replies total more than this, those with the most are disconnected. */
 export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
-/** The most memory for the changes that one turn sends to watches, and for replies that are left for the next turn. */
+/** Memory limit for the changes that one turn sends to watches, and for replies deferred to the next turn. */
 export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 
-/** A request that has waited for others for this time counts as delayed by load, ms. */
+/** A request queued behind others for this many ms counts as delayed by load. */
 export const DELAYED_MS = 250
 
-/** Roughly what a reply takes besides its body. */
+/** Approximate size of a reply without its body. */
 const REPLY_HEAD_BYTES = 128
 
 export function replyBytes(reply: CitizenReply): number {

@@ -1,20 +1,19 @@
 import type { CitizenReply, ParliamentError } from '@paxon/wire'
 
 /**
- * Who waits for the reply: a citizen that is connected to this priest, or another priest that forwards its citizens'
- * requests.
+ * The sender of a request: a citizen connected to this priest, or another priest that forwards its citizens' requests.
  */
 export interface Requester {
-  /** Ignored once the requester is gone. The replies of one turn leave together. */
+  /** Queues a reply, to be sent with the others of this turn. Ignored once the requester is gone. */
   reply(reply: CitizenReply): void
   readonly gone: boolean
-  /** Of replies that the network has not taken yet. */
+  /** Bytes of replies still buffered for sending. */
   readonly unreadBytes: number
-  /** It reads its replies too slowly, and gets errors instead of answers until it has caught up. */
+  /** Whether the requester reads its replies too slowly. If so, it gets errors instead of answers. */
   readonly isCongested: boolean
-  /** Requests of another priest are not forwarded a second time. */
+  /** Whether the requester is another priest, whose requests are not forwarded again. */
   readonly isPriest: boolean
-  /** Counts a client's writes that were not refused. A priest that forwards counts them itself. */
+  /** Counts a client's successful writes. Absent for a forwarding priest, which counts them itself. */
   readonly record?: { passed(bytes: number): void }
 }
 

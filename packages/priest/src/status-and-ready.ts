@@ -11,11 +11,11 @@ export interface StatusFacts {
   /** Where citizens find this priest. */
   readonly url: string
   readonly present: boolean
-  /** Null until it takes part in a parliament. */
+  /** Null until the priest takes part in a parliament. */
   readonly member: Member | null
   /** As for {@link ReadyFacts}. */
   readonly openingText: string | null
-  /** The highest feature level that it supports. */
+  /** The highest feature level that the priest supports. */
   readonly latestLevel: number
   readonly holdLevel?: number
   readonly ledgerBytes: number
@@ -31,10 +31,7 @@ export interface StatusFacts {
   readonly environment: Environment
 }
 
-/**
- * One line of `parliament status`: what this priest knows of itself. It can be asked for without a majority and without
- * a god.
- */
+/** Builds this priest's line of `parliament status` from local state, so it works without a majority or a god. */
 export function statusOf({ member, openingText, environment, snapshots, ...more }: StatusFacts): PriestStatus {
   const { onOtherSecrets, rightsDigest, certificateEndsAt, ...facts } = more
   const core = member?.core
@@ -91,7 +88,10 @@ function seatsOf({ core: { roll }, attendance }: Member): NonNullable<PriestStat
 const notMemberReason = (who: string, openingText: string | null): string =>
   `${who} ${openingText ?? 'belongs to no parliament yet'}`
 
-/** A priest gets its seat back by a decree, and no decree passes without a majority. */
+/**
+ * Returns why this priest cannot vote. Without a president it adds a hint, since regaining a seat takes a decree and
+ * thus a majority.
+ */
 function learnerReason(core: LegislatorCore): string | null {
   const why = core.learnerReason
   const hasSeat = core.roll.some(({ name }) => name === core.me.name)
@@ -99,11 +99,11 @@ function learnerReason(core: LegislatorCore): string | null {
   return `${why}; no president is heard, and none can give it its seat back without a majority of the roll`
 }
 
-/** If a sync takes longer than this, `/live` answers 503, ms. */
+/** `/live` answers 503 once an fsync has taken longer than this many ms. */
 const SYNC_DEAD_MS = 10_000
 
 export interface Health {
-  /** How long the sync under way has taken, ms; null when there is none. */
+  /** Elapsed time of the fsync in progress, in ms; null if there is none. */
   readonly syncingMs: number | null
   /** Why others must not rely on this priest yet; null when they can. */
   readonly notReady: string | null
@@ -129,17 +129,20 @@ export function answerHealth(path: string, health: Health): HealthAnswer | null 
 interface ReadyFacts {
   readonly name: Name
   readonly isOpen: boolean
-  /** What it still does before it takes part in its parliament, after its name; null where it has none, or does. */
+  /**
+   * The startup step in progress, worded to follow the priest's name; null if it already takes part, or has no
+   * parliament.
+   */
   readonly openingText: string | null
   readonly present: boolean
   readonly member: Member | null
-  /** It is meant to stay a learner. */
+  /** Whether the priest is meant to stay a learner. */
   readonly noSeat: boolean
 }
 
 /**
- * Why a priest cannot replace another yet, as during an upgrade; null when it can: it votes and keeps up. One that is
- * meant to stay a learner needs no vote, unless its name has a seat all the same: a majority then counts on it.
+ * Returns why this priest is not ready to stand in for another, as in a rolling upgrade; null once it votes and has
+ * caught up. An intended learner needs no vote, unless it has a seat anyway, since majorities then count on it.
  */
 export function notReadyReason({ name, isOpen, openingText, present, member, noSeat }: ReadyFacts): string | null {
   if (!isOpen) return `${name} is not open`

@@ -5,7 +5,7 @@ import { fileJson, ParliamentError } from '@paxon/wire'
 
 /** Exit code of a priest that was started with wrong options. */
 export const EXIT_USAGE = 2
-/** Exit codes of a priest that must not simply be started again. */
+/** Exit codes after which a priest must not be restarted without investigation. */
 export const EXIT_INVARIANT = 70
 export const EXIT_LEDGER = 74
 
@@ -20,24 +20,23 @@ export class Completion {
       this.resolve = resolve
       this.reject = reject
     })
-    // An unhandled rejection would end the program. If it does not look at `done`, it looks at enter() or at the log.
+    // Prevent an unhandled rejection from crashing a program that ignores `done`. It still sees the error from enter()
+    // or in the log.
     this.done.catch(() => {})
   }
 }
 
 export type StopReason = readonly [exit: number, code: 'LEDGER_FAILED' | 'INVARIANT_BROKEN', why: string]
 
-/**
- * How a priest stops because of an error: its ledger has failed, or else an invariant does not hold or the law threw.
- */
+/** Classifies a fatal error: a ledger failure, or else a broken invariant, which includes an exception from the law. */
 export const stopReasonOf = (error: Error): StopReason =>
   error instanceof ParliamentError && error.code === 'LEDGER_FAILED'
     ? [EXIT_LEDGER, 'LEDGER_FAILED', error.message]
     : [EXIT_INVARIANT, 'INVARIANT_BROKEN', withCauses(error)]
 
 /**
- * How a priest stops that could not enter. Null where it may simply be started again: after wrong use, and when the
- * process had no file descriptor or memory left for the moment.
+ * Classifies an error from `enter`. Returns null if a plain restart is fine: after a usage error, or a temporary lack
+ * of file descriptors or memory.
  */
 export function stopReasonAtEntry(error: unknown): StopReason | null {
   const isWrongUse =
@@ -45,7 +44,7 @@ export function stopReasonAtEntry(error: unknown): StopReason | null {
   return isWrongUse || isTemporaryError(error) ? null : stopReasonOf(asErrno(error))
 }
 
-/** The stacks of an error and of its causes. An error that the user's law threw is the cause of ours. */
+/** Returns the stack traces of an error and its causes, which include any exception from a user-defined law. */
 function withCauses({ stack, message, cause }: Error): string {
   const text = stack ?? message
   if (cause === undefined) return text
@@ -60,11 +59,13 @@ export interface Stopped {
 }
 
 /**
- * The note of a priest that has stopped by itself. While it is there, the priest starts only when it is told to
- * (`resume`).
+ * Records that a priest has stopped itself after a failure. While the note exists, the priest starts only with the
+ * option `resume`.
  */
 export interface StoppedNote {
-  /** @throws ParliamentError USAGE: it cannot be read for now, for example because no file descriptor is left */
+  /**
+   * @throws ParliamentError USAGE: the note is temporarily unreadable, for example because no file descriptor is left
+   */
   read(): Stopped | null
   leave(stopped: Stopped): void
   remove(): void
@@ -104,17 +105,18 @@ export function stoppedFile(folder: string): StoppedNote {
     leave(stopped) {
       try {
         mkdirSync(folder, { recursive: true, mode: 0o700 })
-        // A note that a full disk cut short would be read as another exit code, and an earlier note still holds.
+        // Replace atomically: a note truncated by a full disk would be read with the wrong exit code, and an earlier
+        // note must survive.
         replaceFile(path, `${JSON.stringify(stopped)}\n`, 'written')
       } catch {
-        // The disk may be what has failed. Then only the exit code says that the priest has stopped.
+        // Ignore: the disk may be what has failed. Only the exit code then reports the stop.
       }
     },
     remove: () => rmSync(path, { force: true, recursive: true }),
   }
 }
 
-/** Inside jest, errors of the file system are not `instanceof Error`. */
+/** Avoids `instanceof Error`, which is false for file system errors inside jest. */
 const isMissing = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'code' in error && ['ENOENT', 'ENOTDIR'].includes(String(error.code))
 
@@ -126,7 +128,7 @@ const temporarilyUnreadable = ({ message }: Error): ParliamentError =>
 
 const UNREADABLE: Stopped = { exit: EXIT_INVARIANT, why: `${FILE} cannot be read` }
 
-/** A note that makes no sense still says that the priest must not start. */
+/** Parses STOPPED.json. A malformed file still prevents the priest from starting. */
 function parse(bytes: Uint8Array): Stopped {
   try {
     const json = fileJson(bytes)
@@ -134,12 +136,12 @@ function parse(bytes: Uint8Array): Stopped {
       return { exit: Number(json.exit), why: String(json.why) }
     }
   } catch {
-    // No JSON: the same as JSON without these fields.
+    // Treat invalid JSON like JSON without these fields.
   }
   return UNREADABLE
 }
 
-/** A note has kept the priest from starting. Unlike the error that stopped it, this one says what to do. */
+/** Thrown when STOPPED.json prevents a start. Its message repeats the original failure and says what to do. */
 export class StoppedBeforeError extends ParliamentError {
   constructor({ exit, why }: Stopped) {
     const code = exit === EXIT_LEDGER ? 'LEDGER_FAILED' : 'INVARIANT_BROKEN'

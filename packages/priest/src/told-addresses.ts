@@ -4,19 +4,25 @@ import type { LoadedCharter } from '@paxon/wire'
 import type { GodClient } from './god/god-client.js'
 import type { Member } from './member.js'
 
-// What a priest tells its clients about where the other priests are.
+// The addresses of other priests that a priest gives to its clients.
 
 /** Null until the ledger is open. */
 type Parts = { readonly messenger: Messenger; readonly godClient: GodClient } | null
 
-/** Citizens are not sent to other priests that were removed, since these may end at any time. */
+/**
+ * Returns the priests' addresses for citizens. Other priests that were removed from the roll are omitted, since they
+ * may stop at any time.
+ */
 export function citizensUrls(me: Name, parts: Parts, member: Member | null): Map<Name, string> {
   const urls = parts?.godClient.addresses.citizensUrls ?? new Map<Name, string>()
   for (const { name } of member?.lawKeeper.roll.former ?? []) if (name !== me) urls.delete(name)
   return urls
 }
 
-/** Whom the door for HTTP can ask for the changes after this decree, if the priest's own history lacks them. */
+/**
+ * Returns the peers that the HTTP API can ask for the changes after `after`, if this priest's history lacks them;
+ * otherwise null.
+ */
 export function peersWithHistory(after: number, parts: Parts, member: Member | null, network: Network) {
   if (parts === null || !member?.store?.history.lacksAfter(after)) return null
   const at = parts.messenger.connectedNames().flatMap((name) => parts.godClient.addresses.peerUrls.get(name) ?? [])

@@ -3,41 +3,44 @@ import { isAddress } from '@paxon/wire'
 
 /** The most names in the address book; a roll has at most 31. */
 const ADDRESSES_MAX = 64
-/** Of priests that are neither needed nor connected, a greeting names so many. They may have only just started. */
+/** A hello lists at most this many priests that are neither needed nor connected. They may have only just started. */
 const UNUSED_TOLD_MAX = 8
 
 /** The address of a priest that is neither needed nor connected is forgotten after this time, ms. */
 export const FORGET_MS = 600_000
 
-/** What decides which addresses are worth most. */
+/** The facts by which addresses are ranked. */
 export interface AddressUse {
-  /** Whether the last roll that this priest knew needs the name; null before it knows one. */
+  /** Whether the last known roll needs this priest (see `neededNames`); null before a roll is known. */
   readonly isNeeded: (name: Name) => boolean | null
-  /** Whether this peer is connected and has told its addresses itself. */
+  /** Whether this peer is connected and has sent its hello. */
   readonly isMet: (name: Name) => boolean
 }
 
 /**
- * What a source is worth for one name. `fresh`: it has reason to think that the priest runs, so the address may take
- * the place of an older one. `hearsay`: the address only fills free room.
+ * How far a reported address is trusted. `fresh`: the source has reason to think that the priest is running, so the
+ * address may evict an older one. `hearsay`: the address is added only if there is space.
  */
 export type Trust = 'fresh' | 'hearsay' | 'none'
 
 /**
- * Where peers and citizens find each priest, this one included. The book is bounded, and gods and peers may tell of any
- * number of priests that are long gone. So it is never closed to an address: it drops those that are worth least.
+ * The addresses at which peers and citizens reach each priest, including this one. Gods and peers may report any number
+ * of priests that are long gone, so a full book evicts its lowest-ranked addresses instead of refusing new ones.
  */
 export class PeerAddressBook {
   private readonly me: Name
   private readonly use: AddressUse
   private readonly addresses: Map<Name, Address>
-  /** Larger for later news of a name. Those from the ledger have none, which counts as 0, and hearsay has -1. */
+  /**
+   * Larger for more recently reported names. Addresses from the ledger have no entry, which counts as 0; hearsay has
+   * -1.
+   */
   private readonly freshness = new Map<Name, number>()
   private news = 0
-  /** Since when the address of a name has been of no use, monotonic ms. */
+  /** Since when each priest has been neither needed nor connected, monotonic ms. */
   private readonly unusedSince = new Map<Name, number>()
 
-  /** @param known from the ledger; an earlier version may have written addresses there that are invalid */
+  /** @param known the addresses from the ledger, where an earlier release may have written invalid ones */
   constructor(me: Name, own: Address, known: ReadonlyMap<Name, Address>, use: AddressUse) {
     const others = [...known].filter(([name, address]) => name !== me && isAddress(address))
     this.me = me
@@ -61,7 +64,7 @@ export class PeerAddressBook {
     return new Map([...this.addresses].map(([name, { peer }]) => [name, peer]))
   }
 
-  /** The best first, since citizens keep only the first ones. */
+  /** The URLs for citizens, highest rank first, since citizens keep only the first few. */
   get citizensUrls(): Map<Name, string> {
     return new Map(this.bestFirst().map(([name, { citizens }]) => [name, citizens]))
   }
@@ -70,7 +73,7 @@ export class PeerAddressBook {
     return this.addresses.has(name)
   }
 
-  /** Called now and then. @returns the names that it has forgotten */
+  /** Removes addresses that are long unused or taken over. Called periodically. @returns the removed names */
   forgetUnused(now: number): Name[] {
     for (const name of this.addresses.keys()) {
       if (this.rankOf(name) > 0) this.unusedSince.delete(name)
@@ -81,8 +84,8 @@ export class PeerAddressBook {
   }
 
   /**
-   * Takes over the valid ones of these addresses, except this priest's own.
-   * @returns the names that had to go for them; null if nothing has changed
+   * Stores the valid ones of these addresses, except this priest's own.
+   * @returns the evicted names; null if nothing has changed
    */
   learn(addresses: Readonly<Record<string, Address>>, trustIn: (name: Name) => Trust): Name[] | null {
     const before = new Map(this.addresses)
@@ -104,7 +107,9 @@ export class PeerAddressBook {
     return isSame && forgotten.length === 0 ? null : forgotten
   }
 
-  /** The names that are not needed, and at whose addresses other priests are now. To dial them would disturb those. */
+  /**
+   * Returns the unneeded names whose address another priest has taken over. Dialling them would disturb that priest.
+   */
   private succeeded(): Name[] {
     const { isNeeded, isMet } = this.use
     const isThere = (name: Name) => name === this.me || isMet(name)
@@ -120,7 +125,7 @@ export class PeerAddressBook {
     return [...this.addresses].sort(([a], [b]) => this.rankOf(b) - this.rankOf(a) || freshnessOf(b) - freshnessOf(a))
   }
 
-  /** This priest, then the needed ones, then the connected ones; 0 for all others. */
+  /** Ranks this priest highest, then needed priests, then connected ones; 0 for all others. */
   private rankOf(name: Name): number {
     if (name === this.me) return 4
     return (this.use.isNeeded(name) === true ? 2 : 0) + (this.use.isMet(name) ? 1 : 0)

@@ -23,7 +23,7 @@ export interface GodClientOptions {
   readonly ledger: Ledger
   /** The addresses of all gods. */
   readonly god: readonly string[]
-  /** One of them is in this process, and founds only on command. */
+  /** Whether one of the gods runs in this process. That god founds a parliament only on command. */
   readonly hasOwnGod?: boolean
   readonly times: Times
   /** Where others find this priest. */
@@ -35,20 +35,19 @@ export interface GodClientOptions {
   /** Writes records to the ledger. @returns the position of the last one */
   readonly write: (records: readonly LedgerRecord[]) => number
   readonly onAddresses: (book: PeerAddressBook) => void
-  /** The address of this priest is forgotten, so it is not dialled any more. */
+  /** Called when a peer's address is dropped, so that it is not dialled any more. */
   readonly onForgotten: (name: Name) => void
   /**
-   * The ledger holds the founding, synced.
-   * @param doubted why this birth must not vote: the founding counted a vote of it that its ledger has lost; null when
-   * all is well
+   * Called once the founding is durable in the ledger.
+   * @param doubted null, or why this ledger must not vote: it has lost a vote that the founding counted
    */
   readonly onFounded: (founding: Founding, doubted: string | null) => void
   readonly onLeave: (all: boolean) => void
   readonly onPresence: (present: boolean) => void
   readonly isPresent: () => boolean
-  /** Whether this peer is connected and has told its addresses itself. */
+  /** Whether this peer is connected and has sent its hello. */
   readonly isMet: (name: Name) => boolean
-  /** Whether this birth has a seat now, as far as this priest knows. */
+  /** Whether this priest is a voting member, as far as it knows. */
   readonly isSeated: () => boolean
   readonly log: Log
 }
@@ -56,36 +55,39 @@ export interface GodClientOptions {
 /** How often the log repeats that the priest has no parliament, ms. */
 const UNFOUNDED_AGAIN_MS = 30_000
 
-/** How often it looks for addresses that it can forget, ms. */
+/** How often unused addresses are removed, ms. */
 const TIDY_MS = 5_000
 
 /**
- * What a priest has to do with its gods: the founding of the parliament (decree 0), the addresses of the others, and
- * orders to leave or to be absent. It talks to all gods at once. If each priest talked to a different one, none might
- * ever have all the priests that it must found.
+ * A priest's client for its gods. It handles the founding of the parliament (decree 0), the addresses of peers, and
+ * orders to leave or to be absent. It connects to all gods: if each priest chose a different one, no god might ever see
+ * all the priests that a founding needs.
  */
 export class GodClient {
   private readonly options: GodClientOptions
-  /** Without the votes, which are freed as their decrees pass. */
+  /** The ledger's state without its votes, so that those can be freed as their decrees pass. */
   private readonly durableState: DurableState
-  /** Why an earlier birth was in doubt when the ledger was opened; any other reason concerns this birth. */
+  /**
+   * `doubted` as of opening the ledger, when it concerned an earlier birth (storage id). Any other value concerns the
+   * current birth.
+   */
   private readonly doubtedBefore: string | null
   private readonly priest: FoundingPriest
-  /** One link for each god, as far as is known, with the id of the god that it has met last. */
+  /** One link for each known god, mapped to the id of the god that it last reached. */
   private readonly links = new Map<GodLink, string | null>()
   readonly addresses: PeerAddressBook
-  /** Answers to god, and the start as a member, which wait until the ledger is synced up to their position. */
+  /** Replies to god and the call of `onFounded`, each waiting until the ledger is synced up to `position`. */
   private readonly waitingForSync: { readonly position: number; readonly act: () => void }[] = []
   private position = 0
   private synced = 0
   private hasEntered = false
-  /** The roll when this priest last knew the present one; null before. */
+  /** The last roll that was known to be current; initially null. */
   private roll: RollState | null = null
   private needed: ReadonlySet<Name> | null = null
-  /** It hears a president and lacks no decrees, so it can tell which addresses are of no use. */
+  /** Whether this priest hears a president and is caught up, and so can judge which addresses are unused. */
   private isUpToDate = false
   private tidiedAt = Number.NEGATIVE_INFINITY
-  /** What the last hello over each link said of the roll, and the links whose gods can be told when that changes. */
+  /** The roll in the last hello over each link. The links in `hearingAgain` accept another hello when it changes. */
   private readonly toldRolls = new WeakMap<GodLink, GodHello['roll']>()
   private readonly hearingAgain = new WeakSet<GodLink>()
   private cancelReminder: () => void = () => {}
@@ -117,7 +119,8 @@ export class GodClient {
       onUp: () => this.presenceChanged(isPresent()),
       onDown: ({ code }) => {
         this.hearingAgain.delete(link)
-        // REPLACED: this god is alive, and has met this priest over another of its addresses.
+        // After REPLACED, keep the god's id: it is alive, and connected to this priest through another of its
+        // addresses.
         if (code !== CLOSE.REPLACED) this.links.set(link, null)
       },
       onWrongSecret: (why) => logWrongSecret(log, why),
@@ -126,8 +129,8 @@ export class GodClient {
   }
 
   /**
-   * If a god has two addresses, one link must try both in turn. A god accepts one connection of each priest, so two
-   * links would close each other's connections for ever.
+   * Records which god a link has reached, and merges links to the same god. A god accepts one connection per priest, so
+   * two links would close each other's connections forever.
    */
   private metGod(link: GodLink, { id, hearsAgain }: Extract<GodMessage, { type: 'god' }>): void {
     if (hearsAgain === true) this.hearingAgain.add(link)
@@ -142,8 +145,8 @@ export class GodClient {
   }
 
   /**
-   * Called with each tick of a member.
-   * @param roll null while its law may have an old one
+   * Called on each tick of the `Member`.
+   * @param roll null while the law's roll may be outdated
    */
   tick(now: number, roll: RollState | null, hearsPresident: boolean): void {
     if (roll !== null && roll !== this.roll) this.needed = neededNames(roll)
@@ -156,7 +159,7 @@ export class GodClient {
     if (forgotten.length > 0) this.addressesChanged(forgotten)
   }
 
-  /** Whether this priest may have to dial a name. Others that want to learn dial it themselves. */
+  /** Whether this priest may have to dial `name`. Learners dial this priest themselves. */
   private mayNeed(name: Name): boolean {
     return !this.isUpToDate || this.needed?.has(name) === true
   }
@@ -186,15 +189,16 @@ export class GodClient {
   }
 
   /**
-   * The addresses of a parliament go only with its founding. An empty priest that got them alone would dial them, and
-   * join the parliament of the first that answers, which may be a newcomer with a foreign ledger.
+   * The addresses for a hello to peers. Those of a parliament are withheld until the hello also carries its founding.
+   * Otherwise an empty priest would dial them and join the parliament of the first to answer, which may be a newcomer
+   * with a foreign ledger.
    */
   get addressesForPeers(): ReadonlyMap<Name, Address> {
     const { ledger, address } = this.options
     return this.isFounded && !this.hasEntered ? new Map([[ledger.opened.me.name, address]]) : this.addresses.forPeers
   }
 
-  /** Whether this priest has voted for another founding. A peer of this one must then not connect. */
+  /** Whether this priest has voted for a different founding. Peers with `founding` must then be refused. */
   hasVotedAgainst(founding: Founding): boolean {
     return this.priest.judgeFounding(founding) === 'elsewhere'
   }
@@ -211,7 +215,8 @@ export class GodClient {
     this.cancelReminder = environment.clock.after(ms, () => {
       const links = [...this.links.keys()]
       const isReached = links.some(({ isUp }) => isUp)
-      // A god first waits whether the priests have a parliament, which takes this long on a busy machine.
+      // Postpone the first warning: a god first waits to learn whether the priests already have a parliament, which
+      // takes this long on a busy machine.
       if (isFirst && isReached && hasOwnGod !== true) return this.remindAfter(ms)
       const gods = isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god
       logUnfounded(log, hasOwnGod === true ? 'own' : gods)
@@ -219,7 +224,7 @@ export class GodClient {
     })
   }
 
-  /** The ledger is durable up to this position. */
+  /** Called when the ledger is durable up to `position`. */
   onSynced(position: number): void {
     this.synced = position
     while (this.waitingForSync[0] !== undefined && this.waitingForSync[0].position <= position)
@@ -227,15 +232,15 @@ export class GodClient {
   }
 
   /**
-   * A peer has connected. Its hello may tell of a founding that has passed, and of addresses that are new here. Where
-   * the peer itself is, it knows best if it is of the same parliament: it may have moved while no god was running.
-   * So may others, and a peer that reaches one of them knows better than this priest, if that does not.
+   * Learns the founding and addresses from a peer's hello. Priests may have moved while no god was running, so a peer
+   * of the same parliament may correct known addresses: its own, and those of priests that it reaches and this priest
+   * does not.
    */
   metPeer(hello: PeerHello): void {
     if (hello.founding !== null && this.durableState.founding === null) {
       const { founding } = hello
       this.write(this.priest.learnFounding(founding).writes)
-      // A god that has not met that peer does not know of the founding. It would found another parliament, or stop.
+      // Inform the gods. One that has not met that peer would otherwise found another parliament, or stop.
       if (this.isFounded) this.afterSync(() => this.tellGods({ type: 'FoundingSuccess', founding }))
       this.enterIfFounded()
     }
@@ -260,8 +265,8 @@ export class GodClient {
   }
 
   /**
-   * All gods get all answers, also those that another god has asked for: each must know of a founding, and ignores
-   * other ballots.
+   * Sends a message to all gods, even a reply to just one: each must learn of a founding, and ignores other gods'
+   * ballots.
    */
   private tellGods(message: GodMessage | FoundingMessage): void {
     for (const link of this.links.keys()) link.send(message)
@@ -290,13 +295,14 @@ export class GodClient {
   }
 
   private trustInGod(name: Name): Trust {
-    // A peer that is connected knows better where it is: god may have missed that it has moved.
+    // A connected peer's own address takes precedence: god may have missed that it has moved.
     if (this.options.isMet(name) || !this.mayNeed(name)) return 'none'
-    // After a restart the ledger has the addresses of the roll, but the law has yet to say which names these are.
+    // After a restart, god's list must not evict the roll's addresses, which came from the ledger, before the roll is
+    // known.
     return this.roll === null && this.wasSeated ? 'hearsay' : 'fresh'
   }
 
-  /** After a restart the law may not have got as far yet as it was before. */
+  /** Whether the ledger shows that it has had a seat. After a restart, the law may not have replayed that far yet. */
   private get wasSeated(): boolean {
     const { incarnation, founding } = this.durableState
     const { birth } = this.options.ledger.opened.me
@@ -364,7 +370,7 @@ export class GodClient {
   }
 }
 
-/** The ledger has at most a promise or a vote for a founding, so its priest may still be founded. */
+/** Whether the ledger holds at most a promise or a vote for a founding, so that its priest can still be part of one. */
 const isEmpty = (durableState: DurableState): boolean =>
   durableState.founding === null &&
   durableState.doubted === null &&

@@ -17,19 +17,19 @@ export interface GodLinkOptions {
   readonly clock: Clock
   /** A random number in [0, 1). */
   readonly chance: () => number
-  /** Where god may be, `ws://host:port`; tried in turn. May be empty. */
+  /** The god's addresses, `ws://host:port`, tried in turn. May be empty. */
   readonly urls: readonly string[]
   /** The longest round trip to expect, ms. */
   readonly roundTripMs?: number | undefined
-  /** What this priest says of itself; called for each connection. */
+  /** Builds this priest's handshake message; called for each connection. */
   readonly hello: () => GodHello
   readonly onMessage: (message: GodMessage) => void
-  /** Connected to god at this address; the hello is sent. */
+  /** Called once connected to `url`, after the hello was sent. */
   readonly onUp: (url: string) => void
-  /** The connection has ended, and the link dials again. Not called after `close` or `setUrls`. */
+  /** Called when the connection has closed; the link reconnects. Not called after `close` or `setUrls`. */
   readonly onDown: (reason: CloseReason) => void
   /**
-   * God has another secret, or only one of the two has one. Called once, and again only after god has been connected.
+   * Called if god's secret differs, or only one side has a secret. Not called again until a connection has succeeded.
    */
   readonly onWrongSecret: (why: string) => void
 }
@@ -38,7 +38,8 @@ const DIAL_MS = 1_000
 const PAUSE_FIRST_MS = 20
 const PAUSE_MAX_MS = 1_000
 /**
- * A priest sends little to its god. If more than this is unsent, god has stopped reading, and the connection is ended.
+ * If more than this is unsent, god has stopped reading, since a priest sends it little. The connection is then
+ * terminated.
  */
 const BUFFERED_BYTES_MAX = 4 * GOD_FRAME_BYTES_MAX
 
@@ -49,18 +50,18 @@ interface Connected {
 }
 
 /**
- * The connection of a priest to one god. It dials until it finds that god, however long it takes, and logs nothing
- * about it: priests that know each other's addresses need no god.
+ * A priest's connection to one god. It retries indefinitely and logs no failures, since priests that know each other's
+ * addresses need no god.
  */
 export class GodLink {
   private readonly options: GodLinkOptions
   private redialer: Redialer
   private knownUrls: readonly string[]
   private connected: Connected | null = null
-  /** Since the last connection, god was found to have another secret. */
+  /** Whether god has shown a different secret since the last successful connection. */
   hasWrongSecret = false
 
-  /** Dials at once. */
+  /** Starts connecting immediately. */
   constructor(options: GodLinkOptions) {
     this.options = options
     this.knownUrls = options.urls
@@ -76,7 +77,7 @@ export class GodLink {
     return this.connected !== null
   }
 
-  /** Messages are dropped while god is not connected. What god must know is sent again in `onUp`. */
+  /** Sends a message, or drops it while disconnected. Callers resend what god must know in `onUp`. */
   send(message: GodMessage | FoundingMessage): void {
     if (this.connected === null) return
     const { connection } = this.connected
@@ -84,7 +85,7 @@ export class GodLink {
     else connection.send(encodeGodMessage(message))
   }
 
-  /** Dials the new addresses at once, unless it is connected to one of them. */
+  /** Replaces the addresses, and reconnects immediately unless connected to one of the new ones. */
   setUrls(urls: readonly string[]): void {
     const stays = this.connected !== null && urls.includes(this.connected.url)
     if (stays) this.redialer.stop()

@@ -4,7 +4,10 @@ import { quoted } from '@paxon/wire'
 import { type Digest, digestText } from './digest-comparison.js'
 import type { Halt, LawGuard } from './law-guard.js'
 
-/** The digests of so many decrees are kept. A priest that is killed has bound all but a few thousand. */
+/**
+ * The number of recent decrees whose digests are kept. When a priest is killed, all but its last few thousand are
+ * binding.
+ */
 const KEPT = 16_384
 const WORDS = 4
 const PAUSE = 'run "parliament law pause" (under "up", press Ctrl-C)'
@@ -12,13 +15,13 @@ const CURE = `No data is lost. If no majority is ready, first go back to the old
 const RECIPE = 'see docs/programs/STATE-MACHINE.md, "Change a law"'
 
 /**
- * Holds a law of the user's own to what a majority has shared, as this priest's ledger or a peer tells it.
- * docs/internals/LAWS.md has the rules.
+ * Checks that a user-defined law reproduces the binding digests: those that a majority has shared, according to this
+ * priest's ledger or a peer. See docs/internals/LAWS.md.
  */
 export class AgreedPast implements LawGuard {
-  /** What the ledger has to keep. It is the same object until that changes. */
+  /** The binding digest and boundary to persist. Each change makes a new object. */
   agreed: Agreed
-  /** The decree of the snapshot from which the law has started. Infinite while one is being read. */
+  /** The decree number of the snapshot that the law started from; infinite while one is being read. */
   base = Number.POSITIVE_INFINITY
   private readonly executor: LawExecutor
   readonly replayedTo: number
@@ -27,10 +30,10 @@ export class AgreedPast implements LawGuard {
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
   private thrown: Error | null = null
-  /** Why the law could not carry out the next decree. */
+  /** The revision mismatch or failed migration that keeps the law from applying the next decree. */
   private unfit: RevisionError | null = null
 
-  /** @param replayedTo the last decree that an earlier run of this priest may have carried out, with any law */
+  /** @param replayedTo the last decree that an earlier run may have applied, possibly with a different law */
   constructor(executor: LawExecutor, agreed: Agreed, replayedTo: number) {
     this.executor = executor
     this.agreed = agreed
@@ -56,7 +59,8 @@ export class AgreedPast implements LawGuard {
     const lacked = executor.lackedCommands[0]
     const ofRevision = this.haltForRevision
     const isStuck = ofRevision !== null || missed !== null || thrown !== null || lacked !== undefined
-    // A law that has come to the pause in this run is the old one, and may answer questions until it is replaced.
+    // A law that reached the pause (`boundary`) in this run is still the old code, and may answer reads until it is
+    // replaced.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
       return { kind: 'needs a snapshot', why }
@@ -129,7 +133,10 @@ export class AgreedPast implements LawGuard {
     if (digest !== undefined) this.check(digest)
   }
 
-  /** To throw at a decree that a majority has answered is to answer differently. @returns whether that has happened */
+  /**
+   * Counts an exception as a digest mismatch if a majority has already answered that decree.
+   * @returns whether it counted
+   */
   private threw(error: unknown): boolean {
     const [digest] = this.due.values()
     if (digest === undefined || !(error instanceof BrokenLawError)) return false
@@ -138,8 +145,9 @@ export class AgreedPast implements LawGuard {
   }
 
   /**
-   * The new law of a priest that was away may throw at old decrees, and only a peer can tell it of the boundary.
-   * @returns whether the law halts, so that the priest stays up to hear that
+   * Handles an error in the replay at startup. If this priest missed a law change, its new law may throw on old
+   * decrees, and only a peer can report the boundary.
+   * @returns true if the law halts and the priest stays up to hear from its peers
    */
   threwAtStart(error: Error): boolean {
     const isRestored = Number.isFinite(this.base)
@@ -147,7 +155,7 @@ export class AgreedPast implements LawGuard {
     return this.thrown !== null
   }
 
-  /** A peer has said what it knows. */
+  /** Takes in the binding digest and the boundary from a peer's hello. */
   told({ digest, boundary }: Agreed): void {
     if (boundary !== null) this.raiseBoundary(boundary)
     if (digest === null || digest.number <= this.boundTo || this.halt !== null) return
@@ -164,7 +172,7 @@ export class AgreedPast implements LawGuard {
     if (boundary.number > this.boundary) this.agreed = { ...this.agreed, boundary }
   }
 
-  /** Null for a decree that the law has not carried out lately. */
+  /** Returns the digest as of decree `number`; null unless the law applied that decree recently. */
   digestAt(number: number): Digest | null {
     if (number < this.base || number > this.executor.number || number <= this.executor.number - KEPT) return null
     const at = (number % KEPT) * WORDS
@@ -176,7 +184,8 @@ export class AgreedPast implements LawGuard {
     const own = this.digestAt(digest.number)
     if (own === null) return
     this.due.delete(digest.number)
-    // Other decrees are no fault of the law. The comparison with the peers finds the ledger that has them.
+    // Differing decrees are the ledger's fault, not the law's. The digest comparison with peers finds which ledger is
+    // wrong.
     if (own.decrees !== digest.decrees) return
     if (own.answers === digest.answers) return this.bind(digest)
     this.due.set(digest.number, digest)

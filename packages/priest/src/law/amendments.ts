@@ -20,32 +20,38 @@ export interface AmendmentsOptions {
   readonly executor: LawExecutor
   readonly keeper: Pick<LawKeeper, 'verdict' | 'number'>
   readonly past: Pick<AgreedPast, 'base' | 'replayedTo'>
-  /** As this priest says it in its hellos. */
+  /** The last decree that the ledger held when this priest loaded its law. */
   readonly loadedAt: number
   readonly core: Pick<LegislatorCore, 'presidentName' | 'knownTo'>
   readonly own: OwnDecrees
   readonly clock: Clock
-  /** Those of the peers that are connected. */
+  /** Returns the hellos of the connected peers. */
   readonly hellos: () => readonly PeerHello[]
 }
 
 type Mode = AmendEnvelope['mode']
 export type Waiting = Iterable<{ readonly message: { readonly type: string; readonly body?: Uint8Array } }>
 
-/** If its priests still run after this time, `up` was killed before it could end them, ms. */
+/**
+ * How long a brief pause lasts, ms. Priests that still run after it assume that `parliament up` was killed before it
+ * could stop them.
+ */
 const BRIEF_MS = 30_000
 const THROWN_CHARS_MAX = 200
 
-/** Decides which terms a president proposes for a law of the user's own, from what the priests say of their laws. */
+/**
+ * Decides which `amend` decrees a president proposes for a user-defined law, based on the peers' hellos. They set the
+ * law's terms: the commands in force, the revision, and whether it is paused.
+ */
 export class Amendments {
-  /** That of this priest's law. */
+  /** The revision of this priest's law. */
   readonly revision: number
   private readonly options: AmendmentsOptions
   private readonly commands: readonly string[] | null
-  /** The number of the last decree that was proposed here. */
+  /** The decree number of the last `amend` proposed here. */
   private proposedAs = 0
   private brief = { amendedAt: 0, until: 0 }
-  /** The commands of this law that are not in force, as of a decree. */
+  /** Caches this law's commands that are not in force as of decree `amendedAt`. */
   private unused = { amendedAt: 0, commands: [] as { name: string; isCall: (body: Uint8Array) => boolean }[] }
 
   constructor(options: AmendmentsOptions) {
@@ -58,7 +64,7 @@ export class Amendments {
     return this.options.executor.terms.mode !== 'running'
   }
 
-  /** Whether this law must not see the state yet. */
+  /** Whether this law's revision is newer than the state, which it must not see before the migration. */
   private get awaitsMigration(): boolean {
     return this.revision > this.options.executor.terms.revision
   }
@@ -69,7 +75,7 @@ export class Amendments {
     return this.isPaused || lacksTerms || this.awaitsMigration
   }
 
-  /** What keeps a law that is paused or has no terms from running, as far as is known without a trial. */
+  /** Why a law that is paused or has no terms cannot run, as far as is known without trying the migration; or null. */
   get obstacle(): string | null {
     if (!this.holdsCommands) return null
     const present = this.seats.flatMap(({ name, law }) => (law ? [{ name, revision: law.revision ?? 1 }] : []))
@@ -87,7 +93,7 @@ export class Amendments {
     return this.options.executor.defined?.migrationError ?? null
   }
 
-  /** Tries the migration, if one is due and nothing else is in its way. One that fails must never become a decree. */
+  /** Whether the law may run. Tries a due migration first, since a failing one must never become a decree. */
   private mayRun(): boolean {
     if (this.obstacle !== null) return false
     const { defined, terms } = this.options.executor
@@ -96,15 +102,16 @@ export class Amendments {
   }
 
   /**
-   * Why a call must not reach the law now; null if it may.
-   * @param owner an entry of the rights is not told what `migrate` has thrown, since that may quote the state
+   * Returns the error for a call that must not reach the law now, or null.
+   * @param owner the caller's rights entry, if any. Such callers do not see the error of `migrate`, which may quote the
+   * state
    */
   refusalOf(type: 'petition' | 'inquiry', owner: string | null): ParliamentError | null {
     if (!(type === 'inquiry' ? this.awaitsMigration : this.holdsCommands)) return null
     if (this.options.executor.terms.mode === 'paused') return lawPaused()
     const { core, keeper } = this.options
     const isCurrent = core.presidentName !== null && keeper.number >= core.knownTo
-    // Nobody is in the middle of a deploy here, so the caller should not wait for one.
+    // The migration fails, so report that instead of making the caller wait for a deployment to finish.
     if (isCurrent && !this.mayRun() && this.failure !== null) return this.refusalForObstacle(owner)
     const why =
       this.obstacle ?? (this.awaitsMigration ? `the state is not migrated to revision ${this.revision} yet` : null)
@@ -117,11 +124,11 @@ export class Amendments {
     return new ParliamentError('BAD_REQUEST', `${this.obstacle}${thrown ? `. Its error: ${thrown}` : ''}${advice}`)
   }
 
-  /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */
+  /** As president, proposes an `amend` if one is due. @returns whether the waiting requests may be proposed */
   prepare(waiting: Waiting): boolean {
     const { executor, keeper, own } = this.options
     if (executor.level < TERMS_LEVEL) return true
-    // Without terms, a call could reach a law that lacks its command.
+    // Hold requests until the commands in force are decreed, or a call could reach a law that lacks its command.
     if (!keeper.verdict.mayRead) return this.commands === null || executor.terms.commands !== null
     if (this.proposedAs > keeper.number) return false
     const due = this.dueFor(waiting)
@@ -157,14 +164,17 @@ export class Amendments {
     return added.length === 0 ? null : { kind: 'amend', after: amendedAt, mode, commands: [...commands, ...added] }
   }
 
-  /** A priest that was running when the pause passed still has the old law, and is about to be ended. */
+  /**
+   * Whether the pause passed before this run began, or has timed out. A priest that saw it pass still has the old law,
+   * and is about to be stopped.
+   */
   private isBriefPauseOver(amendedAt: number): boolean {
     const { past, clock } = this.options
     if (this.brief.amendedAt !== amendedAt) this.brief = { amendedAt, until: clock.now() + BRIEF_MS }
     return amendedAt <= past.replayedTo || clock.now() >= this.brief.until
   }
 
-  /** The decree that pauses or resumes the law. It changes nothing for a law that runs already. */
+  /** Builds the decree that pauses or resumes the law. Resuming a running law changes nothing. */
   decreeFor(mode: Mode): AmendEnvelope {
     const { executor } = this.options
     const { amendedAt: after, commands } = executor.terms
@@ -181,8 +191,8 @@ export class Amendments {
   }
 
   /**
-   * The connected priests that were restarted during the pause. If the change is called off, it is the witnesses of the
-   * last one that were not.
+   * The connected priests known to run the right law: those restarted during the pause or, if the change is called off,
+   * the previous witnesses that were not restarted.
    */
   private get witnesses(): string[] {
     const { me, executor, past, loadedAt, hellos } = this.options
@@ -206,7 +216,10 @@ export class Amendments {
     return new ParliamentError('BAD_REQUEST', `${why}: restart ${old.join(', ')} too, and wait until all are ready`)
   }
 
-  /** Adds who lacks a command to the answer that refuses its call, which is the same on all priests. */
+  /**
+   * If `answer` says that the command is not in force, adds which priests lack it. The law cannot, since its answer
+   * must be the same on all priests.
+   */
   explained(answer: Uint8Array, call: Uint8Array): Uint8Array {
     if (this.commands === null || !isNotInForce(answer)) return answer
     return notInForce(call, (name) => [
@@ -224,7 +237,10 @@ export class Amendments {
     return this.seats.filter(({ law }) => law === undefined).map(({ name }) => name)
   }
 
-  /** Each seat, also of a roll that is not in force yet, with what its priest says if it is connected. */
+  /**
+   * Each seat, including those of a future roll, with what its priest reports of its law; `law` is undefined if it is
+   * not connected.
+   */
   private get seats() {
     const { me, executor, past, hellos } = this.options
     const names = new Map(executor.rolls.flatMap(({ seats }) => seats.map(({ birth, name }) => [birth, name] as const)))
@@ -234,6 +250,6 @@ export class Amendments {
   }
 }
 
-/** Citizens of all releases repeat a call after this code, at the same priest. */
+/** The error for a paused law. Citizens of all releases retry OVERLOADED at the same priest. */
 export const lawPaused = (): ParliamentError =>
   new ParliamentError('OVERLOADED', 'the law is paused for a change, until "parliament law resume" is run')

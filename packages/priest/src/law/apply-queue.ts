@@ -4,26 +4,32 @@ import type { Decree, Effects, RollChange } from '@paxon/synod'
 import { rollChangeBy } from './roll-conversions.js'
 
 export interface ApplyQueueOptions {
-  /** Returns null where the outcome is not known yet, as while the law is rebuilt. */
+  /** `apply` returns null if the outcome is not known yet, as during a rebuild. */
   readonly law: { apply(number: number, decree: Decree): DecreeOutcome | null }
   readonly clock: Clock
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
 }
 
-/** How long the law runs at a time, ms. A president that did nothing else for an election time would have to resign. */
+/**
+ * The time slice for applying decrees, ms. A president that did nothing else for an election timeout would have to
+ * resign.
+ */
 const SLICE_MS = 50
 /** The clock is read once for this many decrees. Reading it for each would slow a fast law down. */
 const DECREES_PER_CLOCK_READ = 8
-/** It is also read before a decree of this length. While V8 marks a large heap, one transaction can take a slice. */
+/**
+ * The clock is also read before each decree of at least this size. While V8 marks a large heap, one transaction can
+ * take a whole slice.
+ */
 const LONG_DECREE_BYTES = 2_048
 /**
- * With more than this waiting, the law goes on beyond its slice until fewer wait. Nothing else bounds the memory of a
- * priest whose law is slower than its parliament.
+ * While more than this is queued, the law overruns its time slice. Nothing else bounds the memory of a priest whose law
+ * is slower than its parliament.
  */
 const WAITING_MAX = 65_536
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
 
-/** Starts a slice of time for the law. @returns a function to ask before each decree: whether the slice is over */
+/** Starts a time slice. @returns a function to call before each decree, which returns whether the slice is over */
 export function beginSlice(clock: Clock): (next: Decree) => boolean {
   const end = clock.now() + SLICE_MS
   let count = 0
@@ -40,8 +46,8 @@ const bytesFrom = (waiting: Effects['passed'], from: number): number =>
   waiting.slice(from).reduce((sum, { decree }) => sum + decree.length, 0)
 
 /**
- * Passed decrees that the law has not applied yet. It applies them in the order of their numbers and in slices of time,
- * between which the priest answers heartbeats and votes.
+ * Passed decrees that the law has not applied yet. They are applied in order and in time slices, between which the
+ * priest answers heartbeats and votes.
  */
 export class ApplyQueue {
   private readonly options: ApplyQueueOptions
@@ -60,12 +66,12 @@ export class ApplyQueue {
     return this.waiting.length
   }
 
-  /** The last slice ended before everything was applied. */
+  /** Whether the last time slice ended before the queue was empty. */
   get isBehind(): boolean {
     return this.wasCutShort
   }
 
-  /** No more pages of older decrees should be asked for until this is false. */
+  /** While true, the priest should not request more catch-up pages. */
   get isHalfFull(): boolean {
     return this.waiting.length > WAITING_MAX / 2 || bytesFrom(this.waiting, 0) > WAITING_BYTES_MAX / 2
   }
@@ -78,7 +84,7 @@ export class ApplyQueue {
     if (passed.length > 0) this.waiting = this.waiting.length === 0 ? passed : [...this.waiting, ...passed]
   }
 
-  /** Lets the law run for one slice. @returns the changes of the roll among the applied decrees */
+  /** Applies decrees for one time slice. @returns the roll changes among them */
   applySlice(): RollChange[] {
     const { law, clock, onApplied } = this.options
     const { waiting } = this

@@ -19,17 +19,17 @@ export interface ConfirmationsOptions {
   readonly messenger: Pick<Messenger, 'forward' | 'isConnected'>
 }
 
-/** The second byte of a part. One digest follows. */
+/** The second byte of a message: request or reply. One digest follows. */
 const ASKS = 0
 const TELLS = 1
 
 /**
- * A priest that holds its replies finds out here up to which decree a majority has given the same answers, in one round
- * trip. The usual comparison of digests takes up to a second.
+ * Finds out in one round trip up to which decree a majority has given the same answers as this law, so that held
+ * replies can be released. The regular digest comparison takes up to a second.
  */
 export class Confirmations {
   private readonly options: ConfirmationsOptions
-  /** Up to which decree each seat is known to have this law's answers. */
+  /** For each member, the decree up to which its answers are known to match ours. */
   private readonly sameTo = new Map<Birth, number>()
   /** The peers that wait for this law's digest of a decree. */
   private readonly askers = new Map<Name, { readonly number: number; toldTo: number }>()
@@ -39,16 +39,16 @@ export class Confirmations {
     this.options = options
   }
 
-  /** Whether a peer waits for this law to get further. */
+  /** Whether a peer is waiting for this law to apply more decrees. */
   get isAwaited(): boolean {
     return this.askers.size > 0
   }
 
-  /** Whether a majority has given the answers of this law up to that decree. */
+  /** Whether a majority has given the same answers as this law up to decree `number`. */
   covers(number: number): boolean {
     const { me, keeper, past, core } = this.options
     if (!keeper.verdict.mayRead) return false
-    // Older releases cannot be asked.
+    // Older releases do not support confirmations.
     if (keeper.level < TERMS_LEVEL) return keeper.verdict.why !== 'disputed'
     const told = (birth: Birth) => (birth === me || (this.sameTo.get(birth) ?? 0) >= number ? 'same' : undefined)
     return number <= past.boundTo || tally(core.roll, 'same', told).kind === 'agreed'
@@ -73,7 +73,10 @@ export class Confirmations {
     loop.schedule()
   }
 
-  /** A law that is behind tells how far it is, since under load it may never reach the latest question. */
+  /**
+   * Replies to waiting peers. A law that is behind reports its latest digest, since under load it may never reach the
+   * latest requested decree.
+   */
   turnEnds(): void {
     for (const [name, asker] of this.askers) {
       const number = Math.min(asker.number, this.options.executor.number)
@@ -83,12 +86,12 @@ export class Confirmations {
     }
   }
 
-  /** Lets the last question be repeated, since messages may be lost. */
+  /** Allows `ask` to repeat its last request, since messages may be lost. */
   tick(): void {
     this.askedTo = 0
   }
 
-  /** A law that is rebuilt may come to other answers. */
+  /** Discards all confirmations, since a rebuilt law may give different answers. */
   forget(): void {
     this.sameTo.clear()
   }

@@ -8,8 +8,7 @@ import { keepLatest, tally } from './tally.js'
 export type DigestText = Brand<string, 'DigestText'>
 
 /**
- * Where a priest stands after decree `number`: a digest of all decrees up to there, and one of the law's answers to
- * them.
+ * A priest's running checksums after decree `number`: one of all decrees so far, and one of the law's answers to them.
  */
 export interface Digest {
   readonly number: number
@@ -17,16 +16,16 @@ export interface Digest {
   readonly answers: DigestText
 }
 
-/** How many a priest keeps of itself and of each peer, and sends at once. */
+/** How many digests a priest keeps, of its own and per peer, and sends in one message. */
 export const DIGESTS_MAX = 16
 
-/** What the digests of a majority say about this priest's digest of the same number. */
+/** The result of comparing this priest's digest with the peers' digests for the same decree. */
 export type Comparison =
   /** Nothing is wrong, or too few peers have sent theirs. */
   | { readonly kind: 'nothing' }
-  /** A majority of the roll has passed other decrees. */
+  /** A majority of the roll has passed different decrees. */
   | { readonly kind: 'other decrees' }
-  /** A majority has passed the same decrees, and its laws gave other answers. */
+  /** A majority has passed the same decrees, but its laws gave different answers. */
   | { readonly kind: 'other answers'; readonly theirs: Digest }
   /** The decrees are the same, and the answers differ so much that no majority can agree on them any more. */
   | { readonly kind: 'no agreement' }
@@ -35,24 +34,27 @@ const NOTHING: Comparison = { kind: 'nothing' }
 
 export interface DigestsOptions {
   readonly me: Birth
-  /** The roll in force. Its members compare, even if the roll was another one at the number of the digest. */
+  /** Returns the current roll. Its members' digests count, even for decrees that passed under another roll. */
   readonly roll: () => readonly Seat[]
-  /** It is told what a majority shares with this priest, and no other answers count up to there. */
+  /**
+   * Returns the guard that records the digests a majority shares with this priest. Differing answers up to its
+   * `boundTo` are ignored.
+   */
   readonly guard?: () => Pick<LawGuard, 'boundTo' | 'bind'> | null
 }
 
 /**
- * The digests of this priest and of its peers, compared wherever both have one of the same number. A difference stays
- * in all later digests, so the last few of each priest are enough.
+ * The digests of this priest and its peers, compared wherever both have one for the same decree. A difference persists
+ * in all later digests, so the last few of each priest suffice.
  */
 export class Digests {
   private readonly options: DigestsOptions
   private ownDigests: Digest[] = []
-  /** Numbers at which the whole roll agrees with this priest. Nothing that arrives later changes that. */
+  /** Decree numbers at which the whole roll agrees with this priest, and which need no further comparison. */
   private readonly settled = new Set<number>()
   private readonly received = new Map<Birth, readonly Digest[]>()
 
-  /** The last digest that a majority shares with this priest, and the last one to which a seat has other answers. */
+  /** The last decree at which a majority shared our digest, and the last at which a member's answers differed. */
   private sharedAt = 0
   private contestedAt = 0
 
@@ -65,7 +67,9 @@ export class Digests {
     return this.ownDigests
   }
 
-  /** The decree up to which a seat has given other answers, as long as no majority shares ours; otherwise 0. */
+  /**
+   * The last decree at which a member's answers differed from ours; 0 if none, or once a majority has confirmed ours.
+   */
   get disputedAt(): number {
     return this.contestedAt > this.sharedAt ? this.contestedAt : 0
   }
@@ -78,14 +82,14 @@ export class Digests {
     if (oldest !== undefined) this.settled.delete(oldest.number)
   }
 
-  /** This priest's law is rebuilt, which makes its earlier digests void. */
+  /** Discards this priest's digests, because its law is being rebuilt or cannot be trusted. */
   forgetOwn(): void {
     this.ownDigests = []
     this.settled.clear()
     this.sharedAt = this.contestedAt = 0
   }
 
-  /** A peer sends all its digests at once; they replace those that it sent before. */
+  /** Replaces the digests of a peer, which sends all of them each time. */
   receive(from: Birth, digests: readonly Digest[]): void {
     keepLatest(this.received, from, digests)
   }
@@ -124,7 +128,10 @@ export class Digests {
     return NOTHING
   }
 
-  /** A law that is known to be wrong differs in each later digest too, which says nothing against ours. */
+  /**
+   * Whether this peer differed where a majority agreed with us. Its later digests then differ too, and are no evidence
+   * against ours.
+   */
   private isOutvoted(birth: Birth): boolean {
     const differs = (own: Digest) => (this.digestOf(birth, own) ?? own).answers !== own.answers
     return this.ownDigests.some((own) => own.number <= this.sharedAt && differs(own))
@@ -143,7 +150,7 @@ const DIGEST_BYTES = NUMBER_BYTES + 2 * TEXT_BYTES
 /** @param hex 16 hex digits */
 export const digestText = (hex: string): DigestText => hex as DigestText
 
-/** All digests of this priest as bytes for its peers. */
+/** Encodes digests for sending to peers. */
 export function encodeDigests(digests: readonly Digest[]): Uint8Array {
   const bytes = new Uint8Array(1 + digests.length * DIGEST_BYTES)
   const view = new DataView(bytes.buffer)

@@ -2,17 +2,17 @@ import { type DecreeOutcome, decreeJson, decreeJsonText, rowOfStep } from '@paxo
 import type { Decree } from '@paxon/synod'
 import { hasFailed } from '../store/store.js'
 
-/** So many decrees are told. */
+/** How many decrees are kept. */
 const COUNT = 16
-/** Of a longer decree only the length is kept, so that it takes neither memory nor time. */
+/** For a larger decree only the length is kept, to save memory and time. */
 const BYTES_MAX = 4_096
-/** A longer text is cut. */
+/** Longer lines are truncated. */
 const LETTERS_MAX = 160
 
-/** The last decrees that the law has carried out, for the chamber page. They become text only when it asks. */
+/** The most recently applied decrees, for the web console. They are formatted only on request. */
 export class LastDecrees {
   private readonly law: string
-  /** These are rings, with the last decree at the place `(count - 1) % COUNT`. */
+  /** Three parallel ring buffers, with the latest decree at index `(count - 1) % COUNT`. */
   private readonly numbers = new Float64Array(COUNT)
   private readonly decrees: (Decree | number)[] = Array.from({ length: COUNT }, () => 0)
   private readonly failed = new Array<boolean>(COUNT).fill(false)
@@ -25,10 +25,13 @@ export class LastDecrees {
     this.law = law
   }
 
-  /** Of a run of decrees that do nothing only the last is kept. One passes each second while keys can expire. */
+  /**
+   * Records an applied decree. Consecutive no-ops overwrite each other, since one passes each second while keys can
+   * expire.
+   */
   add(number: number, decree: Decree, outcome: DecreeOutcome): void {
     const isIdle = outcome.kind === 'olive-day' || (outcome.kind === 'swept' && outcome.keys === 0)
-    // A law that is rebuilt carries its decrees out again.
+    // A rebuild applies decrees again, so start over.
     if (number <= this.last) this.count = 1
     else if (!(isIdle && this.wasIdle)) this.count += 1
     this.last = number
@@ -39,7 +42,7 @@ export class LastDecrees {
     this.decrees[place] = decree.length > BYTES_MAX ? decree.length : decree
   }
 
-  /** The oldest first. Those for which a snapshot stands are missing. */
+  /** The decrees as text, oldest first. Those covered by a restored snapshot are missing. */
   get lines(): [number: number, text: string][] {
     const lines: [number, string][] = []
     for (let index = Math.max(0, this.count - COUNT); index < this.count; index++) {
@@ -51,7 +54,10 @@ export class LastDecrees {
     return lines
   }
 
-  /** As `parliament ledger` prints it. The JSON of a transaction would not fit into a line. */
+  /**
+   * Formats a decree as `parliament ledger` does. Transactions are summarized, since their JSON would not fit on a
+   * line.
+   */
   private textOf(decree: Decree): string {
     const json = decreeJson(decree, this.law)
     if (json === null || !('body' in json) || !('then' in json.body)) return decreeJsonText(json)

@@ -1,30 +1,33 @@
 import type { DecreeOutcome, LawExecutor } from '@paxon/law'
 import type { BindingDigest, Decree } from '@paxon/synod'
 
-/** Why a law must not go on. The text says what to do. */
+/** Why a law must stop applying decrees. `why` tells the operator what to do. */
 export type Halt =
   | { readonly kind: 'differs'; readonly why: string; readonly from: BindingDigest }
   | { readonly kind: 'throws'; readonly why: string; readonly error: Error }
   | { readonly kind: 'lacks a command' | 'other revision' | 'needs a snapshot'; readonly why: string }
 
-/** Each decree reaches the law through this: at a start, in a rebuild, and when it has just passed. */
+/**
+ * Applies decrees to the law and decides when it must halt. Every decree goes through it: at startup, in a rebuild, and
+ * when newly passed.
+ */
 export interface LawGuard {
-  /** Null while the law may go on. */
+  /** Null while the law may continue. */
   readonly halt: Halt | null
-  /** Whether the law has reproduced all that is known to be binding. */
+  /** Whether the law has reproduced all known binding digests (those that a majority has shared). */
   readonly isChecked: boolean
-  /** No other answers count up to this decree. */
+  /** The decree of the latest binding digest. Differing answers up to it are ignored. */
   readonly boundTo: number
   /** @returns null if the law must halt instead */
   apply(number: number, decree: Decree): DecreeOutcome | null
-  /** A majority has shared this digest, which the law has produced too. */
+  /** Records as binding a digest that both this law and a majority have produced. */
   bind(digest: BindingDigest): void
-  /** The law is about to be put back to a snapshot. */
+  /** Called before the law is reset to a snapshot. */
   rewind(): void
   restored(): void
 }
 
-/** Nobody edits the built-in law, so it never halts. */
+/** Returns a guard that never halts, for the built-in law, which nobody edits. */
 export const unguarded = (executor: LawExecutor): LawGuard => ({
   halt: null,
   isChecked: true,

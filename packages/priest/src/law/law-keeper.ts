@@ -29,21 +29,24 @@ import { type LawFacts, type Verdict, verdictOn } from './verdict.js'
 
 export interface LawKeeperOptions extends LawParts {
   readonly me: Birth
-  /** As the log calls the law. */
+  /** The law's name in log messages. */
   readonly lawName: string
-  /** Whether it is a law of the user's own. */
+  /** Whether the law is user-defined. */
   readonly isOwn: boolean
   readonly clock: Clock
   readonly core: Pick<LegislatorCore, 'roll' | 'wantsSeat'>
-  /** This priest's own digests have changed; all peers must get them. */
+  /** Called when this priest's digests have changed and must be sent to all peers. */
   readonly onDigests: () => void
-  /** The law is about to be rebuilt: what it has saved is wrong. @param mayBeEdited it contradicts the agreed past */
+  /**
+   * Called before a rebuild, since what the law has saved is wrong.
+   * @param mayBeEdited the law contradicts a binding digest
+   */
   readonly onWrong?: (mayBeEdited: boolean) => void
-  /** The outcome of a decree that passed while the law was rebuilt. */
+  /** Reports the outcome of a decree that passed during a rebuild. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
-  /** The verdict has changed, other than between `answer` and `hold`, or a rebuild begins. */
+  /** Called when a rebuild begins or the verdict changes, other than between `answer` and `hold`. */
   readonly onVerdict: () => void
-  /** The decrees of this ledger are not those of a majority: this birth must not vote any more. */
+  /** Called when this ledger's decrees differ from a majority's, so it must stop voting. */
   readonly onDoubt: (why: string) => void
   readonly onBroken: (error: Error) => void
 }
@@ -53,44 +56,42 @@ const COMPARE_EVERY = 1_024
 /** The law counts as idle after this time without a decree, ms. */
 const REST_MS = 100
 /**
- * The shortest time between two comparisons for a new second of parliament time, ms. While a priest catches up, days of
- * parliament time pass in an instant.
+ * The minimum interval between comparisons triggered by a new second of parliament time, ms. While a priest catches up,
+ * days of parliament time pass in an instant.
  */
 const SECOND_MS_MIN = 500
-/** A rebuild reads less of the ledger at once than a start, since the priest goes on voting. */
+/** Bytes per ledger read in a rebuild. Smaller than at startup, since the priest keeps voting. */
 const REBUILD_BYTES = 1024 * 1024
 
 /**
- * Applies passed decrees to the law, and compares digests of the decrees and of the law's answers with the other
- * priests:
+ * Applies passed decrees to the law, and detects divergence by comparing digests of the decrees and of the law's
+ * answers with the other priests:
+ * - If a majority has passed different decrees, this priest's ledger is in doubt, and it must stop voting.
+ * - If a majority gave different answers to the same decrees, or saved a different state, the law is reset to the last
+ *   snapshot that a majority shares and rebuilt from the ledger, once.
+ * - If its answers differ again, or no majority agrees on any, the law is not deterministic, and stops answering.
  *
- * - If a majority has passed other decrees, the ledger of this priest is in doubt, and it must not vote any more.
- * - If a majority's laws gave other answers to the same decrees, or have saved another state, the law is put back to
- *   the last snapshot that a majority shares and rebuilt from the ledger, once.
- * - If its answers differ again, or no majority agrees on any, the user's law is not deterministic, and answers nothing
- *   any more.
- *
- * A law of the user's own is also held to its agreed past, and is halted if it cannot reproduce that. verdict.ts says
- * what follows from these findings.
+ * A user-defined law is also halted if it cannot reproduce answers that a majority has shared. verdict.ts decides what
+ * follows from these findings.
  */
 export class LawKeeper {
-  // These three findings are never taken back. The priest gets a new keeper when it opens its ledger again.
+  // These three findings are never reset. Reopening the ledger creates a new `LawKeeper`.
   private halt: Halt | null = null
   private isInDoubt = false
   private isNotDeterministic = false
   private isStopped = false
-  /** The last decree of which a peer has sent digests. */
+  /** The highest decree number for which a peer has sent a digest. */
   private lastReceived = 0
   private readonly options: LawKeeperOptions
   private readonly digests: Digests
   private rebuild: Replay | null = null
-  /** As of the last `onVerdict`. */
+  /** The verdict's status at the last `onVerdict`. */
   private announced: LawState = 'good'
-  /** It was rebuilt because its answers differed. If they differ again, it is not deterministic. */
+  /** Whether the law was rebuilt because its answers differed. If they differ again, it is not deterministic. */
   private wasRebuilt = false
-  /** It was rebuilt because its state differed, and none of its snapshots has agreed with a majority since. */
+  /** Whether the law was rebuilt because its state differed, and no snapshot has matched a majority's since. */
   private wasStateRebuilt = false
-  /** The law may have a lower level again while it is rebuilt. */
+  /** The highest feature level seen. The executor's can drop during a rebuild. */
   private highestLevel = 0
   /**
    * The last decree given to `apply`. The ledger may hold later ones that have passed; a rebuild must not run ahead of
@@ -101,7 +102,7 @@ export class LawKeeper {
   private reportedTo: number
   /** The roll as of `reportedTo`. The executor has an earlier one while the law is rebuilt. */
   private membership: Membership
-  /** As of `reportedTo` too, so that a rebuild lets no version in again that has ended. */
+  /** The accounts as of `reportedTo`, so that a rebuild does not revive a revoked account version. */
   accounts: Accounts
   private lastRecorded = 0
   /** When digests were last compared for a new second of parliament time, by this priest's clock. */
@@ -147,7 +148,7 @@ export class LawKeeper {
     return this.reportedTo
   }
 
-  /** For `parliament status`. */
+  /** The law's part of `parliament status`. */
   get status(): NonNullable<PriestStatus['law']> {
     const { decreesDigest, digest } = this.options.executor
     return { state: this.verdict.status, decrees: decreesDigest, answers: digest }
@@ -159,23 +160,23 @@ export class LawKeeper {
     return this.highestLevel
   }
 
-  /** Who has a seat and who shall have one, as of decree `number`. It is the same object until a decree changes it. */
+  /** The current and the wanted members, as of decree `number`. The same object until a decree changes it. */
   get roll(): RollState {
     return rollStateOf(this.membership)
   }
 
-  /** The same for the core; null while the feature level allows no changes. */
+  /** `roll` for the core; null while the feature level allows no roll changes. */
   get plan(): RollPlan | null {
     return rollPlanOf(this.membership, this.level)
   }
 
-  /** The highest ballot that a president has named in the law. Lower ones end no leases. */
+  /** The highest ballot that a president has recorded in the law. Lower ballots cannot expire leases. */
   get namedBallot(): Ballot | null {
     const named = this.options.executor.namedBallot
     return named && { round: named[0], by: { name: nameOf(named[1]), incarnation: named[2] } }
   }
 
-  /** Whether the law has carried out a sweep of {@link namedBallot}. */
+  /** Whether the law has applied a key expiry sweep of {@link namedBallot}. */
   get isSwept(): boolean {
     return this.options.executor.isSwept
   }
@@ -195,7 +196,10 @@ export class LawKeeper {
     return Math.max(this.timeBeforeRebuild, this.options.executor.time)
   }
 
-  /** @returns null while the law is rebuilt: the outcome comes later, through `onApplied` */
+  /**
+   * Applies a passed decree.
+   * @returns null if the law has halted, or during a rebuild, which reports the outcome through `onApplied`
+   */
   apply(number: number, decree: Decree): DecreeOutcome | null {
     if (this.halt !== null) return null
     this.requestedTo = number
@@ -218,7 +222,7 @@ export class LawKeeper {
   }
 
   /**
-   * Acts on what the agreed past says now.
+   * Rebuilds or halts the law if the guard has found a problem.
    * @param isFresh the law was just built from the ledger, so a rebuild would not help
    */
   review(isFresh = this.wasRebuilt || this.rebuild !== null): void {
@@ -256,8 +260,8 @@ export class LawKeeper {
   }
 
   /**
-   * Whether the last decree began a new second of parliament time, which is the same decree on all priests. Without
-   * this, the digests of a parliament with a decree every 150 ms would rarely be compared: it is never idle, and takes
+   * Whether to compare digests because the last decree began a new second of parliament time; that is the same decree
+   * on all priests. Otherwise a parliament with a decree every 150 ms would rarely compare: it is never idle, and takes
    * minutes to reach the next multiple of 1,024.
    */
   private isSecondDue(before: number): boolean {
@@ -269,12 +273,12 @@ export class LawKeeper {
     return true
   }
 
-  /** Must not be called unless the verdict says `mayRead`. */
+  /** Runs a read against the law. Requires `verdict.mayRead`. */
   inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
     return this.options.executor.inquire(question, asker)
   }
 
-  /** A peer has sent all digests that it keeps of itself. */
+  /** Replaces a peer's digests, and compares them with ours. */
   receiveDigests(from: Birth, digests: readonly Digest[]): void {
     this.digests.receive(from, digests)
     this.lastReceived = Math.max(this.lastReceived, digests.at(-1)?.number ?? 0)
@@ -284,7 +288,7 @@ export class LawKeeper {
   tick(now: number): void {
     this.rebuild?.goOn()
     const { number } = this.options.executor
-    // That peer may be about to leave, and wait for ours.
+    // A peer that sent a digest for this decree may be waiting for ours before it shuts down.
     if (this.options.isOwn && number === this.lastReceived) this.compareNow()
     if (this.rebuild !== null || number !== this.idle.number) this.idle = { number, since: now }
     else if (number > this.lastRecorded && now - this.idle.since >= REST_MS) this.recordDigest()
@@ -295,8 +299,8 @@ export class LawKeeper {
   }
 
   /**
-   * Puts the law back to its first state, because the priest opens its ledger again.
-   * @returns false if the law threw, in which case the priest is told to stop
+   * Resets the law to its initial state before the priest reopens its ledger.
+   * @returns false if the law threw, in which case `onBroken` was called
    */
   reset(): boolean {
     const { executor, firstState, onBroken } = this.options
@@ -328,10 +332,9 @@ export class LawKeeper {
   }
 
   /**
-   * A majority has saved another state than this law. As long as the answers are equal, this may also be because the
-   * law writes the same state in another form than those of the others, as while it is upgraded. So if it differs again
-   * after it was rebuilt, it goes on answering.
-   * @returns whether the law is rebuilt
+   * Handles a snapshot that differs from a majority's by rebuilding, once. If it differs again, the law keeps
+   * answering: with equal answers, it may just serialize the same state differently, as during an upgrade.
+   * @returns whether a rebuild has begun
    */
   stateDiffers(why: string): boolean {
     if (!this.verdict.mayRead || this.wasStateRebuilt) return false
@@ -340,7 +343,7 @@ export class LawKeeper {
     return true
   }
 
-  /** A majority has saved the same state as this law. */
+  /** Records that a majority has saved the same state as this law. */
   stateAgrees(): void {
     this.wasStateRebuilt = false
   }
@@ -363,7 +366,7 @@ export class LawKeeper {
     this.announce()
   }
 
-  /** @param theirs the digest of the majority that this law differed from; null where only its state did */
+  /** @param theirs the majority's digest that this law differed from; null if only its state differed */
   private beginRebuild(why: string, theirs: BindingDigest | null): void {
     const { executor, guard, clock, lawName, log, firstState, onBroken } = this.options
     const mayBeEdited = guard.halt?.kind === 'differs'
@@ -386,7 +389,7 @@ export class LawKeeper {
     this.announce()
     this.withdrawDigests()
     this.options.onWrong?.(mayBeEdited)
-    // The heap has no room for the wrong state beside the one that is read.
+    // Free the wrong state first: the heap cannot hold it beside the restored one.
     executor.makeRoom(firstState)
     this.rebuild.goOn()
   }

@@ -1,24 +1,27 @@
 import { createHook, executionAsyncResource } from 'node:async_hooks'
 import { isOfFinishedCall, runningCall } from '@paxon/law'
 
-/** Asynchronous work that a command or a question of `defineLaw` has begun. */
+/** Asynchronous work started by a command or a question of `defineLaw`. */
 export interface Leftover {
   readonly call: string
-  /** The line of the stack that has begun it. */
+  /** The stack frame that started the work. */
   readonly where: string
 }
 
 /**
- * Finds the timers, promises and I/O that calls leave behind. Its hook makes each promise of the process slower, so it
- * is for processes that belong to a priest, and for tests.
+ * Detects timers, promises and I/O that a law's calls leave behind. Its async hook slows every promise of the process,
+ * so it is meant for dedicated priest processes and tests.
  * @internal
  */
 export class Leftovers {
   private readonly origins = new WeakMap<object, Leftover>()
   private hasFound = false
-  /** Set while a microtask of a call runs, since Node does not tell which one has thrown. */
+  /** Set while a microtask queued by a law's call runs, since Node does not report which microtask threw. */
   private lastMicrotask: Leftover | undefined
-  /** Jobs of `crypto` begin alike. One that runs in the background gets its callback only afterwards. */
+  /**
+   * `crypto` jobs to check later. Synchronous and background jobs look alike when created; only the latter then get
+   * `ondone`.
+   */
   private readonly jobs: [job: { ondone?: unknown }, origin: Leftover][] = []
   private readonly onFound: (leftover: Leftover) => void
   private readonly hook
@@ -44,8 +47,8 @@ export class Leftovers {
   }
 
   /**
-   * Call it in a handler of `uncaughtException`, or of `unhandledRejection` with the promise.
-   * @returns null if the error does not come from what a call has left behind
+   * Returns which call's leftover work caused an error, or null if none did. Call it in a handler of
+   * `uncaughtException`, or of `unhandledRejection` with the promise.
    */
   originOf(error: unknown, promise?: object): Partial<Leftover> | null {
     const origin = this.origins.get(promise ?? executionAsyncResource()) ?? (promise ? undefined : this.lastMicrotask)
@@ -67,7 +70,7 @@ export class Leftovers {
   }
 
   private expectMicrotask(origin: Leftover): void {
-    // This one is queued just before the call's own, and the next one behind all that wait by then.
+    // The outer microtask runs just before the law's own. The inner one runs after all that are queued by then.
     queueMicrotask(() => {
       this.lastMicrotask = origin
       queueMicrotask(() => {
@@ -77,12 +80,15 @@ export class Leftovers {
   }
 }
 
-/** The console writes later, and functions such as `gunzipSync` only use the means of asynchronous work. */
+/**
+ * Matches harmless frames in Node: the console writes asynchronously, and functions such as `gunzipSync` only borrow
+ * async resources.
+ */
 const OF_NODE = /node:internal\/console|Sync \(node:|\bsyncBufferWrapper /
-/** It is no mistake of the law that loggers write later, or that we handle its promises. */
+/** Matches frames that are not the law's fault, such as asynchronous loggers and our own handling of its promises. */
 const OF_OTHERS = new RegExp(`${OF_NODE.source}|node_modules|^at isPromise |^$`)
 
-/** The first line of the stack below the hook that is not Node's own, or that shows the work to be harmless. */
+/** Returns the first stack frame below the hook that is outside Node, or that shows the work to be harmless. */
 function placeOfCaller(): string {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 24

@@ -8,12 +8,15 @@ export interface LevelFacts {
   readonly law: { readonly level: number; readonly number: number }
 }
 
-/** Null where the parliament has this feature level. After BEHIND a citizen asks again until its deadline. */
+/**
+ * Returns the error for a request that needs feature level `level`; null if the parliament has reached it. Citizens
+ * retry BEHIND until their deadline.
+ */
 export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts): ParliamentError | null {
   if (level <= law.level) return null
   const needs = `this needs feature level ${level}`
-  // The decree that has raised the level may be among those that this law lacks. Without a president nobody says
-  // whether it lacks any.
+  // This law may not have applied the decree that raised the level yet. Without a president, it cannot know whether it
+  // is behind.
   if (core.presidentName === null || core.isBehind || loop.isLawBehind) {
     const unknown = 'it does not know yet whether the parliament has that level'
     return new ParliamentError('BEHIND', `${needs}, and the law of ${me} is only at decree ${law.number}: ${unknown}`)

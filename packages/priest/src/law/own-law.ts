@@ -22,12 +22,15 @@ export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
   readonly loop: Pick<PriestLoop, 'write' | 'schedule'>
 }
 
-/** What a member does only for a law of the user's own. It joins the agreed past and the terms to ledger and peers. */
+/**
+ * The part of a `Member` that only a user-defined law needs. It connects `AgreedPast` and `Amendments` to the ledger
+ * and the peers.
+ */
 export class OwnLaw {
   readonly amendments: Amendments
   readonly confirmations: Confirmations
   private readonly past: AgreedPast
-  /** No write is proposed any more, since its answer would stay unbound. */
+  /** Set at shutdown. No more writes are proposed, since their answers would not become binding. */
   private isLeaving = false
   private readonly options: OwnLawOptions
   private readonly memoryLog: StoreLog | null
@@ -36,7 +39,7 @@ export class OwnLaw {
   private wasDisputed = false
   private leaving: { readonly until: number; readonly leave: () => void } | null = null
 
-  /** @param written what the ledger has */
+  /** @param written the `Agreed` record in the ledger */
   constructor(options: OwnLawOptions, written: Agreed) {
     const { executor, messenger, log } = options
     this.options = options
@@ -47,23 +50,26 @@ export class OwnLaw {
     this.confirmations = new Confirmations(options)
   }
 
-  /** What a majority has shared, and the decree of the snapshot from which the law has started. */
+  /** The binding digest, the boundary, and the decree of the snapshot that the law started from. */
   get known(): Agreed & { readonly base: number } {
     const { agreed, base } = this.past
     return { ...agreed, base: Number.isFinite(base) ? base : 0 }
   }
 
-  /** The law can go on only from a snapshot that includes this decree. */
+  /** The decree that a snapshot must include for the halted law to continue; null if it needs none. */
   get boundaryToCross(): number | null {
     return this.past.halt?.kind === 'needs a snapshot' ? this.past.boundary : null
   }
 
-  /** A law that has halted before a pause does not know of it, so any later snapshot is worth a new start. */
+  /**
+   * For a halted law, the lowest snapshot number worth restarting from. The law may have halted before a pause that it
+   * does not know of, so without a boundary any later snapshot qualifies.
+   */
   get startsAgainFrom(): number | null {
     return this.boundaryToCross ?? (this.past.halt && this.past.base + 1)
   }
 
-  /** As president, proposes the terms that are due. @returns whether the waiting requests may be proposed */
+  /** As president, proposes an `amend` if one is due. @returns whether the waiting requests may be proposed */
   prepare(waiting: Waiting): boolean {
     return !this.isLeaving && this.options.keeper.verdict.halt === null && this.amendments.prepare(waiting)
   }
@@ -85,7 +91,7 @@ export class OwnLaw {
     }
   }
 
-  /** Calls back once the last answers are binding, so that the next start can check them, or after `ms`. */
+  /** Calls `leave` once the last answers are binding, so that the next start can check them, or after `ms`. */
   beforeLeaving(ms: number, leave: () => void): void {
     const { clock, keeper, loop } = this.options
     if (keeper.level < TERMS_LEVEL || !keeper.verdict.mayRead) return leave()
@@ -150,13 +156,13 @@ export class OwnLaw {
     if (agreed === this.written || keeper.level < TERMS_LEVEL) return
     ledger.raiseFormat(TERMS_LEVEL)
     loop.write([{ type: 'Agreed', agreed }])
-    // Only a hello tells a halted peer that there is a snapshot for it.
+    // Reconnect, since a halted peer learns of the boundary and its snapshot only from a hello.
     if (agreed.boundary !== this.written.boundary) messenger.reconnectAll()
     this.written = agreed
   }
 }
 
-/** What a priest tells its peers of its law. @param own is missing while the law starts */
+/** Builds the `ownLaw` field of a hello. @param own missing while the law is starting */
 export function ownLawHello(
   law: Law,
   loadedAt: number,

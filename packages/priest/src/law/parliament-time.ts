@@ -21,7 +21,7 @@ export class ParliamentTime {
   }
 
   /**
-   * This priest begins to preside.
+   * Starts the clock when this priest becomes president.
    * @param lawTime the time of the last decree that the law has applied
    * @param later the decrees above that one that have passed or that this priest has voted for
    */
@@ -32,14 +32,14 @@ export class ParliamentTime {
     this.last = this.base
   }
 
-  /** The date for the decrees that are proposed now. It stands beside parliament time, and has no effect on it. */
+  /** Returns the wall-clock date to record in new decrees. It has no effect on parliament time. */
   dateNote(level: number): DateNote | null {
     if (level < DATES_LEVEL || this.date === undefined) return null
     const date = Math.floor(this.date())
     return isDate(date) ? { date, decreeBytesMax: DECREE_BYTES_MAX } : null
   }
 
-  /** Goes on from this time, if it is later than the present one. */
+  /** Advances to `time`, if that is later than the current time. */
   catchUpWith(time: number): void {
     const leadMs = time - this.now()
     if (leadMs > 0) this.base += leadMs

@@ -5,29 +5,29 @@ import { ParliamentError, type PriestStatus } from '@paxon/wire'
 import type { LawGuard } from './law-guard.js'
 import { errorOf, type RestoreOptions, restoreLaw } from './restore-law.js'
 
-/** A law, with all that it is built from. */
+/** A law, with everything needed to rebuild it. */
 export interface LawParts extends Omit<RestoreOptions, 'upTo' | 'isWanted' | 'onRead'> {
   readonly ledger: Ledger
   readonly guard: LawGuard
-  /** The law has carried out a decree, for the first time or again. */
+  /** Called after the law has applied a decree, for the first time or again. */
   readonly onCarriedOut: (number: number, decree: Decree, outcome: DecreeOutcome) => void
-  /** How far a replay has got; null once it is over. */
+  /** Reports the progress of a replay; null once it is over. */
   readonly onProgress?: (progress: NonNullable<PriestStatus['progress']> | null) => void
 }
 
 export interface ReplayOptions {
-  /** The last decree to carry out. The ledger may hold later ones that have passed; they must wait. */
+  /** Returns the last decree to apply. The ledger may hold later passed ones, which must wait. */
   readonly upTo: () => number
-  /** How much of the ledger is read at once. Between two reads the event loop does its other work. */
+  /** Bytes per ledger read. The event loop runs between reads. */
   readonly readBytes: number
-  /** Limits for how long the law works after each read. */
+  /** Limits how long the law runs after each read. */
   readonly beginSlice?: () => (next: Decree) => boolean
-  /** Once it is false, nothing more is carried out or called back. */
+  /** Returning false cancels the replay and its callbacks. */
   readonly isWanted: () => boolean
   readonly onApplied?: (number: number, outcome: DecreeOutcome) => void
-  /** It cannot go on for now, as with too many open files. `goOn` tries again. */
+  /** Called on a temporary failure, such as too many open files. `goOn` retries. */
   readonly onStuck?: (error: Error) => void
-  /** Without an error, the law has reached `upTo` or must halt. */
+  /** Called at the end. Without an error, the law has reached `upTo` or must halt. */
   readonly onEnd: (error: Error | null) => void
 }
 
@@ -37,24 +37,21 @@ interface PassedDecree {
 }
 
 /**
- * The most recent decrees are kept in memory too. The ledger returns a decree only after a record says that it has
- * passed, and that record is written with the next batch. What it cannot return yet is less than two windows of decrees
- * under way, of a few MiB each.
+ * Limits for the recent decrees that are also kept in memory. The ledger returns a decree only once the next batch has
+ * recorded that it passed. That gap is less than two windows of in-flight decrees, of a few MiB each.
  */
 const RECENT_MAX = 16_384
 const RECENT_BYTES_MAX = 128 * 1024 * 1024
 
-/**
- * Restores a law from its last agreed snapshot and carries out the decrees that follow: at a start, or in a rebuild.
- */
+/** Restores a law from its last agreed snapshot and applies the decrees that follow, at startup or in a rebuild. */
 export class Replay {
   private readonly law: LawParts
   private readonly options: ReplayOptions
   private recent: PassedDecree[] = []
   private recentBytes = 0
-  /** The decree of the state that it has begun with. */
+  /** The decree number of the restored state. */
   private restoredTo = 0
-  /** What `goOn` does; null while the disk is being read, and after the end. */
+  /** The step that `goOn` runs; null during a disk read, and after the end. */
   private next: (() => void) | null
 
   /** @param snapshotUpTo no snapshot of a later decree is used */
@@ -64,7 +61,7 @@ export class Replay {
     this.next = () => this.restore(snapshotUpTo)
   }
 
-  /** Begins, or tries again if it is stuck. */
+  /** Starts the replay, or retries after `onStuck`. */
   goOn(): void {
     const { next } = this
     this.next = null
@@ -77,7 +74,7 @@ export class Replay {
     return false
   }
 
-  /** Another decree has passed; called in the order of the numbers. */
+  /** Buffers a decree that passed during the replay. Called in decree order. */
   decreePassed(number: number, decree: Decree): void {
     this.recent.push({ number, decree })
     this.recentBytes += decree.length

@@ -4,8 +4,8 @@ import { ParliamentError } from '@paxon/wire'
 import type { Log } from '../logging/log.js'
 
 /**
- * The first decrees were cut from the ledger, and none of its snapshots can be read. The priest has to fetch one from
- * others before its law can start.
+ * The ledger's first decrees were truncated, and none of its snapshots is readable. The priest must fetch one from a
+ * peer before its law can start.
  */
 export class NoSnapshotError extends Error {
   override readonly name = 'NoSnapshotError'
@@ -16,19 +16,19 @@ export interface RestoreOptions {
   readonly executor: LawExecutor
   /** A snapshot of the executor from before it applied any decree. */
   readonly firstState: Uint8Array
-  /** The last decree that the law may have carried out afterwards. */
+  /** No snapshot of a later decree is restored. */
   readonly upTo: number
   readonly log: Log
-  /** Once it is false, what was read is dropped, and nobody is called back. */
+  /** Returning false cancels the restore without a callback. */
   readonly isWanted: () => boolean
-  /** So many bytes of the snapshot were read. */
+  /** Reports how many bytes of the snapshot have been read. */
   readonly onRead: (bytes: number, of: number) => void
 }
 
 /**
- * Puts the law to the state of the newest agreed snapshot, or to its first state where there is none. The decrees that
- * follow are in the ledger. The event loop does its other work between two pieces, and the law stays as it is until
- * the last one was read. Calls back in the same turn where no snapshot has to be read.
+ * Restores the law from the newest agreed snapshot, or to its initial state if there is none. The event loop runs
+ * between chunks, and the law is unchanged until the last one is read. Calls `done` synchronously if no snapshot has to
+ * be read.
  */
 export function restoreLaw(options: RestoreOptions, done: (error: Error | null) => void): void {
   const { ledger, executor, firstState, upTo, log, isWanted, onRead } = options
@@ -43,7 +43,7 @@ export function restoreLaw(options: RestoreOptions, done: (error: Error | null) 
 
   const { number, bytes: length } = newest
   const restoring = executor.restoreInPieces(length)
-  // A majority has these bytes, so it is not the disk that has made them unreadable.
+  // A majority has the same snapshot, so blame a failure on the law's `restore`, not on the disk.
   const ended = (error: Error | null) =>
     done(error === null || error instanceof NewerLevelError ? error : cannotRestore(number, error))
   const useOlder = (unreadable: ParliamentError | null): void => {

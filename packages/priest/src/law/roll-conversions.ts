@@ -13,7 +13,7 @@ import {
 } from '@paxon/synod'
 import { DOUBLED_TEXT, FORMER_MAX, type RollAnswer, type RollState } from '@paxon/wire'
 
-/** The roll as the law has it, in the terms of the core and of citizens. */
+/** Converts the law's form of a roll to that of the core and of citizens. */
 
 export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
   from,
@@ -25,16 +25,16 @@ export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
   })),
 })
 
-/** The change of the roll that a decree has made; null for none. */
+/** Returns the roll change that a decree has made, or null. */
 export const rollChangeBy = (outcome: DecreeOutcome): RollChange | null =>
   outcome.kind === 'readmitted' || outcome.kind === 'enrolled' ? rollChangeOf(outcome) : null
 
-/** The decree by which a president gives the seat of a name to a new ledger. */
+/** Encodes the decree that gives the seat of `name` to a new ledger. */
 export const encodeReadmission = (name: Name, birth: Birth): Decree => encodeEnvelope({ kind: 'readmit', name, birth })
 
 const states = new WeakMap<Membership, RollState>()
 
-/** It is the same object for the same membership, so callers can tell cheaply whether anything has changed. */
+/** Converts a `Membership`. Results are cached, so callers can detect a change by comparing identity. */
 export function rollStateOf(membership: Membership): RollState {
   const known = states.get(membership)
   if (known !== undefined) return known
@@ -50,11 +50,11 @@ export function rollStateOf(membership: Membership): RollState {
   return state
 }
 
-/** Null while the feature level allows no changes. */
+/** Returns the roll state for the core; null while the feature level allows no roll changes. */
 export const rollPlanOf = (membership: Membership, level: number): RollPlan | null =>
   level < MEMBERSHIP_LEVEL ? null : rollStateOf(membership)
 
-/** What a president tells citizens of the roll. */
+/** Builds the president's answer to a request about the roll. */
 export function rollAnswerOf(
   state: RollState,
   core: Pick<LegislatorCore, 'learners' | 'readinessOf'>,

@@ -1,19 +1,19 @@
 import type { Birth, Seat } from '@paxon/synod'
 
-/** What the digests of a roll say about this priest's own digest of the same thing. */
+/** How this priest's digest compares with those of the roll's members. */
 export type Tally =
   | { readonly kind: 'agreed'; readonly isUnanimous: boolean }
   /** A majority has this other digest. */
   | { readonly kind: 'differs'; readonly theirs: string }
-  /** The seats differ so much that no majority can agree, whatever the silent ones have. */
+  /** The digests differ so much that no majority can agree, whatever the remaining members report. */
   | { readonly kind: 'no majority' }
-  /** Too few seats have told yet. */
+  /** Too few members have reported yet. */
   | { readonly kind: 'open' }
 
 /**
- * Counts digests by the weight of their seats: those of decrees, of answers and of snapshots.
- * @param roll the one in force, even if it was another one when the digests were made
- * @param digestOf gives undefined for a seat that has not told
+ * Counts digests (of decrees, answers or snapshots) by the weight of their seats.
+ * @param roll the current roll, even if the digests were made under another
+ * @param digestOf returns undefined for a member that has not reported
  */
 export function tally(roll: readonly Seat[], own: string, digestOf: (birth: Birth) => string | undefined): Tally {
   const weights = new Map<string, number>()
@@ -34,7 +34,7 @@ export function tally(roll: readonly Seat[], own: string, digestOf: (birth: Birt
 /** The most peers whose digests are kept: a whole roll, and some priests that were on an earlier one. */
 const PEERS_MAX = 64
 
-/** Replaces what a peer has told. If there are too many peers, the one that was silent for longest is forgotten. */
+/** Stores a peer's latest report. If there are too many peers, evicts the one that has been silent longest. */
 export function keepLatest<Told>(received: Map<Birth, Told>, from: Birth, told: Told): void {
   received.delete(from)
   received.set(from, told)

@@ -3,27 +3,29 @@ import type { Halt } from './law-guard.js'
 
 /** What a priest knows of its own law. `LawKeeper.facts` gathers it. */
 export interface LawFacts {
-  /** A majority has passed other decrees than this ledger has. The priest is about to begin anew as a learner. */
+  /** A majority has passed different decrees than this ledger holds. The priest is about to start over as a learner. */
   readonly isInDoubt: boolean
   /** The answers differ from a majority's even after a rebuild, or no majority can agree on any. */
   readonly isNotDeterministic: boolean
   /** The law differed from a majority's, so it is being restored from a snapshot and the ledger. */
   readonly isRebuilding: boolean
 
-  // The rest concerns only a law of the user's own, since nobody can edit the built-in one.
+  // The remaining facts apply only to a user-defined law, since nobody can edit the built-in one.
 
-  /** Why it must carry out no more decrees, for example because it was edited and contradicts its past. */
+  /** Why the law must stop applying decrees, for example because it was edited and contradicts its past answers. */
   readonly halt: Halt | null
-  /** It has reproduced all answers that a majority is known to have shared. */
+  /** The law has reproduced all answers that a majority is known to have shared. */
   readonly isChecked: boolean
-  /** A seat has other answers to the same decrees, and no majority is known for either. Ours may be the wrong ones. */
+  /**
+   * Another member gave different answers to the same decrees, and no majority is known for either. Ours may be wrong.
+   */
   readonly isDisputed: boolean
   /**
    * The priest has missed the last change of the law, so it may still run the old code. It stays unproven until it
    * takes part in a later change of the law.
    */
   readonly isUnproven: boolean
-  /** `migrate` may have run and need not be deterministic, and no majority has shared its result yet. */
+  /** `migrate` may have run, and no majority has shared its result yet. It might not be deterministic. */
   readonly mayHaveMigrated: boolean
   /** The priest is a learner that waits for a seat. */
   readonly wantsSeat: boolean
@@ -31,43 +33,53 @@ export interface LawFacts {
 
 export interface Verdict {
   /**
-   * What becomes of a read.
-   * - `answer`: the reply leaves at once.
-   * - `hold`: the law makes the reply, which leaves once a majority of the roll is known to have given the same answers
-   *   up to that decree. It is dropped at its deadline, or if the action becomes `wait` or `refuse`.
-   * - `wait`: the law is not asked until it has recovered, which it does by itself.
-   * - `refuse`: the client gets an error, and goes to another priest.
+   * How a read is handled.
+   * - `answer`: the reply is sent immediately.
+   * - `hold`: the reply is computed, but sent only once a majority is known to have given the same answers up to that
+   *   decree. It is dropped at its deadline, or if the action becomes `wait` or `refuse`.
+   * - `wait`: the read waits until the law has recovered by itself.
+   * - `refuse`: the client gets an error, and tries another priest.
    */
   readonly action: 'answer' | 'hold' | 'wait' | 'refuse'
-  /** It completes the sentence "The law is …". */
+  /** The law's condition. Completes the sentence "The law is …". */
   readonly why: keyof typeof CASES
-  /** Whether the result of a write is held. A write is refused like a read, but it waits only for its own decree. */
+  /**
+   * Whether the replies to writes are held, as for `hold`. Writes are refused like reads, but wait only for their own
+   * decree.
+   */
   readonly holdsWrites: boolean
   /**
-   * Whether the state may be read, also for watches, leases and sweeps. These need no holding: only the built-in law
+   * Whether the state may be read, including by watches, leases and sweeps. Those are not held: only the built-in law
    * has them, and it is never disputed or unconfirmed.
    */
   readonly mayRead: boolean
   /** Whether the priest may count as ready. Replies that are held for just one round trip do not prevent that. */
   readonly isReady: boolean
   /**
-   * If not, it gets no new seat, and as president it hands over to a priest that may. With a `halt` it resigns at once.
+   * If false, the priest gets no new seat, and as president hands over to one that may preside. With a `halt` it
+   * resigns immediately.
    */
   readonly mayPreside: boolean
-  /** Whether a dispute alone keeps it from presiding. The core hears of that only at a tick, since most end at once. */
+  /**
+   * Whether only a dispute keeps the priest from presiding. The core is informed at the next tick, since most disputes
+   * end immediately.
+   */
   readonly isDisputedSeat: boolean
-  /** Whether a snapshot may be written. Otherwise edited laws could form a majority for a state against the past. */
+  /**
+   * Whether a snapshot may be written. Without this check, edited laws could form a majority for a state that
+   * contradicts past answers.
+   */
   readonly maySave: boolean
-  /** Only a person can help, so the priest does not even forward requests to the president. */
+  /** Whether an operator must intervene. The priest then does not even forward requests to the president. */
   readonly hasFailed: boolean
   readonly halt: Halt | null
-  /** Released clients read only these values in a status. */
+  /** The condition in status replies, limited to the values that released clients understand. */
   readonly status: LawState
 }
 
 /**
- * Decides whether the law of this priest can be trusted. Whatever the verdict, only a ledger in doubt stops voting. A
- * pause is not decided here but in amendments.ts, since it is part of the state and the same on all priests.
+ * Decides whether this priest's law can be trusted. The priest keeps voting unless its ledger is in doubt. Pauses are
+ * handled in amendments.ts, since they are part of the replicated state.
  */
 export function verdictOn(facts: LawFacts): Verdict {
   const why = caseOf(facts)
@@ -84,7 +96,8 @@ export function verdictOn(facts: LawFacts): Verdict {
       action === 'hold' || (action === 'wait' && (!facts.isChecked || facts.isUnproven || facts.mayHaveMigrated)),
     mayRead,
     isReady,
-    // A disputed president may not reach the priest that could end the dispute. A learner may be that priest.
+    // A disputed president should hand over, since it may be cut off from the priest that could end the dispute. A
+    // disputed learner may still get a seat, since it may be that priest.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
     isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
     maySave: facts.isChecked && facts.halt === null,
@@ -94,7 +107,7 @@ export function verdictOn(facts: LawFacts): Verdict {
   }
 }
 
-/** The gravest fact decides. */
+/** Returns the most severe condition that applies. */
 function caseOf(facts: LawFacts): Verdict['why'] {
   if (facts.isInDoubt) return 'in doubt'
   if (facts.halt !== null) return facts.halt.kind === 'needs a snapshot' ? 'waiting for a snapshot' : 'halted'
@@ -127,7 +140,7 @@ export const NO_TROUBLE: LawFacts = {
   wantsSeat: false,
 }
 
-/** Completes "The law is …", with what to do about it. */
+/** Returns a text that completes "The law is …", with advice for the operator. */
 export function explained({ why, halt }: Verdict): string {
   if (why !== 'disputed') return halt === null ? why : `halted: ${halt.why}`
   return 'disputed: its results differ from those of another priest, and no majority agrees on either. Start the priests that are absent, and check that all run the same deterministic law on the same Node'

@@ -1,7 +1,7 @@
 import { type Account, type Accounts, narrows } from '@paxon/law'
 import type { Log } from './log.js'
 
-/** Logs what a decree has changed of the accounts. No salt is logged. */
+/** Logs the account changes that a decree has made. Salts are not logged. */
 export function logAccounts(log: Log, decree: number, before: Accounts, now: Accounts): void {
   for (const { name } of before.all)
     if (now.named(name) === undefined)

@@ -4,26 +4,26 @@ import type { Absence, RollCall } from '../attendance.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Log } from './log.js'
 
-/** So many lines about one priest are logged as they come, and after those one in each pause. */
+/** Rate limit for lines about one peer: a burst of this many, then one per `PAUSE_MS`. */
 const LINES_AT_ONCE = 8
 const PAUSE_MS = 10_000
 
 interface Told {
-  /** What the log says, and what is true since `changedAt`. */
+  /** The state last logged. `isAbsent` is the actual state, since `changedAt`. */
   isLoggedAbsent: boolean
   isAbsent: boolean
   changedAt: number
-  /** How often it has come or gone since the last line. */
+  /** How often `isAbsent` has flipped since the last log line. */
   changes: number
   readonly allowance: LogLimit
 }
 
-/** Logs who is in the chamber: once for each roll, and then whenever another priest becomes absent or present. */
+/** Logs which priests are present: once for each roll, and then whenever a peer becomes absent or present. */
 export class AttendanceLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'presidentName' | 'isBehind' | 'wantsSeat'>
   private roll: LegislatorCore['roll']
-  /** Null once the roll has been called. */
+  /** When the wait for this roll's members began; null once its "roll call" line is logged. */
   private gatheringSince: number | null
   private readonly told = new Map<Name, Told>()
   private readonly times: Times
@@ -56,7 +56,10 @@ export class AttendanceLog {
     )
   }
 
-  /** A priest that catches up goes through the rolls of the past, whose priests may be long gone. A newcomer begins so. */
+  /**
+   * Whether `core.roll` may be outdated. A priest that is new or catching up goes through past rolls, whose members may
+   * be long gone.
+   */
   private get mayHaveOldRoll(): boolean {
     const { presidentName, isBehind, wantsSeat, roll, me } = this.core
     return presidentName === null ? wantsSeat && !roll.some(({ name }) => name === me.name) : isBehind

@@ -5,14 +5,14 @@ import type { Times } from '../scaled-timeouts.js'
 import { ABSENCES, countFields } from './attendance-log.js'
 import type { Log } from './log.js'
 
-/** How often an obstacle that lasts is logged again, ms. */
+/** How often the warning is repeated while its cause lasts, ms. */
 const AGAIN_MS = 10_000
-/** The round trip to set is this many times the measured one, since round trips vary. */
+/** The suggested `--round-trip` is this multiple of the measured one, since round trips vary. */
 const HEADROOM = 1.25
 
-/** What a peer has answered when it was asked for a president. */
+/** What a peer's replies to `Ask` (which president it hears) have shown. */
 interface Asked {
-  /** The question whose answer is being timed. */
+  /** The `Ask` whose round trip is being measured. */
   timed: { readonly round: number; readonly at: number } | null
   roundTripMs: number | null
   hears: Name | null
@@ -23,7 +23,7 @@ interface Obstacle {
   readonly text: string
 }
 
-/** Logs why a priest cannot take part in passing decrees, again and again for as long as that lasts. */
+/** Logs why a priest cannot take part in passing decrees, repeatedly while that lasts. */
 export class ObstacleLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'presidentName' | 'learnerReason' | 'me' | 'roll'>
@@ -32,7 +32,7 @@ export class ObstacleLog {
   private withoutMajoritySince: number | null = null
   private nextLineAt: number
   private isLogged = false
-  /** Since a president was last heard. */
+  /** The peers asked since this priest last took part. */
   private readonly asked = new Map<Name, Asked>()
 
   constructor(log: Log, core: ObstacleLog['core'], times: Times, now: number) {
@@ -56,7 +56,7 @@ export class ObstacleLog {
 
   check(call: RollCall, now: number): void {
     const { presidentName, me } = this.core
-    // A president that is heard has a majority, whomever this priest can reach.
+    // If another president is heard, it has a majority, however few peers this priest can reach.
     const lacksMajority = call.present < call.majority && (presidentName === null || presidentName === me.name)
     const lacksVote = call.absent.some(({ name }) => name === me.name)
     if (presidentName !== null && !lacksMajority && !lacksVote) return this.takesPart(now)
@@ -103,10 +103,11 @@ export class ObstacleLog {
   private noPresident({ majority, absent }: RollCall): Obstacle {
     const answers = [...this.asked].filter(([peer]) => !absent.some(({ name }) => name === peer))
     const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
-    // With this priest itself, so many of the nearest are a majority.
+    // The round trip to the farthest of the `majority - 1` nearest peers, which form a majority with this priest.
     const roundTripMs = roundTrips[majority - 2] ?? 0
     if (roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
-    // A priest that names itself is trying a ballot. If it presided, its beats would arrive like its answer.
+    // Skip peers that name themselves: they are only candidates. If they presided, their heartbeats would arrive, as
+    // their answer did.
     const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)
     const [witness, { hears } = { hears: null }] = witnesses[0] ?? []
     const text =

@@ -1,18 +1,18 @@
 import { type ClientRow, clientLabel, type PriestClients, sizeText } from '@paxon/wire'
 import type { Log } from './log.js'
 
-/** Names the busiest clients of a priest that refuses or delays requests for load. */
+/** Logs the busiest clients when a priest refuses or delays requests because of load. */
 export function logBusiestClients(log: Log, how: 'refuses' | 'delays', { clients, recentMs }: PriestClients): void {
   const seconds = Math.ceil(recentMs / 1_000)
   const named = clients.length === 0 ? 'none, so ask the other priests' : clients.map(textOf).join('; ')
-  // A failover also makes requests wait or fail for a moment, so this is no warning by itself.
+  // Not a warning, since a failover also delays or fails requests for a moment.
   log.info(
     { event: 'busiest clients', how, recentMs, clients: clients.map(fieldsOf) },
     `${how} requests for load; its busiest clients in the last ${seconds} s: ${named}`,
   )
 }
 
-/** Keys stay out of logs, which more people read than the store. */
+/** Picks the fields to log. Keys are omitted, since more people can read the logs than the store. */
 const fieldsOf = ({ via, name, host, pid, address, entry, recent }: ClientRow) => ({
   via,
   name,

@@ -8,7 +8,7 @@ export class DecreeDebugLog {
   private readonly tags = new Map<number, Tag>()
   private readonly numbers = new Map<Tag, number>()
   private begunIn = ''
-  /** The highest number begun in that ballot. A BeginBallot that is sent again is not logged again. */
+  /** The highest decree number begun in ballot `begunIn`, so that a resent BeginBallot is not logged twice. */
   private begunTo = 0
 
   constructor(log: Log) {

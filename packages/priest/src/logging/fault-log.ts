@@ -3,14 +3,14 @@ import type { Log } from './log.js'
 
 /** The shortest time between two lines of one kind, ms. */
 export const FAULT_PAUSE_MS = 10_000
-/** The most kinds of failed connections that are counted apart; all others are counted as one. */
+/** The most kinds of connection failure that are counted separately; the rest share one count. */
 const KINDS_MAX = 256
-/** Further unreadable decrees say nothing new to somebody who already has to look at the disk. */
+/** The most read errors logged. More would not help an operator who already has to check the disk. */
 const UNREADABLE_MAX = 100
-/** How many lines of the stack are logged: where the law threw, and what had called that. */
+/** How many stack frames are logged: where the law threw, and its callers. */
 const FRAMES = 3
 
-/** A request that the rights of its entry do not allow. It has no key: the log shows nothing that a citizen wrote. */
+/** A request that the caller's rights do not allow. The key is omitted, since the log must not show citizens' data. */
 export interface Refusal {
   readonly entry: string
   readonly request: string
@@ -18,8 +18,8 @@ export interface Refusal {
 }
 
 /**
- * Logs what a stranger, a client or a bad disk can make happen again and again. Each is logged at once, and afterwards
- * as a count or not at all, so that nobody can fill the log.
+ * Logs faults that a stranger, a client or a bad disk can cause repeatedly. The first is logged immediately and repeats
+ * as a count or not at all, so that nobody can flood the log.
  */
 export class FaultLog {
   private readonly log: Log
@@ -35,7 +35,10 @@ export class FaultLog {
     this.clock = clock
   }
 
-  /** A connection has ended because of a fault. The key has no port, since that differs for each connection. */
+  /**
+   * Logs a connection closed by a fault. Repeats are grouped without the remote port, which differs for each
+   * connection.
+   */
   add(fault: Fault): void {
     const { by, code, peer, remote, reason } = fault
     this.connections.count(this.clock, `${by} ${code} ${peer ?? remote.replace(/:\d+$/, '')}`, (count, isOther) => {
@@ -60,7 +63,7 @@ export class FaultLog {
     })
   }
 
-  /** The law has thrown at an inquiry. */
+  /** Logs that the law threw while answering a read. */
   unanswered(law: string, error: Error): void {
     const count = this.lawErrors.take(this.clock.now())
     if (count === 0) return
@@ -72,7 +75,7 @@ export class FaultLog {
     )
   }
 
-  /** A command or question of `defineLaw` has thrown something else than a refusal. */
+  /** Logs that a command or question of `defineLaw` threw something other than a refusal. */
   callFailed(law: string, call: string, error: Error): void {
     const count = this.failedCalls.take(this.clock.now(), call)
     if (count === 0) return
@@ -83,14 +86,14 @@ export class FaultLog {
     )
   }
 
-  /** A decree or a snapshot cannot be read. Each is logged once. */
+  /** Logs an unreadable decree or snapshot, once for each. */
   unreadable({ message }: Error): void {
     if (this.decrees.take(this.clock.now(), message) === 0) return
     const text = `cannot read a part of its ledger, so other priests have to supply it: ${message}`
     this.log.error({ event: 'unreadable', why: message }, text)
   }
 
-  /** Logs what was counted, and leaves no timer. */
+  /** Logs the pending counts, and cancels the timers. */
   close(): void {
     this.connections.close()
     this.refusals.close()
@@ -98,8 +101,8 @@ export class FaultLog {
 }
 
 /**
- * The error's name and stack without its message, which may quote the question. The log must not contain what citizens
- * ask.
+ * Returns the error's name and top stack frames. The message is omitted: it may quote a citizen's request, which must
+ * not be logged.
  */
 function placeOf({ name, message, stack = '' }: Error): string {
   const calls = stack.slice(stack.indexOf(message) + message.length)

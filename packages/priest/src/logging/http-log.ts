@@ -2,11 +2,11 @@ import { type Clock, LogLimit } from '@paxon/messenger'
 import type { HttpHost } from '../http-host.js'
 import type { Log } from './log.js'
 
-/** Anybody can cause these lines, so there are only so many at once, and then one after each pause. */
+/** Anybody can trigger these lines, so they are limited to a burst of this many, then one per `PAUSE_MS`. */
 const AT_ONCE = 10
 const PAUSE_MS = 10_000
 
-/** What a priest logs of its door for HTTP. */
+/** Returns the logging callbacks for the HTTP endpoint. */
 export function httpLog(log: Log, clock: Clock): Pick<HttpHost, 'onTurnedAway' | 'onBroken'> {
   const refusals = new LogLimit({ atOnce: AT_ONCE, pauseMs: PAUSE_MS })
   const failures = new LogLimit({ atOnce: AT_ONCE, pauseMs: PAUSE_MS })

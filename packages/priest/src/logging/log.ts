@@ -1,4 +1,4 @@
-/** What a priest logs to; a pino logger is one. `fields.event` is a stable name. */
+/** The logger that a priest writes to, such as a pino logger. `fields.event` is a stable event name. */
 export interface Log {
   debug(fields: Readonly<Record<string, unknown>>, text: string): void
   info(fields: Readonly<Record<string, unknown>>, text: string): void

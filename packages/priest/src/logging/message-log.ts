@@ -18,7 +18,7 @@ export function logMessages(log: Log, effects: Effects, event: Event): void {
   }
 }
 
-/** Null for a message that the paper's protocol does not have, such as a heartbeat. */
+/** Formats a message; returns null for one that is not in the paper, such as a heartbeat. */
 function describe(message: Message) {
   if (!('ballot' in message)) return null
   const { type } = message

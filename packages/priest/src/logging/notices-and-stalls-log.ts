@@ -23,8 +23,8 @@ import type { Log } from './log.js'
 const CAUGHT_UP_PAUSE_MS = 3_000
 
 /**
- * Logs the notices of the core. Under load a priest that has come back catches up once for each page, so that notice
- * has one line in a few seconds, with the latest number.
+ * Logs the core's notices. Under load, a returning priest reports "caught up" after each page of decrees, so only the
+ * latest such notice is logged, every few seconds.
  */
 export class NoticeLog {
   private readonly log: Log
@@ -37,7 +37,7 @@ export class NoticeLog {
     this.log = log
   }
 
-  /** Notes why a ballot begins. A priest also stands when it is handed the presidency, or to outbid another ballot. */
+  /** Records why a ballot began: a missing president, as opposed to a handover or outbidding another ballot. */
   stepped({ notices }: Effects, event: Event): void {
     if (!notices.some((notice) => notice.event === 'stood')) return
     const cause = event.type === 'Received' ? event.message.type : event.type
@@ -81,19 +81,19 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
   log.info({ event: 'founded', parliament, roll: names }, `belongs to parliament ${parliament}`)
   const why = core.learnerReason
   if (why === null) return
-  // A newcomer or a removed priest leaves no seat empty.
+  // Warn only if a member has lost its vote, which is not so for a newcomer or a removed priest.
   const level = names.includes(core.me.name) && !isNewLedger(why) ? 'warn' : 'info'
   log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
 }
 
 /**
- * Warns that a new ledger stands for a lost one. That shows only once it has the present roll: it begins with that of
- * the founding, from which its name may have been removed since.
+ * Warns that a new ledger replaces a lost one. That is known only once the priest has the current roll: it starts with
+ * the founding roll, from which its name may have been removed since.
  */
 export class LostLedgerLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'learnerReason' | 'latestRoll' | 'me'>
-  /** Why it has no vote; null once there is nothing left to tell. */
+  /** Why the new ledger has no vote; null once nothing remains to be logged. */
   private why: string | null
   private isSeatEmpty = false
 
@@ -107,7 +107,7 @@ export class LostLedgerLog {
   check(knowsRoll: boolean): void {
     const { why, core } = this
     if (why === null) return
-    // Under load it may get the vote before it has quite caught up.
+    // Under load the priest may get its vote before it has fully caught up; `isSeatEmpty` then keeps its last value.
     if (core.learnerReason !== null) {
       this.isSeatEmpty = core.latestRoll.some(({ name }) => name === core.me.name)
       if (!knowsRoll) return
@@ -117,7 +117,7 @@ export class LostLedgerLog {
   }
 }
 
-/** Says what a priest's hold does at the feature level that it has reached. */
+/** Logs whether `holdLevel` keeps the feature level down, or came too late. */
 export function logHold(
   log: Log,
   reached: number,
@@ -148,7 +148,11 @@ export const logExtendedStore = (log: Log): void =>
 export const logWrongSecret = (log: Log, why: string): void =>
   log.warn({ event: 'god unproved' }, `does not have the same secret as god: ${why}`)
 
-/** @param gods whether one is connected, or has another secret; otherwise the addresses at which none answers */
+/**
+ * Warns that the priest has no parliament.
+ * @param gods `own`: in this process; `reached`: connected; `unproved`: wrong secret; else the addresses that do not
+ * answer
+ */
 export function logUnfounded(log: Log, gods: 'own' | 'reached' | 'unproved' | readonly string[]): void {
   log.warn({ event: 'unfounded' }, `belongs to no parliament yet: ${unfoundedReason(gods)}`)
 }
@@ -177,12 +181,12 @@ const HANDOVERS: readonly ResignReason[] = [
   'another presides',
 ]
 
-/** Logs each change of the president that this priest follows. Its own presidency is a notice of the core. */
+/** Logs each change of the president that this priest follows. `NoticeLog` logs its own presidency. */
 export class PresidentLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'presidingBallot' | 'presides' | 'nextBal' | 'me'>
   private logged: Ballot | null = null
-  /** The last ballot that its president has given up in order. */
+  /** The last ballot whose president is known to have resigned. */
   private resigned: Ballot | null = null
 
   constructor(log: Log, core: PresidentLog['core']) {
@@ -190,7 +194,10 @@ export class PresidentLog {
     this.core = core
   }
 
-  /** A president that resigns because of a fault warns of that itself, so its followers need not. */
+  /**
+   * Records resignations, after which `tick` does not warn. A president that resigns because of a fault logs its own
+   * warning.
+   */
   stepped({ notices }: Effects, event: Event): void {
     const message = event.type === 'Received' && event.from.name !== this.core.me.name ? event.message : null
     if (message?.type === 'Failed' && sameBallot(message.ballot, this.logged)) this.resigned = message.ballot
@@ -201,7 +208,8 @@ export class PresidentLog {
   tick(): void {
     const { presidingBallot: ballot, presides, nextBal } = this.core
     if (sameBallot(ballot, this.logged)) return
-    // A promise to a higher ballot means that a successor stands, as when two candidates began at the same time.
+    // A promise to a higher ballot means that a successor is campaigning, as when two candidates began at the same
+    // time.
     const expectsNext = sameBallot(this.resigned, this.logged) || compareBallots(nextBal, this.logged) > 0
     this.logged = ballot
     if (ballot === null && expectsNext) this.log.info({ event: 'hears none' }, 'waits for the next president')
@@ -215,13 +223,13 @@ export class PresidentLog {
 }
 
 /**
- * Logs that the event loop was blocked, or that a sync takes long: from half an election time on, once for each case.
+ * Warns, once for each case, when the event loop is blocked or an fsync runs for half an election timeout or longer.
  */
 export class StallLog {
   private readonly log: Log
   private readonly ledger: Pick<Ledger, 'syncingSince'>
   private readonly stalledMs: number
-  /** When the sync began that was logged last. */
+  /** The start time of the last fsync that was logged. */
   private loggedSync: number | null = null
 
   constructor(log: Log, ledger: Pick<Ledger, 'syncingSince'>, electionMs = TIMING.electionMs) {
@@ -245,22 +253,22 @@ export class StallLog {
 
 /** The store is logged as nearly full when it reaches each of these percentages. */
 const STORE_STEPS = [STORE_WARN_PERCENT, 90, 99]
-/** A step counts as left only so far below it, so that a store that hovers there does not fill the log. */
+/** Usage must drop this many points below a threshold to reset it, so that hovering there does not flood the log. */
 const STORE_STEP_SLACK = 5
 
-/** How many of the steps count as reached now. @param before as many did at the last look */
+/** Returns how many of `STORE_STEPS` count as reached. @param before the previous result */
 function stepsReached(usedPercent: number, before: number): number {
   const stepsAt = (percent: number) => STORE_STEPS.filter((step) => step <= percent).length
   return Math.max(stepsAt(usedPercent), Math.min(before, stepsAt(usedPercent + STORE_STEP_SLACK)))
 }
 
-/** Logs that the key-value store or a prefix with a limit fills up, and that it has room again. */
+/** Logs when the key-value store or a prefix with a limit is nearly full, and when it has space again. */
 export class StoreLog {
   private readonly log: Log
   private readonly store: Pick<KeyValueLaw, 'use'> & Partial<Pick<KeyValueLaw, 'prefixUse'>>
-  /** How many of the steps were reached. */
+  /** How many of `STORE_STEPS` the store has reached. */
   private reached = 0
-  /** The same for each prefix that has reached any. */
+  /** `reached` for each prefix that has reached any step. */
   private reachedBy: ReadonlyMap<string, number> = new Map()
 
   constructor(log: Log, store: StoreLog['store']) {

@@ -20,20 +20,23 @@ import {
 import type { Attendance } from '../attendance.js'
 import type { Log } from './log.js'
 
-/** So many decrees in a row have a line each, and after those one in each pause. More than that is load. */
+/**
+ * Rate limit for lines about single decrees: a burst of this many, then one per `PAUSE_MS`. Beyond that, decrees are
+ * summarized.
+ */
 const LINES_AT_ONCE = 20
 const PAUSE_MS = 200
-/** A summary takes the decrees of this long a time, ms. It ends earlier if none is proposed for QUIET_MS. */
+/** The time that one summary covers, ms. It ends earlier if nothing is proposed for `QUIET_MS`. */
 const SUMMARY_MS = 5_000
 const QUIET_MS = 1_000
-/** A decree passes with the first majority. Its line waits this long for the votes of the others who are present, ms. */
+/** After a decree has passed, its log line waits this long for the votes of the other present priests, ms. */
 const LATE_VOTES_MS = 250
 
-/** Without this, a reader wonders why the numbers of decrees jump by thousands. */
+/** Explains in the log why decree numbers jump by thousands. */
 const OLIVE_DAYS =
   'these empty decrees fill a gap in the numbers, as when a new roll takes effect thousands of decrees later'
 
-/** What becomes one line: a decree, olive-days that follow one another, or a summary. */
+/** A pending log line: for one decree, consecutive olive-days (no-ops), or a summary. */
 interface Line {
   readonly from: number
   to: number
@@ -42,7 +45,7 @@ interface Line {
   /** How many of its decrees are olive-days. */
   oliveDays: number
   readonly roll: Roll
-  /** For each seat of the roll: for how many of the decrees it has voted, and the last of them. */
+  /** For each seat: how many of these decrees it has voted for, and the number of the last. */
   readonly votes: { count: number; last: number }[]
   readonly begunAt: number
   extendedAt: number
@@ -50,8 +53,8 @@ interface Line {
 }
 
 /**
- * Logs the decrees that pass in this priest's own ballot, with their voters: each one while they are few, and summaries
- * under load. Then it works once for each batch, and looks into no decree.
+ * Logs the decrees that pass in this priest's own ballot, with their voters: individually while they are few, and as
+ * summaries under load. A summary is updated per batch, and decodes no decree.
  */
 export class PassedLog {
   private readonly log: Log
@@ -59,13 +62,13 @@ export class PassedLog {
   private readonly attendance: Pick<Attendance, 'rollCall'>
   private readonly store: { nameOf(body: Uint8Array): string | undefined } | null
   private readonly allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
-  /** The ballot in hand; null for none. */
+  /** This priest's current ballot, or null. */
   private ballot: Ballot | null = null
-  /** As of the last step in that ballot. What passes later may be another president's decree. */
+  /** `core.passedTo` at the last step in `ballot`. Decrees that pass later may be another president's. */
   private passedTo = 0
-  /** In the order in which they were proposed. */
+  /** The pending lines, in the order of proposal. */
   private readonly lines: Line[] = []
-  /** The last of them, while it is a summary that takes more decrees. */
+  /** The last of `lines`, while it is a summary that can still grow. */
   private summary: Line | null = null
   /** The votes since the last tick. They are counted together, before any line is written. */
   private readonly uncounted: Event[] = []
@@ -77,7 +80,7 @@ export class PassedLog {
     this.store = store
   }
 
-  /** Instead of {@link stepped}, for a step that has received a vote and has no effects to read. */
+  /** A cheaper {@link stepped}, for a step that received a vote and has no effects to log. */
   received(vote: Event): void {
     if (this.ballot === null) return
     this.uncounted.push(vote)
@@ -128,7 +131,7 @@ export class PassedLog {
     })
   }
 
-  /** @returns the summary, if it has taken these decrees */
+  /** Adds the decrees to the open summary. @returns the summary; null if it cannot take them */
   private extendSummary(from: number, to: number, roll: Roll, now: number): Line | null {
     const { summary } = this
     if (summary === null || summary.to !== from - 1 || summary.roll !== roll) return null
@@ -161,7 +164,7 @@ export class PassedLog {
     const { summary, lines } = this
     if (summary !== null && (now - summary.begunAt >= SUMMARY_MS || now - summary.extendedAt >= QUIET_MS)) {
       this.summary = null
-      // While the load lasts, the next summary follows at once.
+      // Use up the rate limit, so that continuing load starts another summary instead of single lines.
       this.allowance.exhaust(summary.extendedAt)
     }
     for (const line of lines) if (line !== this.summary && line.to <= this.passedTo) line.passedAt ??= now
@@ -178,14 +181,14 @@ export class PassedLog {
     return roll.seats.every((seat, index) => votes[index]?.last === to || absent.some(({ name }) => name === seat.name))
   }
 
-  /** Of a ballot that has ended, only the part that has passed is logged. */
+  /** Logs a line. If the ballot has ended, only the decrees that have passed are included. */
   private write(line: Line): void {
     const { from, kind, oliveDays, roll } = line
     const to = Math.min(line.to, this.passedTo)
     const count = to - from + 1
     const votes = roll.seats.map(({ name }, index) => [name, Math.min(count, line.votes[index]?.count ?? 0)] as const)
     const voted = votes.filter(([, given]) => given > 0).map(([name]) => name)
-    // With fewer votes it had passed in a lower ballot, as another priest has told meanwhile.
+    // Without a majority of votes here, the decrees passed in a lower ballot, and this priest learnt that from a peer.
     if (count <= 0 || 2 * voted.length <= votes.length) return
     const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
     const ballot = ballotText(this.ballot)
@@ -196,7 +199,7 @@ export class PassedLog {
     const among = kind === null ? `${oliveDays} are olive-days: ` : ''
     const filling = oliveDays > 1 ? `; ${among}${OLIVE_DAYS}` : ''
     if (kind !== null)
-      // While any key has a TTL there is a sweep each second, which would drown all else.
+      // Sweeps are logged at `debug`: while any key has a TTL, one passes each second.
       return this.log[kind === 'sweep' ? 'debug' : 'info'](
         { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
         `passes ${what} (${kind}) in ballot ${ballot}: ${steps(voted)}${filling}`,
@@ -211,7 +214,7 @@ export class PassedLog {
     )
   }
 
-  /** A word from a fixed list, so that nothing gets into the log that a citizen has written. */
+  /** Returns the decree's kind, from a fixed list so that no citizen's data reaches the log. */
   private kindOf(decree: Decree): string {
     if (isOliveDay(decree)) return 'olive-day'
     const envelope = decodeEnvelope(decree)

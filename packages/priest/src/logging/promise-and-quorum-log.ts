@@ -17,10 +17,10 @@ import {
 } from '@paxon/synod'
 import type { Log } from './log.js'
 
-/** The most runs of decrees that one line names. */
+/** The most ranges of decrees that one log line lists. */
 const RUNS_MAX = 8
 
-/** Decrees that a ballot has taken over and that have no line yet. */
+/** Decrees that a ballot has proposed again under B3, and that are not logged yet. */
 interface TakenOver {
   /** The first {@link RUNS_MAX} runs, and one more if there are more. */
   readonly runs: { from: number; to: number; readonly oliveDays: boolean }[]
@@ -28,16 +28,16 @@ interface TakenOver {
 }
 
 /**
- * Logs the steps of an election that the core's notices leave out: promises, refusals, the quorum, and what B3 binds
- * the new president to. A message that is sent again has no second line.
+ * Logs the election steps that the core's notices omit: promises, refusals, the quorum, and the decrees that the new
+ * president must propose again (B3). Resent messages are not logged twice.
  */
 export class ElectionLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'me' | 'presides' | 'rollOf'>
   private promised: Ballot | null = null
-  /** The last ballot of each author that was refused because of the present promise. */
+  /** For each peer, its last ballot that was refused because of the current promise. */
   private readonly refused = new Map<Name, Ballot>()
-  /** It has stood, and its ballot has no quorum yet. */
+  /** Whether this priest has started a ballot that has no quorum yet. */
   private isTrying = false
   private withQuorum: Ballot | null = null
   private takenOver: TakenOver = { runs: [], count: 0 }
@@ -48,7 +48,7 @@ export class ElectionLog {
   }
 
   stepped(effects: Effects, event: Event): void {
-    // Promises and refusals answer other messages than votes.
+    // Receiving a vote causes no promise or refusal, so such steps can usually be skipped.
     const mayAnswer = event.type === 'Received' && event.message.type !== 'Voted'
     if (mayAnswer || this.isTrying || effects.notices.length > 0 || effects.takenOver.length > 0) this.read(effects)
   }
@@ -59,7 +59,7 @@ export class ElectionLog {
     for (const record of effects.writes)
       if (record.type === 'Begun') this.hasQuorum(record.ballot, record.quorum, record.from)
     for (const run of effects.takenOver) this.takes(run)
-    // Large decrees are taken over in many steps, which have one line together.
+    // Taking over large decrees needs many steps, so they are logged in one line at the end.
     for (const notice of effects.notices) {
       if (notice.event === 'stood' || notice.event === 'resigned') this.isTrying = notice.event === 'stood'
       if (notice.event === 'presides') this.logTakenOver(notice.ballot)
@@ -88,14 +88,14 @@ export class ElectionLog {
 
   private refuses({ ballot, promised, of }: Refused): void {
     const peer = ballot.by.name
-    // Its own NextBallot may reach it after it has resigned.
+    // Skip repeats and this priest's own NextBallot, which may reach it after it has resigned.
     if (peer === this.core.me.name || sameBallot(ballot, this.refused.get(peer) ?? null)) return
     this.refused.set(peer, ballot)
     const fields = { event: 'refuses', ballot: ballotText(ballot), promised: ballotText(promised), peer, of }
     this.log.info(fields, `refuses ${of} ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)
   }
 
-  /** A ballot names its quorum again whenever a later LastVote has made it larger. */
+  /** Logs a ballot's quorum once, although it is recorded again whenever a later LastVote enlarges it. */
   private hasQuorum(ballot: Ballot, members: readonly Legislator[], from: number): void {
     if (sameBallot(ballot, this.withQuorum)) return
     this.withQuorum = ballot

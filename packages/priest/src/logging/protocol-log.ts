@@ -9,7 +9,9 @@ import { logMessages } from './message-log.js'
 import { PassedLog } from './passed-log.js'
 import { ElectionLog } from './promise-and-quorum-log.js'
 
-/** While all are present and one presides, that is checked only so often, to spare an idle priest the work, ms. */
+/**
+ * How often attendance is checked while all are present and there is a president, ms. This spares an idle priest work.
+ */
 const CALM_CHECK_MS = 500
 
 interface StoryOptions {
@@ -21,8 +23,8 @@ interface StoryOptions {
 }
 
 /**
- * Tells in the log what the parliament does. It reads the steps of the core and changes nothing: it sends no message,
- * sets no timer and draws no random number. The attendance, which it tells of, reads the same steps through it.
+ * Logs what the parliament does. It observes the core's steps and does not affect them: it sends no message, sets no
+ * timer and uses no random number. It also passes the steps on to `Attendance`.
  */
 export class ProtocolLog {
   private readonly options: StoryOptions
@@ -44,8 +46,8 @@ export class ProtocolLog {
   }
 
   /**
-   * Most of the steps in which a decree passes have nothing to tell, and are not read in full. With one write at a time
-   * they follow a wait, after which the processor's caches are cold: then any code is slow, whatever it does.
+   * Observes one step of the core. Most steps of passing a decree have nothing to log, and return early: with one write
+   * at a time they follow a wait, when CPU caches are cold and any code is slow.
    */
   stepped(effects: Effects, event: Event, now: number): void {
     if (effects.now.length === 0 && effects.notices.length === 0 && this.debugLog === null) {
@@ -65,7 +67,7 @@ export class ProtocolLog {
       logMessages(this.options.log, effects, event)
       this.debugLog.add(effects)
     }
-    // The loss of the president is told before the election that it causes.
+    // Check attendance first, so that the loss of the president is logged before the election that it causes.
     if (event.type === 'PeerLost' || (event.type === 'Tick' && now >= this.nextCheckAt)) this.checkAttendance(now)
     this.obstacleLog.stepped(effects, event, now)
     this.passedLog?.stepped(effects, event, now)

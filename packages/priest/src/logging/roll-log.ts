@@ -2,7 +2,7 @@ import type { Name } from '@paxon/synod'
 import type { RollState } from '@paxon/wire'
 import type { Log } from './log.js'
 
-/** Logs the steps of a change of the roll that lie between two states. Readmissions have lines of their own. */
+/** Logs how the roll has changed between two states. Readmissions are logged elsewhere. */
 export function logRoll(log: Log, me: Name, before: RollState, now: RollState): void {
   const [had, seats] = [namesOf(before), namesOf(now)]
   const [added, removed] = [without(seats, had), without(had, seats)]

@@ -1,15 +1,15 @@
 import fs from 'node:fs'
 import { closeDescriptor } from '@paxon/ledger'
 
-/** The file of a messagebook. */
+/** The file of a messagebook, the optional trace of a priest's protocol messages. */
 export interface BookFile {
   /** The `seq` of the last line when the file was opened; 0 where there was none. */
   readonly seq: number
-  /** The time by a wall clock in ms, for people. */
+  /** Returns the wall-clock time in ms, for human readers. */
   at(): number
   /**
-   * Appends whole lines, with their newlines, in parts that the caller may change afterwards. Returns when write(2) has
-   * taken all of them.
+   * Appends whole lines, including their newlines. Returns once write(2) has taken all parts, which the caller may then
+   * reuse.
    * @throws the file system's errors, such as ENOSPC
    */
   append(parts: readonly Uint8Array[]): void
@@ -17,25 +17,27 @@ export interface BookFile {
 }
 
 /**
- * The last `seq` is searched in this much of the end of the file, then in four times as much, up to the larger size.
+ * The search for the last `seq` reads `TAIL_BYTES` from the end of the file, then four times as much, and so on up to
+ * this size.
  */
 const TAIL_BYTES_MAX = 64 * 1024 * 1024
 const TAIL_BYTES = 64 * 1024
 const NEWLINE = 0x0a
 /** The free space is read again after this many bytes. */
 const ROOM_CHECK_BYTES = 1024 * 1024
-/** A book with less room below its limit is not opened, since each start would tear another piece off its end. */
+/**
+ * A file this close to its size limit is not opened, or each start would hit the limit and `tear` off more of its end.
+ */
 const START_BYTES = 16 * 1024
 /**
- * Begins a file that lacks the start of its priest. Readers do not know its type, so they judge none of the lines that
- * may rest on missing ones.
+ * The first line of a file that was replaced while the priest ran. Readers do not know this type, so they skip checks
+ * that may depend on missing lines.
  */
 const CONTINUED = Buffer.from('{"v":1,"type":"Continued"}\n')
 
 /**
- * Opens a messagebook to append to it. If the priest was killed within a write, the last line is incomplete: it is
- * ended with a newline, and readers skip it. If another program renames, removes or empties the file, the book goes on
- * at its path.
+ * Opens a messagebook for appending. If the priest was killed during a write, the incomplete last line is ended with a
+ * newline, and readers skip it. If another program renames, removes or empties the file, writing continues at `path`.
  * @param checkRoom throws if the book may not take that many more bytes of the disk
  * @param limitBytes the size that the file must not exceed
  * @throws the file system's errors
@@ -91,7 +93,7 @@ function openToAppend(path: string): { readonly file: number; readonly ino: bigi
     const stats = fs.fstatSync(file, { bigint: true })
     const size = Number(stats.size)
     const isTorn = size > 0 && !endsWithLine(file, size)
-    // The torn line had a number too. Leaving it out tells readers that lines may be missing here.
+    // Skip the torn line's `seq`. The gap shows readers that lines may be missing here.
     const seq = lastSeq(file, size) + (isTorn ? 1 : 0)
     if (isTorn) write(file, Buffer.from('\n'))
     return { file, ino: stats.ino, seq }
@@ -118,15 +120,15 @@ function writeAll(file: number, parts: readonly Uint8Array[]): void {
 const endsWithLine = (file: number, size: number): boolean => read(file, size - 1, 1)[0] === NEWLINE
 
 /**
- * A write has failed, and the priest goes on without its book. The end of the last line is cut off, so that readers do
- * not take the book for complete.
+ * Cuts the end off the last line after a failed write. The priest continues without its messagebook, and readers must
+ * not take it for complete.
  */
 function tear(file: number): void {
   try {
     const { size } = fs.fstatSync(file)
     if (size > 0 && endsWithLine(file, size)) fs.ftruncateSync(file, size - '}\n'.length)
   } catch {
-    // The disk takes nothing at all.
+    // Best effort: the disk refuses even this.
   }
 }
 

@@ -5,12 +5,12 @@ import type { Decree, Run } from '@paxon/synod'
 /** How decrees are written in a messagebook: whole, or as the SHA-256 of their bytes. */
 export type BookForm = 'whole' | 'digest'
 
-/** When the texts that are kept have reached this size, they are all forgotten. */
+/** The cache is cleared when it reaches this size. */
 const KEPT_BYTES_MAX = 4 * 1024 * 1024
 
 /**
- * Turns decrees into the JSON of a messagebook. A run of decrees stands in several lines, of several peers, so its text
- * is kept. It is found by the run's list, which it does not keep from being collected.
+ * Converts decrees to messagebook JSON. The same run of decrees appears in lines for several peers, so its text is
+ * cached, weakly keyed by the run's array.
  */
 export class DecreeTexts {
   private readonly form: BookForm
@@ -24,7 +24,7 @@ export class DecreeTexts {
     this.law = law
   }
 
-  /** `[number,decree],[number,decree]` in UTF-8. */
+  /** Returns `[number,decree],[number,decree]` in UTF-8. */
   ofRun({ from, decrees }: Run): Uint8Array {
     const known = this.kept.get(decrees)
     if (known?.from === from) return known.text

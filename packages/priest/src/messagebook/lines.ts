@@ -9,15 +9,15 @@ import {
 } from '@paxon/synod'
 import type { DecreeTexts } from './decree-texts.js'
 
-/** Messages that have a line of their own. */
+/** The messages that get their own line in the messagebook. */
 export type RecordedMessage = Extract<
   Message,
   { readonly type: 'NextBallot' | 'LastVote' | 'BeginBallot' | 'Voted' | 'Refused' | 'Failed' | 'Page' }
 >
 
 /**
- * The content of a `Success` line: the decrees that a "passed up to" makes passed for its hearer, whichever message it
- * came with.
+ * The content of a `Success` line: the decrees that the receiver learns have passed, whichever message carried the
+ * commit index.
  */
 export interface PassedDecrees {
   readonly type: 'PassedDecrees'
@@ -41,7 +41,7 @@ export function isRecorded(message: Message): message is RecordedMessage {
   }
 }
 
-/** A piece of a line. Decrees come as bytes, so that their text is not copied for each line that has them. */
+/** A piece of a line. Decrees are given as bytes, so that their text is not copied for each line. */
 export type Part = string | Uint8Array
 
 /** The fields `me`, `dir`, `from` and `to` of a line. */
@@ -50,7 +50,7 @@ export function headerOf(me: Legislator, dir: 'sent' | 'received', peer: Legisla
   return `"me":"${legislatorText(me)}","dir":"${dir}","from":"${legislatorText(from)}","to":"${legislatorText(to)}"`
 }
 
-/** What a line says behind its header. */
+/** Returns the fields of a line that follow its header. */
 export function fieldsOf(content: RecordedMessage | PassedDecrees, texts: DecreeTexts): Part[] {
   const ballot = content.type === 'Page' ? null : content.ballot
   const start = `"type":"${lineType(content)}","ballot":${ballotJsonText(ballot)}`
@@ -84,13 +84,16 @@ export function fieldsOf(content: RecordedMessage | PassedDecrees, texts: Decree
   }
 }
 
-/** In a line, `of` of a `Refused` has two values only, so that a refused heartbeat has a type of its own. */
+/**
+ * Returns a line's `type`. A refused heartbeat gets its own, because the format allows only two values for `of` in
+ * `Refused`.
+ */
 function lineType(content: RecordedMessage | PassedDecrees): string {
   if (content.type === 'PassedDecrees') return 'Success'
   return content.type === 'Refused' && content.of === 'Beat' ? 'RefusedBeat' : content.type
 }
 
-/** `[[number,decree],…]`. */
+/** Formats runs as `[[number,decree],…]`. */
 function listOfRuns(runs: readonly Run[], texts: DecreeTexts): Part[] {
   const parts: Part[] = ['[']
   for (const run of runs) if (run.decrees.length > 0) parts.push(parts.length > 1 ? ',' : '', texts.ofRun(run))
@@ -101,7 +104,7 @@ function listOfRuns(runs: readonly Run[], texts: DecreeTexts): Part[] {
 const votesOf = ({ ballot, from, decrees }: VoteRun, texts: DecreeTexts): string[] =>
   decrees.map((decree, i) => `[${from + i},${ballotJsonText(ballot)},${texts.ofDecree(decree)}]`)
 
-/** The parts as the file takes them. Strings that follow one another are encoded together. */
+/** Encodes the parts for writing, joining adjacent strings. */
 export function bytesOf(parts: readonly Part[]): Uint8Array[] {
   const all: Uint8Array[] = []
   let text = ''

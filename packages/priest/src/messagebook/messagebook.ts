@@ -34,12 +34,11 @@ import {
 } from './lines.js'
 import { DecreesBegun, PendingVotes } from './passed-decrees.js'
 
-/** The file in a priest's folder. */
 const BOOK_FILE = 'messagebook.jsonl'
 
 /**
- * A book leaves this much of the disk free, besides the room for the next snapshot. That is more than the amount below
- * which `health` warns, so that a book alone never makes a disk nearly full.
+ * Disk space that a messagebook leaves free, in addition to space for the next snapshot. It exceeds the threshold at
+ * which `health` warns, so that a messagebook alone never triggers that warning.
  */
 const BOOK_RESERVE_BYTES = 320 * 1024 * 1024
 
@@ -50,10 +49,10 @@ interface PriestOfBook {
 }
 
 /**
- * How a priest opens its messagebook, once its core has read the ledger. A book that cannot be opened or written is an
- * error in the log, and the priest goes on without it.
- * @param isWanted false once the priest has ended: the file may belong to its successor by then
- * @returns null where no book is kept
+ * Returns a function that opens the priest's messagebook (its message trace) once the core has read the ledger. If the
+ * file cannot be opened or written, the priest logs an error and continues without it.
+ * @param isWanted false once the priest has stopped, when the file may belong to its successor
+ * @returns a function that returns null if no messagebook is kept
  */
 export function openMessagebook(
   { name, messagebook: form, messagebookLimitBytes, dir, openBookFile: open }: PriestOptions,
@@ -92,18 +91,15 @@ export interface MessagebookOptions {
   readonly form: BookForm
   readonly founding: Founding
   readonly durableState: DurableState
-  /**
-   * The ledger's start counter. A reader that finds a number missing knows that the priest ran without a book
-   * meanwhile.
-   */
+  /** The ledger's start counter. A gap in these numbers shows that the priest ran without a messagebook in between. */
   readonly start: number
-  /** The boot of the machine; null where that cannot be read. If it changes, the last lines of a book may be lost. */
+  /** The machine's boot id; null if unreadable. After a reboot, the messagebook's last lines may be lost. */
   readonly boot: string | null
   readonly core: Pick<
     LegislatorCore,
     'me' | 'nextBal' | 'lastTried' | 'passedTo' | 'roll' | 'rollsAfter' | 'seatOf' | 'learnerReason'
   >
-  /** The file takes no more, and the book ends here. */
+  /** Called when a write fails, which ends the messagebook. */
   readonly onFailed: (error: Error) => void
 }
 
@@ -116,26 +112,25 @@ interface PendingLine {
 }
 
 /**
- * Writes the messagebook of one priest. A received message is written before anything that follows from it is sent, and
- * a sent message before the socket gets it. `docs/internals/MESSAGEBOOK.md` describes the lines.
+ * Writes one priest's messagebook, a trace of its protocol messages (docs/internals/MESSAGEBOOK.md). A received message
+ * is written before any consequence of it is sent, and a sent message before the socket gets it.
  *
- * Every request waits for the book, so a line is only put into a queue at first. It is turned into text when it is
- * written: mostly while the ledger's sync is under way, and at the latest at the next tick of the loop.
+ * Writing delays every request, so lines are only queued at first. They are serialized and written mostly during the
+ * ledger's fsync, and at the latest on the loop's next tick.
  */
 export class Messagebook {
   private readonly options: Omit<MessagebookOptions, 'durableState'>
   private readonly texts: DecreeTexts
   private readonly votes: PendingVotes
   private readonly begun = new DecreesBegun()
-  /** The quorum whose LastVotes the current ballot rests on. */
+  /** The quorum whose LastVotes the current ballot is based on. */
   private quorum: readonly Legislator[] = []
-  /** The last roll that the book was told of. */
+  /** The latest roll that `followRoll` has seen. */
   private roll: RollChange
   private seq: number
   private pending: PendingLine[] = []
-  /** The time of this turn's lines; null before the first one. */
+  /** Timestamp shared by this turn's lines; null before the first line. */
   private at: number | null = null
-  /** Nothing is written any more. */
   private hasEnded = false
   private isClosed = false
   private isUrgent = false
@@ -152,8 +147,8 @@ export class Messagebook {
   }
 
   /**
-   * To be called when the core may know of another roll, before the effects of that step. A readmission gets no line:
-   * the names stay, and older programs can read all of the book.
+   * Records new rolls. Call it after a core step that may have changed the roll, before executing the step's effects. A
+   * readmission keeps the names and gets no line, so older releases can still read the file.
    */
   followRoll(): void {
     for (const roll of this.options.core.rollsAfter(this.roll.from)) {
@@ -162,16 +157,16 @@ export class Messagebook {
     }
   }
 
-  /** To be called before the core has the message. */
+  /** Records a received message. Call it before the core handles the message. */
   received(from: Identity, message: Message): void {
     const { core } = this.options
     const { nextBal } = core
-    // The handshake of the peer may have been before it was readmitted with another incarnation.
+    // Prefer the roll's entry: the peer may have been readmitted with a new incarnation since its handshake.
     const header = headerOf(core.me, 'received', core.seatOf(from) ?? from)
     if (isRecorded(message) && !mayBeWrittenLater(message, nextBal)) this.isUrgent = true
     this.noteMessage(header, message)
     if (!('upTo' in message)) return
-    // A heartbeat below the promised ballot is refused as a whole, with its "passed up to".
+    // The core rejects a heartbeat below the promised ballot entirely, including its commit index `upTo`.
     if (message.type === 'Beat' && compareBallots(message.ballot, nextBal) < 0) return
     const passed = this.votes.receivedPassedUpTo(message.ballot, message.upTo)
     if (message.type === 'Success' || (passed !== null && message.upTo > 0))
@@ -179,8 +174,8 @@ export class Messagebook {
   }
 
   /**
-   * To be called once all that the message rests on is durable, and before the socket has it. What the priest sends to
-   * itself is its own promise or vote.
+   * Records a sent message. Call it once the state behind the message is durable, and before the socket gets it. A
+   * priest's messages to itself are its own promises and votes.
    */
   sent(to: Name, message: Message): void {
     if (to !== this.options.core.me.name) this.isUrgent = true
@@ -193,7 +188,7 @@ export class Messagebook {
       this.noteSuccess(header, message.ballot, message.upTo, passed ?? [])
   }
 
-  /** To be called with the effects of each step of the core, before they are carried out. */
+  /** Takes the effects of each core step, before they are executed. */
   stepped({ writes, now, passed }: Pick<Effects, 'writes' | 'now' | 'passed'>): void {
     for (const record of writes) {
       this.votes.wrote(record)
@@ -210,26 +205,25 @@ export class Messagebook {
   }
 
   /**
-   * A president also asks itself to vote, but sends no message for that. Its vote needs a line that says on which
-   * quorum and decree it is based. The BeginBallots to other priests say that too, so this line is written only where
-   * there are none.
+   * Records the implicit BeginBallot from a president to itself, because its own vote needs a line that names the
+   * quorum and decree. Used only when no BeginBallot to another priest has that information.
    */
   private noteOwnBeginBallot({ ballot, from, decrees }: VoteRun): void {
     const message: BeginBallot = { type: 'BeginBallot', ballot, quorum: this.quorum, upTo: 0, from, decrees }
-    // No other book has this line.
+    // Write it first, since no other priest's messagebook has this line.
     this.isUrgent = true
     this.noteMessage(this.headerTo(this.options.core.me.name), message)
   }
 
-  /** Whether the pending lines have to be written before the ledger or the socket has anything of this turn. */
+  /** Whether the pending lines must be written before any of this turn's output reaches the ledger or a socket. */
   get mustBeFirst(): boolean {
     return this.isUrgent
   }
 
   /**
-   * To be called when all else of the turn has left, and the disk may be syncing. Lines with decrees are written then:
-   * they take long to turn into text, and the president may be the only one that knows the decrees. Votes are short,
-   * and a write(2) costs more than they do: they wait for the next write, or for a tick.
+   * Called after the turn's other output has been sent, possibly during an fsync. Flushes if a line contains decrees:
+   * those are slow to serialize, and only the president may know them. Lines for votes are too short to be worth their
+   * own write(2), so they wait for the next flush or tick.
    */
   endTurn(): void {
     this.at = null
@@ -260,13 +254,14 @@ export class Messagebook {
     } catch (error) {
       this.hasEnded = true
       this.options.onFailed(error instanceof Error ? error : new Error(String(error)))
-      // Removing a file that is still open would free no space.
+      // Close the file, because deleting an open file would free no disk space.
       this.close()
     }
   }
 
   /**
-   * May be called again. Nothing is written afterwards, since the file's descriptor may belong to another file by then.
+   * Flushes and closes the file; idempotent. Nothing is written afterwards, since the file descriptor may have been
+   * reused.
    */
   close(): void {
     this.flush()
@@ -298,7 +293,7 @@ export class Messagebook {
     ])
   }
 
-  /** A peer has the incarnation that the roll gives it. */
+  /** Returns the header of a line sent to `name`, taking the peer's incarnation from the roll. */
   private headerTo(name: Name): string {
     const { me, roll } = this.options.core
     const peer = name === me.name ? me : roll.find((one) => one.name === name)
@@ -322,7 +317,7 @@ export class Messagebook {
 
 const namesOf = (seats: readonly Legislator[]): string => seats.map(({ name }) => name).join()
 
-/** Whether other priests are asked for the votes that this one has just given in a ballot of its own. */
+/** Whether `now` contains a BeginBallot to another priest that covers these votes of the president. */
 const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']): boolean =>
   now.some(
     ({ message }) =>
@@ -333,9 +328,9 @@ const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']
   )
 
 /**
- * Whether the ledger may have what follows from a message before the book has its line. If the priest is killed in
- * between, its ledger has votes in the ballot that it promised last, and no line that asked for them. `audit --trace`
- * allows for such votes, and for nothing else that lacks its line.
+ * Whether a message's effects may reach the ledger before its line reaches the messagebook. A crash in between leaves
+ * votes in the last promised ballot without a recorded BeginBallot. `audit --trace` tolerates such votes, but no other
+ * missing line.
  */
 const mayBeWrittenLater = (message: RecordedMessage, promised: Ballot | null): boolean =>
   message.type === 'Voted' || (message.type === 'BeginBallot' && sameBallot(message.ballot, promised))

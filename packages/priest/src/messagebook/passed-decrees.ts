@@ -10,35 +10,29 @@ import {
 } from '@paxon/synod'
 
 /**
- * Priests send each other only the number n of a "passed up to n". In a messagebook its line also lists the decrees
- * that the receiver learns to have passed. {@link DecreesBegun} finds them for what a president sends, {@link
- * PendingVotes} for what a priest receives, and for what its own ledger holds.
+ * On the wire, a commit notice ("passed up to n") carries only the number n. Its messagebook line also lists the
+ * decrees that it commits. {@link DecreesBegun} finds them for notices that a president sends, {@link PendingVotes} for
+ * received notices and for the priest's own ledger.
  */
 
-/**
- * This many decrees of the current ballot are kept, of this many bytes, for peers that have not been told that they
- * passed.
- */
+/** Limits on the current ballot's decrees that are kept for peers not yet notified that they passed. */
 const BEGUN_MAX = 4_096
 const BEGUN_BYTES_MAX = 64 * 1024 * 1024
 
-/**
- * The decrees that this priest has begun in its current ballot, and up to which one each peer has been told that they
- * passed.
- */
+/** The decrees that this priest has proposed in its current ballot, and the commit index last sent to each peer. */
 export class DecreesBegun {
   private ballot: Ballot | null = null
-  /** A ballot begins its numbers as LastVotes speak of them, which is not always in order. */
+  /** Decrees are proposed as LastVote replies report them, which may be out of order. */
   private begun = new OrderedRuns<Run>()
-  /** Decrees up to this number were dropped, and are not taken in again when a BeginBallot is repeated. */
+  /** Decrees up to this number were dropped; a resent BeginBallot does not add them again. */
   private droppedTo = 0
-  /** Of the decrees that are kept. */
+  /** Number and total size of the decrees in `begun`. */
   private count = 0
   private bytes = 0
   private readonly toldTo = new Map<Name, number>()
-  /** The same message goes to several peers, and its decrees are taken in once. */
+  /** The last BeginBallot, so that one sent to several peers is added only once. */
   private lastMessage: BeginBallot | null = null
-  /** So does the same "passed up to". */
+  /** Cached result of `between`, since several peers get the same commit index. */
   private lastPassed: { readonly above: number; readonly upTo: number; readonly runs: readonly Run[] } | null = null
 
   sentBeginBallot(to: Name, message: BeginBallot): void {
@@ -57,9 +51,9 @@ export class DecreesBegun {
   }
 
   /**
-   * The peer is told "passed up to `upTo`".
-   * @returns the decrees of this ballot that this makes passed for it, as far as they are kept; null where it was told
-   * before. Peers that had been told the same get one and the same list.
+   * Records that the commit index `upTo` was sent to a peer.
+   * @returns the kept decrees of this ballot that are newly passed for that peer; null if `upTo` was sent before. Peers
+   * with the same previous index get the same array.
    */
   sentPassedUpTo(to: Name, ballot: Ballot, upTo: number): readonly Run[] | null {
     this.turnTo(ballot)
@@ -85,7 +79,7 @@ export class DecreesBegun {
     return runs
   }
 
-  /** Drops the lowest decrees that exceed the limits, as far as the first run goes. */
+  /** Drops the lowest decrees until the limits hold or the first run is gone. */
   private makeRoom(): void {
     const [first] = this.begun.list
     if (first === undefined) return
@@ -134,7 +128,7 @@ function bytesOf(decrees: readonly Decree[]): number {
 interface PendingRun extends Run {
   /** Null where the decrees were learnt without a vote. */
   readonly ballot: Ballot | null
-  /** A "passed up to" has been received for the decrees up to this number. */
+  /** Highest decree number covered by a received commit notice. */
   passedTo: number
 }
 
@@ -176,8 +170,9 @@ export class PendingVotes {
   }
 
   /**
-   * "Passed up to `upTo`" was received in a ballot.
-   * @returns the decrees voted for in this ballot that it makes passed, in order; null where it was received before
+   * Records that the commit index `upTo` was received in `ballot`.
+   * @returns the newly passed decrees that this priest voted for in `ballot`, in order; null if `upTo` was received
+   * before
    */
   receivedPassedUpTo(ballot: Ballot, upTo: number): readonly Run[] | null {
     const { received } = this
@@ -200,9 +195,9 @@ export class PendingVotes {
   }
 
   /**
-   * The synced ledger holds these decrees as passed.
+   * Records that the synced ledger holds these decrees as passed.
    * @param passed in order
-   * @returns them by the ballots that this priest voted for them in
+   * @returns the decrees, grouped by the ballot of this priest's vote
    */
   holdsAsPassed(passed: readonly NumberedDecree[]): readonly RunsOfBallot[] {
     const byBallot: { ballot: Ballot | null; runs: Run[]; upTo: number }[] = []
@@ -231,8 +226,8 @@ export class PendingVotes {
 const decreeOf = ({ decree }: NumberedDecree): Decree => decree
 
 /**
- * The passed decrees from the i-th on that a vote was for. Where they are the very decrees of the vote, its own list is
- * used, by which the messagebook recognises what it has written before.
+ * Returns the consecutive decrees from `passed[i]` on that `vote` covers. If they are the same objects as in the vote,
+ * the vote's array is reused, since the messagebook recognises already written decrees by it.
  */
 function runOfVote(vote: Run, passed: readonly NumberedDecree[], i: number): Run {
   const from = passed[i]?.number ?? 0
@@ -247,10 +242,9 @@ function runOfVote(vote: Run, passed: readonly NumberedDecree[], i: number): Run
   return isSame ? slice(vote, from, from + count - 1) : { from, decrees: passed.slice(i, i + count).map(decreeOf) }
 }
 
-/** The last number of a run. */
 const endOf = ({ from, decrees }: Run): number => from + decrees.length - 1
 
-/** The part of a run from one number to another, both of which it has; the run itself where that is all of it. */
+/** Returns decrees `from` to `to` (inclusive) of a run that contains both, or the run itself if that is all of it. */
 function slice<R extends Run>(run: R, from: number, to: number): R {
   if (from === run.from && to === endOf(run)) return run
   return { ...run, from, decrees: run.decrees.slice(from - run.from, to + 1 - run.from) }
@@ -281,7 +275,7 @@ class OrderedRuns<R extends Run> {
     return this.runs
   }
 
-  /** Enters a run, which replaces what its numbers had before. @returns what was replaced */
+  /** Inserts a run, replacing existing decrees with the same numbers. @returns the replaced runs */
   put(run: R): readonly R[] {
     if (run.decrees.length === 0) return NONE
     const to = endOf(run)
@@ -300,13 +294,13 @@ class OrderedRuns<R extends Run> {
     return there.map((old) => slice(old, Math.max(old.from, run.from), Math.min(endOf(old), to)))
   }
 
-  /** Removes the runs that end at this number or below. @returns them */
+  /** Removes and returns the runs that end at or below `number`. */
   removeTo(number: number): readonly R[] {
     const count = indexAbove(this.runs, number)
     return count === 0 ? NONE : this.runs.splice(0, count)
   }
 
-  /** Removes all decrees up to this number, cutting a run in two where it must. @returns them */
+  /** Removes and returns all decrees up to `number`, splitting a run if necessary. */
   cutTo(number: number): readonly R[] {
     const removed = this.removeTo(number)
     const [first] = this.runs

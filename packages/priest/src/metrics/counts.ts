@@ -5,18 +5,21 @@ import { TeamCounts } from './team-counts.js'
 
 type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
 
-/** A fast disk syncs in 0.2 ms, and after 600 ms its priest no longer counts as present. */
+/** Histogram buckets for fsync latency. A fast disk takes 0.2 ms; after 600 ms a priest counts as absent. */
 const SYNC_BOUNDS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
-/** A tick that is later than this counts as a stall, ms. One that ends a quiet time may seem up to 100 ms late. */
+/** A tick later than this counts as a process pause, in ms. The first tick after idling may seem up to 100 ms late. */
 const STALL_MS = 150
 const STALL_BOUNDS_MS = [300, 600, 1_200, 2_500, 5_000, 10_000]
 
 /**
- * What a priest has counted since it started, in plain numbers, because the hot paths write them. They belong to the
- * `Priest`: its member is made anew when a snapshot arrives, and a counter must never fall.
+ * A priest's counters since its start, as plain numbers because hot paths update them. `Priest` owns them, because
+ * `Member` is recreated when a snapshot arrives and counters must never decrease.
  */
 export class Counts {
-  /** Of the citizens connected here. A forwarded request counts only where it came in, so that sums are right. */
+  /**
+   * Requests of directly connected citizens, by kind. Forwarded requests are not counted again, so sums across priests
+   * are right.
+   */
   readonly requests: Record<RequestKind, number> = {
     session: 0,
     petition: 0,
@@ -31,19 +34,19 @@ export class Counts {
     want: 0,
     accounts: 0,
   }
-  /** The errors that these citizens were sent. */
+  /** Errors sent to directly connected citizens, by code. */
   readonly refused = Object.fromEntries(Object.keys(ERROR_CODES).map((code) => [code, 0])) as Record<ErrorCode, number>
-  /** Their writes that were beyond the limit of an account. These are not among `refused`, since they show no load. */
+  /** Writes refused by an account's rate limit. Not included in `refused`, since they do not indicate load. */
   limited = 0
   readonly teams = new TeamCounts()
   readonly syncs = new Durations(SYNC_BOUNDS_MS)
   readonly stalls = new Durations(STALL_BOUNDS_MS)
   presidentChanges = 0
-  /** The last decree that was carried out since the start, how many these were, and how many of them were writes. */
+  /** The last applied decree number, the decrees applied since the start, and the writes among them. */
   decree = 0
   decrees = 0
   writes = 0
-  /** The last ballot in which somebody was heard to preside. */
+  /** The ballot of the last known president. */
   private ballot: Ballot | null = null
 
   requested(kind: RequestKind): void {
@@ -55,14 +58,17 @@ export class Counts {
     else this.refused[error.code] += 1
   }
 
-  /** @param account whose limit is the cause */
+  /** @param account the account whose limit caused the refusal */
   refusedAtDoor(error: ParliamentError, account: string | undefined): void {
     this.sentError(error)
     const team = account === undefined ? undefined : this.teams.byAccount.get(account)
     if (team !== undefined) team.limited += 1
   }
 
-  /** A decree counts once, also if the law is rebuilt. A write that is repeated has the number of its first decree. */
+  /**
+   * Counts an applied decree once, even if the law is rebuilt. A retried write is not counted again: its outcome has
+   * the first attempt's number.
+   */
   applied(number: number, outcome: DecreeOutcome): void {
     if (number <= this.decree) return
     this.decree = number
@@ -70,7 +76,7 @@ export class Counts {
     if (outcome.kind === 'answered' && outcome.number === number) this.writes += 1
   }
 
-  /** @param ballot in which somebody presides now. The first one after a start is no change */
+  /** @param ballot the current president's ballot. The first one after a start does not count as a change */
   tick(lateMs: number, ballot: Ballot | null): void {
     if (lateMs > STALL_MS) this.stalls.add(lateMs)
     if (ballot === null || sameBallot(ballot, this.ballot)) return
@@ -81,10 +87,10 @@ export class Counts {
 
 /** A histogram of times. */
 export class Durations {
-  /** The upper bounds rise, and the last one is infinite. Each time counts in one bucket only. */
+  /** Sorted by upper bound; the last is infinite. Counts are not cumulative. */
   readonly buckets: readonly { readonly boundMs: number; count: number }[]
   sumMs = 0
-  /** Since its reader has last set it to 0. */
+  /** Longest duration since `Samples` last reset this to 0. */
   longestMs = 0
 
   constructor(boundsMs: readonly number[]) {

@@ -1,13 +1,13 @@
 import type { Durations } from './counts.js'
 
-// The text format of Prometheus. No name or help has a character that needs an escape.
+// The Prometheus text format. Our metric names and help texts need no escaping.
 
 export const CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8'
 
 /** The lines of one metric. It is empty if the metric has no value. */
 export type Metric = string
 
-/** @param samples each is what follows the name, and a value */
+/** @param samples pairs of a suffix for the metric name (such as labels) and a value */
 function metric(name: string, type: string, help: string, samples: readonly (readonly [string, number])[]): Metric {
   const lines = samples.map(([suffix, value]) => `${name}${suffix} ${String(value).replace(/^Infinity/, '+Inf')}\n`)
   return lines.length === 0 ? '' : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`
@@ -20,7 +20,7 @@ export const gauge = (name: string, reading: number | boolean | null | undefined
 export const counter = (name: string, count: number, help: string): Metric =>
   metric(name, 'counter', help, [['', count]])
 
-/** @param counts by the value of the label */
+/** @param counts keyed by label value */
 export function counterBy(name: string, label: string, counts: Readonly<Record<string, number>>, help: string): Metric {
   const series = Object.entries(counts).map(([of, count]): Series => [{ [label]: of }, count])
   return labelled(name, 'counter', series, help)
@@ -28,7 +28,10 @@ export function counterBy(name: string, label: string, counts: Readonly<Record<s
 
 export type Series = readonly [labels: Readonly<Record<string, string>>, value: number]
 
-/** Texts that differ only in half of a character are the same in UTF-8. The first counts, since a series must be unique. */
+/**
+ * Formats a metric with labels. Label values that differ only in a lone surrogate are equal in UTF-8; the first wins,
+ * since series must be unique.
+ */
 export function labelled(name: string, type: 'counter' | 'gauge', series: readonly Series[], help: string): Metric {
   const samples = new Map<string, number>()
   for (const [labels, value] of series) {

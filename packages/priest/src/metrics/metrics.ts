@@ -25,20 +25,20 @@ export interface MetricsFacts {
   readonly counts: Counts
   /** Null until the priest takes part in a parliament. */
   readonly member: Member | null
-  /** How many are connected. */
+  /** Number of connected citizens. */
   readonly citizens: number
   readonly storeRefusals: number
-  /** In ms of the time of day; null without a certificate. */
+  /** Certificate expiry as Unix time in ms; null without a certificate. */
   readonly certificateEndsAt: number | null
-  /** Undefined without a door for HTTP. */
+  /** Undefined if the HTTP API is off. */
   readonly http: HttpCounts | undefined
   readonly showsTeams: boolean
 }
 
 /**
- * The metrics of a priest, which docs/reference/METRICS.md lists. Only numbers that are at hand are read: a scrape
- * that asked a hanging disk, or counted the keys, would stop the heartbeats. Anybody may read them, so no label comes
- * from a client, and accounts and prefixes are named only if the operator wants that.
+ * Renders the metrics listed in docs/reference/METRICS.md. It reads only values already in memory: waiting for a hung
+ * disk or counting keys would block heartbeats. The endpoint is unauthenticated, so no label comes from a client, and
+ * accounts and prefixes appear only if the operator opts in.
  */
 export const metricsText = (facts: MetricsFacts): Promise<string> =>
   textOf([
@@ -189,10 +189,10 @@ function ofStorage({ status, health, counts, member }: MetricsFacts): Metric[] {
   ]
 }
 
-/** Requests within this time get the same text, ms. They need no secret, and a flood of them must cost little. */
+/** How long the rendered metrics are cached, in ms. Scrapes are unauthenticated, so a flood must be cheap. */
 const SAME_TEXT_MS = 100
 
-/** @returns what answers `GET /metrics` */
+/** Returns the handler for `GET /metrics`. */
 export function metricsPage(clock: Clock, text: () => Promise<string>): () => Promise<HttpAnswer> {
   let last: { readonly at: number; readonly text: Promise<string> } | null = null
   return async () => {

@@ -1,12 +1,12 @@
 import { getHeapStatistics } from 'node:v8'
 import { counter, gauge, type Metric } from './exposition.js'
 
-/** How long the callback waited that the last scrape has left in the event loop, ms. */
+/** Event loop lag in ms, measured by a callback that the previous scrape scheduled. */
 let loopLagMs = 0
 
 /**
- * Node's usual metrics, by the names that prom-client gives them. Nothing runs for them between two scrapes.
- * @param residentBytes as the status has it
+ * Node's standard metrics, under prom-client's names. No background sampling runs between scrapes.
+ * @param residentBytes the RSS from the priest's status
  */
 export function processMetrics(residentBytes: number): Metric[] {
   const { user, system } = process.cpuUsage()

@@ -3,30 +3,30 @@ import { type PriestSamples, SAMPLE_MS, SAMPLED_MS, type Sample, type View } fro
 import type { Counts } from './counts.js'
 
 const SAMPLES_MAX = SAMPLED_MS / SAMPLE_MS
-/** The most changes of the president and of the absent seats that are kept. */
+/** Maximum number of views kept. A view records a change of president or of absent priests. */
 const VIEWS_MAX = 512
 /** How often the absent seats are looked up, ms. */
 const LOOK_MS = 250
 
-/** What is read of the priest beside its counts. */
+/** The priest's state that is sampled in addition to `Counts`. */
 export interface SampledFacts {
   readonly ballot: () => Ballot | null
   readonly absent: () => readonly string[]
   readonly isCatchingUp: () => boolean
   readonly storeRefusals: () => number
-  /** How long the sync under way has taken; null if there is none. */
+  /** Elapsed time of the fsync in progress; null if there is none. */
   readonly syncingMs: () => number | null
   readonly memory: () => Pick<Sample, 'rss' | 'usedBytes'>
 }
 
 interface Totals extends Pick<Sample, 'decrees' | 'writes' | 'reads'> {
-  /** By their causes. */
+  /** Refusal counts by cause. */
   readonly refusals: Readonly<Record<string, number>>
 }
 
 /**
- * The last hour of a priest, for the console. It takes the differences of counters that exist anyway, at the ticks of
- * the loop, so it needs no timer and costs a request nothing. It knows no time of day, which may jump.
+ * A priest's activity over the last hour, for the console. It diffs existing counters on loop ticks, so it needs no
+ * timer and adds no cost per request. It avoids the wall clock, which may jump.
  */
 export class Samples {
   private readonly life: string
@@ -34,7 +34,7 @@ export class Samples {
   private readonly facts: SampledFacts
   private readonly samples: Sample[] = []
   private readonly views: View[] = []
-  /** The sample under way, which lasts until the last tick. Null before the first one. */
+  /** The current sample, which extends to the latest tick. Null before the first tick. */
   private open: { readonly from: number; to: number; before: Totals } | null = null
   private hasCaughtUp = false
   private ballot: Ballot | null = null
@@ -51,12 +51,13 @@ export class Samples {
     this.look(now)
     const { open } = this
     if (!this.hasCaughtUp) {
-      // What it has missed before its start would look like a burst of writes once the other priests have restarted.
+      // Exclude the decrees applied while catching up after a start. They would look like a burst of writes once the
+      // other priests have restarted.
       const { decrees, writes } = this.counts
       if (open !== null) open.before = { ...open.before, decrees, writes }
       this.hasCaughtUp = this.ballot !== null && !this.facts.isCatchingUp()
     }
-    // A process that was frozen knows nothing of that time, so its sample ends before it and leaves a gap.
+    // After a process pause, end the sample at the last tick before the pause and leave a gap.
     if (open !== null && now - open.to < SAMPLE_MS) {
       open.to = now
       if (now - open.from < SAMPLE_MS) return

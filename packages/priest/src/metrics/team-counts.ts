@@ -4,20 +4,23 @@ import { isStoreRefusal } from '../requests/client-record.js'
 import type { PendingRequest } from '../requests/request.js'
 
 export interface TeamCount {
-  /** Those that the law has carried out, also if their condition has failed. */
+  /** Writes applied by the law, including those whose condition failed. */
   writes: number
   writtenBytes: number
-  /** Those that were answered, without renewals and checks. */
+  /** Answered reads, excluding lease renewals and connectivity checks. */
   reads: number
-  /** Tries of writes that the limit of the account has refused. */
+  /** Write attempts refused by the account's rate limit. */
   limited: number
   /** Requests that the store has refused, as when a quota is full. */
   refused: number
 }
 
-/** What has come of the requests of each account. A forwarded one counts only where it came in, so sums are right. */
+/**
+ * Request outcomes per account. A forwarded request counts only at the client's own priest, so sums across priests are
+ * right.
+ */
 export class TeamCounts {
-  /** Has each present account, and no other. */
+  /** Has exactly the accounts that currently exist. */
   byAccount: ReadonlyMap<string, TeamCount> = new Map()
 
   follow(accounts: Accounts): void {
@@ -32,7 +35,7 @@ export class TeamCounts {
     if (reply.type !== 'answer') return
     if (isStoreRefusal(reply.body)) count.refused += 1
     else if (message.type === 'inquiry' && !isVital) count.reads += 1
-    // A client says farewell with an empty petition.
+    // An empty petition is a closing client's farewell, not a write.
     else if (message.type === 'petition' && message.body.length > 0) {
       count.writes += 1
       count.writtenBytes += message.body.length

@@ -2,9 +2,9 @@ import type { LawExecutor } from '@paxon/law'
 import type { LegislatorCore } from '@paxon/synod'
 import type { OwnDecrees, Proposer } from '../own-decrees.js'
 
-/** How long an answer is kept that nobody acknowledges. No call has a longer deadline, so none still waits for it. */
+/** How long an unacknowledged answer is kept. No call has a longer deadline, so no retry can still need it. */
 const ANSWERS_KEPT_MS = 3_600_000
-/** How often a priest notes its last decree in that time. */
+/** How many times per `ANSWERS_KEPT_MS` a priest records its last applied decree. */
 const MARKS = 60
 
 interface ExpiryOptions {
@@ -15,15 +15,15 @@ interface ExpiryOptions {
 }
 
 /**
- * Lets the answers of dead clients expire, which would otherwise keep deleted data in every snapshot and backup. Each
- * priest notes by its own clock which decrees are old, so that a new president need not begin to count again.
+ * Expires the answers that sessions cache for dead clients, which would otherwise keep deleted data in every snapshot
+ * and backup. Every priest tracks the age of decrees by its own clock, so a new president need not start over.
  */
 export class AnswerExpiry {
   private readonly options: ExpiryOptions
-  /** The last decree at each of the recent marks, the oldest first. */
+  /** The last applied decree number at regular intervals, oldest first. */
   private readonly marks: number[] = []
   private nextMarkAt = Number.NEGATIVE_INFINITY
-  /** It needs no news: if the decree is lost, the next mark brings another. */
+  /** No callbacks are needed: if the decree is lost, the next mark proposes another. */
   private readonly proposer: Proposer = {}
   private dueUpTo: number | undefined
 
@@ -39,7 +39,7 @@ export class AnswerExpiry {
     this.dueUpTo = old !== undefined && core.presides && executor.canForget(old) ? old : undefined
   }
 
-  /** Called at the end of each turn, before petitions take the room. */
+  /** Proposes a due `forget` decree. Called at the end of each turn, before petitions fill the pipeline. */
   proposeDue(): void {
     const { core, own } = this.options
     const upTo = this.dueUpTo

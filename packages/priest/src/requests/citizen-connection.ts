@@ -16,33 +16,32 @@ import type { ClientRecord } from './client-record.js'
 import { splitIntoFrames } from './request.js'
 
 export interface CitizenHandlers {
-  /** @returns why the connection must be closed; null when the citizen is welcome */
+  /** @returns why the connection must be closed; null to accept the citizen */
   onHello(connection: CitizenConnection, hello: Extract<CitizenRequest, { type: 'hello' }>): CloseReason | null
   onRequest(connection: CitizenConnection, request: Exclude<CitizenRequest, { type: 'hello' }>): void
   onEnded(connection: CitizenConnection): void
-  /** The citizen is sent an error. */
+  /** Called for each error sent to the citizen. */
   onRefused(error: Extract<CitizenReply, { type: 'error' }>): void
   /** The connection was closed because of what the citizen sent. */
   onFault(remote: string, reason: CloseReason): void
-  /** A reply waits to be flushed. @param isFirst no other one of this connection does */
+  /** Called when a reply is queued. @param isFirst no other reply is queued on this connection */
   onReply(connection: CitizenConnection, isFirst: boolean, bytes: number): void
 }
 
-/** The connection of one citizen: first a hello, then requests. The replies of a turn leave in one frame as a rule. */
+/** One citizen's connection: first a hello, then requests. A turn's replies are normally sent in one frame. */
 export class CitizenConnection implements Requester, Watcher {
   readonly isPriest = false
-  /** What its secret allows; null for all rights. Those of an account are replaced when they get wider. */
+  /** What the citizen's secret permits; null means everything. Replaced when its account gains rights. */
   rights: Rights | null
   readonly record: ClientRecord
   gone = false
-  /** How many of its requests have no reply yet. */
+  /** Number of unanswered requests. */
   openRequests = 0
-  /** The parliament that had answered this citizen when it said hello; null for none. */
+  /** The parliament id from the citizen's hello; null if no parliament had answered it before. */
   parliament: string | null = null
-  /** The version of the messages that both sides speak; 0 until it is welcome. */
+  /** The negotiated protocol version; 0 until the hello is accepted. */
   version = 0
   window?: number
-  /** Cancels the time limit for the hello. */
   cancelHelloTimeout: () => void = () => {}
   private readonly connection: Connection
   private readonly handlers: CitizenHandlers
@@ -67,7 +66,7 @@ export class CitizenConnection implements Requester, Watcher {
     return this.bytes + this.connection.bufferedBytes
   }
 
-  /** Bytes that were sent, and that the network has not taken yet. */
+  /** Bytes in the socket's send buffer. */
   get bufferedBytes(): number {
     return this.connection.bufferedBytes
   }
@@ -92,7 +91,7 @@ export class CitizenConnection implements Requester, Watcher {
     this.handlers.onReply(this, this.replies.length === 1, bytes)
   }
 
-  /** @returns by how much {@link bufferedBytes} has grown */
+  /** Sends the queued replies. @returns by how much {@link bufferedBytes} has grown */
   flush(): number {
     if (this.replies.length === 0 || this.gone) return 0
     const before = this.bufferedBytes
@@ -102,14 +101,16 @@ export class CitizenConnection implements Requester, Watcher {
     return this.bufferedBytes - before
   }
 
-  /** Ends the connection at once. A close frame would wait behind the replies, and keep them in memory meanwhile. */
+  /**
+   * Terminates the connection immediately. A close frame would queue behind the unread replies and keep them in memory.
+   */
   dropUnread(): void {
     this.dropReplies()
     this.close(CLOSE.OVERLOADED, 'replies are not read')
     this.connection.terminate()
   }
 
-  /** Replies that have not been flushed are never sent. */
+  /** Discards the replies that have not been flushed. */
   dropReplies(): void {
     this.replies = []
     this.bytes = 0
@@ -161,9 +162,9 @@ export class CitizenConnection implements Requester, Watcher {
       return
     }
     if (!this.hasSaidHello) throw new BadFrame('hello comes first')
-    // This is counted here, since it must not get lost while the priest opens its ledger.
+    // Add the watch credit here, so that it is not lost while the priest is still opening its ledger.
     if (request.type === 'more' && request.id === ALL_WATCHES) this.window = (this.window ?? 0) + request.room
-    // A watch has no single reply.
+    // Watch messages get no single reply, so they do not count as open requests.
     if (request.type !== 'watch' && request.type !== 'more' && request.type !== 'unwatch') this.openRequests += 1
     this.handlers.onRequest(this, request)
   }

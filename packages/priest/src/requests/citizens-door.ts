@@ -45,16 +45,14 @@ import { decodeForwarded, ForwardingPriest, type Life, vouchOf } from './forward
 import { pendingRequest, type RequestMessage } from './request.js'
 import type { RequestTable } from './request-table.js'
 
-/**
- * The most priests whose forwarded requests are answered. For one more, the first that waits for nothing is forgotten.
- */
+/** Maximum number of forwarding priests tracked. Beyond it, the oldest without open requests is evicted. */
 const PRIESTS_MAX = 64
-/** At so many connections in each ms, on average, the door looks for unread bytes that no reply has caused. */
+/** `tick` scans all connections for buffered bytes that no reply caused, at this average rate of connections per ms. */
 const LOOKS_PER_MS = 10
-/** The most bytes of a list of clients, and the most lists that wait to be made. */
+/** Maximum size of a client list, and maximum number of queued requests for one. */
 export const CLIENT_LIST_BYTES_MAX = 3 * 1024 * 1024
 export const CLIENT_LISTS_MAX = 64
-/** So many of those may be for one team. */
+/** Maximum number of queued list requests per account or rights entry. */
 const TEAM_LISTS_MAX = 8
 
 type StatusRequest = Extract<Request, { type: 'status' }>
@@ -74,7 +72,7 @@ export interface DoorOptions {
   readonly me: Name
   /** Further connections are refused. */
   readonly maxConnections: number
-  /** Whether citizens are told that they may attach texts to their JSON. */
+  /** Whether citizens may send strings as attachments after their JSON. */
   readonly takesAttached?: boolean
   readonly isLastResort?: boolean
   readonly times: Times
@@ -87,23 +85,26 @@ export interface DoorOptions {
   readonly status: () => PriestStatus
   /** Null until this priest belongs to a parliament and its law has caught up with its ledger. */
   readonly member: () => Served | null
-  /** What this priest still does before there is a member; null if it belongs to no parliament. */
+  /** Describes the startup step in progress before there is a member; null if the priest has no parliament. */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'sentError'>
   readonly samples: () => PriestSamples
   readonly access: Pick<Access, 'rightsOf' | 'onChange' | 'bodyRule' | 'entries'>
   readonly charter?: (asker: ClientRecord) => LoadedCharter
-  /** The main secret that a change is about to end. */
+  /** The main secret that is being rotated out. */
   readonly oldSecret?: () => MainSecret | undefined
   readonly onForbidden: (refusal: Refusal) => void
   readonly onLoad: ClientsOptions['onLoad']
-  /** Replies wait to be flushed, so a turn has to end. */
+  /** Schedules a turn, so that queued replies are flushed. */
   readonly onReply: () => void
   /** The connection of a citizen was closed because of what it sent. */
   readonly onFault: (remote: string, reason: CloseReason) => void
 }
 
-/** The carrier of a messenger that does not exist at first, and is replaced when the ledger is opened again. */
+/**
+ * Returns a carrier that delegates to the current messenger, which is null at first and replaced when the ledger is
+ * reopened.
+ */
 export const carrierOver = (messenger: () => RequestCarrier | null): RequestCarrier => ({
   isConnected: (name) => messenger()?.isConnected(name) ?? false,
   forward: (to, bytes) => messenger()?.forward(to, bytes),
@@ -111,8 +112,8 @@ export const carrierOver = (messenger: () => RequestCarrier | null): RequestCarr
 })
 
 /**
- * Where citizens connect to a priest. It checks their hello and their rights, answers requests for the status, and
- * gives all other requests to the request table, together with those that other priests forward.
+ * The endpoint to which citizens connect. It checks their hello and rights, answers status requests, and submits other
+ * requests to the request table, including those forwarded by other priests.
  */
 export class CitizensDoor implements Door {
   readonly maxFrameBytes = CITIZEN_FRAME_BYTES_MAX
@@ -120,20 +121,23 @@ export class CitizensDoor implements Door {
   readonly clients: Clients
   private readonly options: DoorOptions
   private readonly citizens = new Set<CitizenConnection>()
-  /** Those with replies to send, in the order in which they got their first. */
+  /** Citizens with queued replies, in the order of their first reply. */
   private readonly answered: CitizenConnection[] = []
   /** The bytes of all replies since `answered` was last empty. */
   private answeredBytes = 0
   private readonly priests = new Map<Name, ForwardingPriest>()
   private present = true
-  /** The feature level that welcomes name. */
+  /** The feature level announced in welcome messages. */
   private level: number | null = null
   private lookedAt = Number.NEGATIVE_INFINITY
-  /** An upper bound of the bytes of replies that the network has not taken. `disconnectSlowest` makes it exact. */
+  /** Upper bound on the bytes in all citizens' send buffers. `disconnectSlowest` makes it exact. */
   private unreadBytes = 0
-  /** The status as it was first asked for in this turn. Everybody who asks in the same turn gets this one. */
+  /** The priest's status, cached for the current turn. */
   private status: PriestStatus | null = null
-  /** A list of thousands of clients takes some ms, so a turn makes only one. Lists of samples wait here too. */
+  /**
+   * Queued requests for client lists and samples. Listing thousands of clients takes several ms, so each turn serves
+   * one.
+   */
   private readonly wantedLists: (readonly [CitizenConnection, StatusRequest])[] = []
 
   constructor(options: DoorOptions) {
@@ -151,14 +155,17 @@ export class CitizensDoor implements Door {
     this.admitAs(connection, name, secret.version, secret)
   }
 
-  /** A priest without a law knows no accounts, and cannot tell a new parliament from a lost disk. */
+  /**
+   * Brings this priest's accounts up to date. Reports false without a member, since the priest then knows no accounts
+   * and cannot distinguish a new parliament from a lost disk.
+   */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const member = this.options.member()
     if (member === null) done(false)
     else member.accountCatchUp.catchUp(done)
   }
 
-  /** @param secret null for a citizen of the door for HTTP */
+  /** @param secret null for the HTTP API's internal citizens */
   private admitAs(
     connection: Connection,
     name: string | null,
@@ -171,10 +178,10 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * The same door for the citizens of the door for HTTP, which prove no secret. They are in no list of clients, since
-   * their callers are.
-   * @param name of the entry whose rights they have; null for all rights
-   * @param version of the account of that name, whose rights they have instead
+   * Returns this door for the HTTP API's internal citizens, which skip authentication. Client lists show the HTTP
+   * callers instead of them.
+   * @param name the rights entry that applies; null for all rights
+   * @param version if given, `name` is an account and this is its version
    */
   forHttp(name: string | null, version?: number): Door {
     const { maxFrameBytes, maxConnections } = this
@@ -185,13 +192,16 @@ export class CitizensDoor implements Door {
     }
   }
 
-  /** A watch is checked only when it begins, so it must not outlast the rights that allowed it. */
+  /**
+   * Disconnects citizens whose rights were changed or revoked. A watch is authorized only when it starts, so it must
+   * not outlive those rights.
+   */
   private closeChanged(): void {
     for (const citizen of [...this.citizens]) {
       const { rights } = citizen
       if (rights === null) continue
       const now = this.options.access.rightsOf(rights.name, rights.account?.version)
-      // A version of an account only ever gains rights.
+      // An account's rights can only grow within one version, so the connection can stay.
       if (now?.account) citizen.rights = now
       else if (now !== rights) citizen.close(CLOSE.GOING, `the rights of ${rights.title} have changed`)
     }
@@ -226,29 +236,27 @@ export class CitizensDoor implements Door {
     )
   }
 
-  /** How many citizens are connected. */
   get size(): number {
     return this.citizens.size
   }
 
   /**
-   * Whether requests of several requesters may arrive in one turn of the event loop. If so, the priest's turn waits for
-   * all of them, so that they share one batch of the ledger. The petitions of a single citizen arrive in one frame, and
-   * there is nothing to wait for.
+   * Whether several requesters may send requests in one event loop iteration. If so, the turn waits for all of them, so
+   * that they share one fsync. A single citizen's petitions arrive in one frame, so waiting would gain nothing.
    */
   get isShared(): boolean {
     return this.citizens.size + this.priests.size > 1
   }
 
   /**
-   * Another priest forwards requests of its citizens, or returns replies to requests that this priest forwarded.
+   * Handles requests that another priest has forwarded, or its replies to requests that we forwarded.
    * @throws BadFrame
    */
   receiveForwarded(from: Identity, bytes: Uint8Array): void {
     const forwarded = decodeForwarded(bytes)
     if (forwarded.kind === 'replies') {
       const ours = this.options.member()?.requestTable
-      // Replies to an earlier life of this priest belong to nobody: their ids are in use again.
+      // Drop replies addressed to an earlier run (`life`) of this priest: their request ids have been reused.
       if (ours?.life === forwarded.life) for (const reply of forwarded.replies) ours.forwardedReply(from.name, reply)
       return
     }
@@ -268,7 +276,10 @@ export class CitizensDoor implements Door {
     }
   }
 
-  /** After a restart a priest is a new requester: nobody waits any more for what it forwarded before. */
+  /**
+   * Returns the requester for a peer's run (`life`). A restarted peer gets a new one, since nobody awaits its earlier
+   * replies.
+   */
   private forwardingPriest(name: Name, life: Life): ForwardingPriest {
     const known = this.priests.get(name)
     if (known?.life === life) return known
@@ -286,7 +297,7 @@ export class CitizensDoor implements Door {
     return priest
   }
 
-  /** Called regularly. The more citizens there are, the more rarely all of them are looked at. */
+  /** Periodically scans for slow citizens; the more connections, the less often. */
   tick(now: number): void {
     this.clients.tick(now)
     for (const priest of this.priests.values()) priest.recentBytes = 0
@@ -295,7 +306,7 @@ export class CitizensDoor implements Door {
     this.disconnectSlowest()
   }
 
-  /** Slow citizens that each stay within their own limit may be too many together: the slowest are disconnected. */
+  /** Disconnects the slowest citizens until the total of unread replies is within `ALL_REPLIES_BYTES_MAX`. */
   disconnectSlowest(): void {
     this.unreadBytes = 0
     for (const citizen of this.citizens) this.unreadBytes += citizen.bufferedBytes
@@ -308,19 +319,19 @@ export class CitizensDoor implements Door {
     }
   }
 
-  /** Replies that have not been flushed are never sent: this priest has failed in the turn in which they were made. */
+  /** Discards unflushed replies, because the priest has failed in the turn that produced them. */
   dropReplies(): void {
     this.status = null
     for (const citizen of this.citizens) citizen.dropReplies()
   }
 
   /**
-   * Sends the replies of this turn to the citizens connected here. Whoever waits for a lock hears of it before the last
-   * holder is answered, so its next write does not wait for that holder's.
+   * Sends this turn's replies to the connected citizens. A lock's next holder is notified before the previous holder is
+   * answered, so its next write does not queue behind that holder's.
    *
-   * Writing to thousands of sockets takes long enough to delay heartbeats, so the rest waits for the next turn when the
-   * time of this one is over. That is not done where the replies take much memory.
-   * @returns whether all have left
+   * Writing to thousands of sockets could delay heartbeats, so after `SENDING_MS_MAX` the rest is deferred to the next
+   * turn, unless the replies take too much memory.
+   * @returns whether all replies were sent
    */
   flush(): boolean {
     if (this.wantedLists.length > 0) this.tellList()
@@ -334,7 +345,7 @@ export class CitizensDoor implements Door {
       if (count > 0 && clock.now() > until) break
       count += 1
       this.unreadBytes += citizen.flush()
-      // One large change is copied for each citizen that watches it.
+      // Check after each citizen, since one large change is copied for every watcher.
       if (this.unreadBytes > ALL_REPLIES_BYTES_MAX) this.disconnectSlowest()
     }
     answered.splice(0, count)
@@ -343,7 +354,7 @@ export class CitizensDoor implements Door {
     return answered.length === 0
   }
 
-  /** Gives the replies of this turn for other priests' citizens to the messenger. */
+  /** Hands this turn's replies to forwarded requests to the messenger. */
   flushForwarded(): void {
     for (const priest of this.priests.values()) priest.flush()
   }
@@ -369,19 +380,24 @@ export class CitizensDoor implements Door {
     return null
   }
 
-  /** Addresses or seats have changed. A citizen that stays here while all priests are replaced must learn the new ones. */
+  /**
+   * Resends the welcome after addresses or seats have changed, so that a long-lived connection learns of new priests.
+   */
   welcomeAgain(): void {
     for (const citizen of this.citizens) if (citizen.version >= ROLL_VERSION) this.welcome(citizen)
   }
 
-  /** Tells citizens the feature level of the law. They need to know none below that of chained writes. */
+  /** Announces the feature level to citizens. Levels below `CHAINS_LEVEL` do not affect them. */
   announce(level: number): void {
     if (level === this.level || level < CHAINS_LEVEL) return
     this.level = level
     this.welcomeAgain()
   }
 
-  /** This priest has lost its seat and may be stopped soon. Older citizens learn addresses only when they connect. */
+  /**
+   * Disconnects citizens of older protocol versions, which learn addresses only on connecting. Called when this priest
+   * has lost its seat and may be stopped soon.
+   */
   closeOlder(): void {
     for (const citizen of [...this.citizens])
       if (citizen.version > 0 && citizen.version < ROLL_VERSION)
@@ -419,7 +435,7 @@ export class CitizensDoor implements Door {
     }
     if (asked.type === 'status') {
       this.status ??= status()
-      // Prefixes can make a status long, so those of one turn could fill the memory.
+      // A status with prefixes can be large, so refuse a congested citizen before one turn's replies exhaust memory.
       if ((this.status.store?.prefixes || asked.rights) && citizen.isCongested)
         return refuse(citizen, asked, errorReply(asked.id, repliesUnread(me)))
       const old = rights === null && asked.rights && this.options.oldSecret?.()
@@ -434,8 +450,8 @@ export class CitizensDoor implements Door {
     if (asked.type === 'more') return member?.store?.watches.more(citizen, asked)
     if (member === null) return refuse(citizen, asked, this.notReady(asked.id))
     const { requestTable: table, store } = member
-    // The citizen may have connected before the founding. In this parliament the number of its session may belong to
-    // another citizen.
+    // Check again, since the citizen may have connected before this parliament was founded. Its session id could belong
+    // to another citizen here.
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
     const refusal = rights && (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked, store))
@@ -452,7 +468,10 @@ export class CitizensDoor implements Door {
     table.submit(pendingRequest(citizen, allowed, now + asked.left, rights?.name, null, rights?.account?.version))
   }
 
-  /** The right may have been given just now. The citizen then repeats its request, as after any lag. */
+  /**
+   * Refuses an account's request after catching up, since the right may just have been granted. If that cannot be ruled
+   * out, replies BEHIND so that the citizen retries.
+   */
   private refuseAccount(citizen: CitizenConnection, { id, type }: Request, refusal: ParliamentError): void {
     const { rights } = citizen
     this.catchUp((isCaughtUp) => {
@@ -462,7 +481,10 @@ export class CitizensDoor implements Door {
     })
   }
 
-  /** Teams leave room for the main secret, whose operator may be looking for one that floods. */
+  /**
+   * Whether another list request may be queued. Some slots are reserved for the main secret, so that an operator can
+   * still find a flooding client.
+   */
   private hasRoomForList(rights: Rights | null): boolean {
     const { wantedLists } = this
     if (rights === null) return wantedLists.length < CLIENT_LISTS_MAX
@@ -493,7 +515,7 @@ export class CitizensDoor implements Door {
     return { law, applied: member.lawKeeper.number, watchesOf: (connection) => watches.countOf(connection) }
   }
 
-  /** The request without the leases that its citizen may not renew any more. */
+  /** Returns the request without any lease renewals that the citizen's rights forbid. */
   private allowed({ rights, remote }: CitizenConnection, asked: RequestMessage, store: Store | null): RequestMessage {
     if (rights === null || store === null || asked.type !== 'inquiry') return asked
     const body = store.narrowed(asked.body, rights)
@@ -502,7 +524,7 @@ export class CitizensDoor implements Door {
     return { ...asked, body }
   }
 
-  /** Null if the rights allow the request. */
+  /** Returns the error for a request that `rights` forbid, or null. */
   private check({ remote, version }: CitizenConnection, rights: Rights, asked: Request, store: Store | null) {
     const objection = objectionTo(asked, rights, store?.bodyRule ?? this.options.access.bodyRule)
     if (objection === null) return null
@@ -510,7 +532,7 @@ export class CitizensDoor implements Door {
     return forbidden(asked, rights, objection, version)
   }
 
-  /** The reason to disconnect a citizen of another parliament. Null too while either parliament is unknown. */
+  /** Returns the reason to disconnect a citizen of another parliament; null if the ids match or either is unknown. */
   private wrongParliament({ parliament }: CitizenConnection): CloseReason | null {
     const ours = this.options.parliament()
     if (parliament === null || ours === null || parliament === ours) return null
@@ -532,6 +554,6 @@ export class CitizensDoor implements Door {
 const notWatchable = (): ParliamentError =>
   new ParliamentError('BAD_REQUEST', 'only the key-value law can be watched: this parliament has another')
 
-/** A watch does not count among the open requests, since it has no single reply. */
+/** Sends an error. A watch is not counted in `openRequests`, so it uses `push`, which does not decrement that. */
 const refuse = (citizen: CitizenConnection, { type }: Pick<Request, 'type'>, error: CitizenReply): void =>
   type === 'watch' ? citizen.push(error) : citizen.reply(error)

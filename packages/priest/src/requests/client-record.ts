@@ -15,7 +15,7 @@ import {
 } from '@paxon/wire'
 import { isEmptyQuestion, type Request } from '../rights/rules.js'
 
-/** What a record asks of the list of all clients. */
+/** Callbacks from a record to `Clients`, the list of all clients. */
 export interface RecordKeeper {
   claim(lease: number, by: ClientRecord): void
   refusedForLoad(): void
@@ -23,24 +23,24 @@ export interface RecordKeeper {
   left(record: ClientRecord): void
 }
 
-/** So much of a request is kept, to find its key when somebody asks. To parse each request would cost too much. */
+/** Leading bytes of a request that are kept, to extract its key on demand. Parsing every request would be too slow. */
 const HEAD_BYTES = 160
 const KEY_CHARS_MAX = 128
 const KEY_FIELDS = ['key', 'prefix', 'from', 'lock', 'held', ...STEP_NAMES]
-/** Within a string of JSON a quotation mark is escaped, so this finds no part of a value. */
+/** Quotation marks inside JSON strings are escaped, so this cannot match inside a value. */
 const KEY_FIELD = new RegExp(`"(?:${KEY_FIELDS.join('|')})"\\s*:\\s*"((?:[^"\\\\]|\\\\.)*)("?)`)
-/** The bodies that begin and end a lease are shorter. */
+/** Request bodies that begin or end a lease are shorter than this. */
 const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')
-/** The law answers the empty question with this refusal, by which clients only check that a majority answers. */
+/** The law's reply to the empty read with which clients check for a majority. It is not counted as a refusal. */
 const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
 
 export const isStoreRefusal = (answer: Uint8Array): boolean =>
   startsWith(answer, REFUSAL_START) && !startsWith(answer, ANSWER_TO_CHECK)
 
 /**
- * What a priest counts for one connection, or for several that have ended. Each request passes through here, so
- * counting allocates nothing and parses only renewals.
+ * Statistics for one connection, or merged for several closed ones. Every request passes through here, so counting
+ * allocates nothing and parses only lease renewals.
  */
 export class ClientRecord {
   readonly via: ClientIdentity['via']
@@ -53,24 +53,27 @@ export class ClientRecord {
   address: string
   isConnected = true
   isIntroduced = false
-  /** The open watches of a caller over HTTP. */
+  /** Number of open watches of an HTTP caller. */
   watches = 0
-  /** The list of all clients changes this. */
+  /** The leases attributed to this client; maintained by `Clients`. */
   leases: Set<number> | null = null
   lastAt: number
   private since: number
-  /** Once it has left: when it last had each main secret, where undefined stands for the secret of an entry. */
+  /**
+   * Set on disconnect: when the client last used each main secret. The key `undefined` stands for a rights entry's
+   * secret.
+   */
   private lastMains: Map<MainSecret | undefined, number> | null = null
   private counts = { ...NO_COUNTS, connects: 1 }
-  /** The counts when the period before this one began, and when this one did. */
+  /** `counts` at the start of the previous period and of the current one. */
   private beforeRecent = NO_COUNTS
   private beforePeriod = NO_COUNTS
-  /** While a frame is read: the body of its last request with a key. */
+  /** Body of the last request with a key in the frame being read. */
   private lastOfFrame: Uint8Array | null = null
   private head: Uint8Array | null = null
-  /** The key of the last request, or the length of its beginning in `head`. */
+  /** The last request's key, or the number of bytes of that request stored in `head`. */
   private last: string | number | null = null
-  /** The ids of its requests for a lease that have no reply yet. */
+  /** Ids of the client's unanswered requests to create a lease. */
   private leaseRequests: Set<number> | null = null
   private readonly keeper: RecordKeeper
 
@@ -91,13 +94,13 @@ export class ClientRecord {
   }
 
   /**
-   * Counts a request of a citizen. A request for the status is left out, or an open console would be the busiest.
-   * @param hasKeys whether the law is the key-value law. The bodies for any other mean nothing to a priest.
+   * Counts a citizen's request. Status requests are ignored, or an open console would be the busiest client.
+   * @param hasKeys whether the law is the key-value law; other laws' bodies are opaque
    */
   requested(request: Request, now: number, hasKeys: boolean): void {
     if (request.type === 'petition') {
       const { body } = request
-      // A client says farewell with an empty one.
+      // An empty petition is a closing client's farewell, not a write.
       if (body.length === 0) return
       this.asked(now, body.length)
       if (!hasKeys) return
@@ -148,7 +151,10 @@ export class ClientRecord {
     }
   }
 
-  /** @param wasHeld the door for HTTP has repeated the write, so its caller saw none of the limit's refusals */
+  /**
+   * Counts a successful write. @param wasHeld the HTTP API retried it after rate-limit refusals that the caller never
+   * saw
+   */
   passed(bytes: number, wasHeld = false): void {
     this.counts.passed += 1
     this.counts.passedBytes += bytes
@@ -180,12 +186,12 @@ export class ClientRecord {
     this.keeper.left(this)
   }
 
-  /** A connection uses its secret until it ends, also while it is idle. */
+  /** Records the disconnect as the last use of the secret, since an idle connection still depends on it. */
   leftAt(now: number): void {
     this.lastMains = new Map(this.isIntroduced ? this.mainsUsed(now) : [])
   }
 
-  /** When it has last used each main secret that is still accepted. */
+  /** Returns when the client last used each main secret that is still accepted. */
   mainsUsed(now: number): (readonly [MainSecret | undefined, number])[] {
     return [...(this.lastMains ?? [[this.secret?.main, now] as const])].filter(([main]) => !main?.isRevoked)
   }
@@ -201,12 +207,12 @@ export class ClientRecord {
   beginPeriod(): void {
     this.beforeRecent = this.beforePeriod
     this.beforePeriod = { ...this.counts }
-    // The key takes less memory than the buffer, which an idle client does not need again.
+    // Extract the key and free the larger buffer, which an idle client will not need.
     this.last = this.lastKey()
     this.head = null
   }
 
-  /** Takes over the counts of another connection that has ended. */
+  /** Merges in the record of another closed connection. */
   add(other: ClientRecord): void {
     this.counts = sumOfCounts(this.counts, other.counts)
     this.beforeRecent = sumOfCounts(this.beforeRecent, other.beforeRecent)
@@ -223,7 +229,7 @@ export class ClientRecord {
     if (other.last !== null) [this.head, this.last] = [other.head, other.last]
   }
 
-  /** Its locks are left to the caller, who knows the law. */
+  /** Returns this client's row for the client list. The caller fills in the locks from the law. */
   row(now: number, watches: number, leases: readonly number[]): ClientRow {
     const { via, name, host, pid, release, address, entry, secret } = this
     return {
@@ -251,7 +257,9 @@ export class ClientRecord {
     }
   }
 
-  /** Keeps the beginning of a request in JSON. It is copied, since a body is a view of its whole frame. */
+  /**
+   * Stores the first bytes of a request body. They are copied, since the body is a view that retains its whole frame.
+   */
   keepHead(body: Uint8Array): void {
     this.head ??= new Uint8Array(HEAD_BYTES)
     this.head.set(body.length > HEAD_BYTES ? body.subarray(0, HEAD_BYTES) : body)
@@ -270,7 +278,7 @@ export class ClientRecord {
   }
 }
 
-/** The first key, prefix or lock in the beginning of JSON that a client has sent. */
+/** Returns the first key, prefix or lock name in a request's possibly truncated JSON. */
 function keyIn(json: Uint8Array): string | null {
   const head = Buffer.from(json).toString()
   const [, escaped, end] = KEY_FIELD.exec(head) ?? []

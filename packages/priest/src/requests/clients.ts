@@ -15,23 +15,23 @@ import {
 import { OlderSecrets } from '../rights/older-secrets.js'
 import { ClientRecord, type RecordKeeper } from './client-record.js'
 
-/** Recent counts are of the period that runs and of the one before it. */
+/** "Recent" counts cover the current period and the previous one. */
 const PERIOD_MS = 30_000
-/** Of clients that have left, so many records are kept, and for so long. */
+/** How many records of disconnected clients are kept, and for how long. */
 export const LEFT_CLIENTS_MAX = 1_000
 const LEFT_KEPT_MS = 24 * 3_600_000
-/** From this load on, a process that has left keeps a record of its own. */
+/** A disconnected process with at least this load keeps its own record instead of being merged. */
 const OWN_RECORD_LOAD = 1_000
-/** The most leases whose client is known. */
+/** Maximum number of leases attributed to clients. */
 export const KNOWN_LEASES_MAX = 200_000
-/** How often the log may name the busiest clients, and how many it names. */
+/** Minimum interval between log lines about the busiest clients, and how many each line names. */
 const LOG_PAUSE_MS = 30_000
 const LOGGED_MAX = 3
 
-/** What the law and the watches of this priest know. It needs no majority, and so it may be a little old. */
+/** Local state of the law and the watches. It is read without a majority, so it may be slightly stale. */
 export interface StoreFacts {
   readonly law: Pick<KeyValueLaw, 'hasLease' | 'locksHeldBy'>
-  /** The last decree that the law has carried out. */
+  /** The last applied decree. */
   readonly applied: number
   watchesOf(connection: object): number
 }
@@ -45,15 +45,15 @@ export interface ClientsOptions {
 
 /** The clients of one priest: those that are connected, and a bounded number of those that have left. */
 export class Clients implements RecordKeeper {
-  /** How many answers were refusals by the store, also to the citizens of the door for HTTP. */
+  /** Number of requests that the store has refused, including those over HTTP. */
   storeRefusals = 0
   readonly olderSecrets: OlderSecrets
   private readonly options: ClientsOptions
-  /** Each with the connection by which the store knows its watches. */
+  /** Maps each record to the connection object that identifies its watches in the store. */
   private readonly connected = new Map<ClientRecord, object | null>()
-  /** See {@link remember} for the keys. */
+  /** Records of disconnected clients; see {@link remember} for the keys. */
   private gone = new Map<string, ClientRecord>()
-  /** Who was last seen to keep each lease. */
+  /** The client last seen holding each lease. */
   private readonly keepers = new Map<number, ClientRecord>()
   private readonly logLimit = new LogLimit({ pauseMs: LOG_PAUSE_MS })
   private periodAt: number
@@ -65,7 +65,7 @@ export class Clients implements RecordKeeper {
     this.recentAt = this.periodAt = options.clock.now()
   }
 
-  /** It counts from now on, but is in no list before {@link enter}. */
+  /** Creates a record. It appears in lists only after {@link enter}. */
   recordFor(who: Pick<ClientIdentity, 'via' | 'address' | 'entry'>, secret?: ProvedSecret): ClientRecord {
     return Object.assign(new ClientRecord(this, who, this.options.clock.now()), { secret })
   }
@@ -74,7 +74,7 @@ export class Clients implements RecordKeeper {
     this.connected.set(record, connection)
   }
 
-  /** A connection of the door for HTTP. */
+  /** Creates and lists the record for an HTTP connection. */
   callerArrived(address: string, agent: string | undefined, entry: string | null, secret?: ProvedSecret): ClientRecord {
     const record = this.recordFor({ via: 'http', address, entry }, secret)
     record.introduce({ name: agent })
@@ -105,7 +105,7 @@ export class Clients implements RecordKeeper {
     this.storeRefusals += 1
   }
 
-  /** A request has waited long for those of others. */
+  /** Reports that a request has been queued behind others for a long time. */
   delayed(): void {
     this.report('delays')
   }
@@ -127,7 +127,7 @@ export class Clients implements RecordKeeper {
     return [...this.connected.keys(), ...this.gone.values()]
   }
 
-  /** @param team only the clients of the account or entry with this name, which share their leases too */
+  /** @param team lists only the clients of this account or rights entry, which also share their leases */
   list({ most, leases: wanted, only }: ClientsQuestion, team?: string): PriestClients {
     const now = this.options.clock.now()
     const store = this.options.store()
@@ -161,8 +161,9 @@ export class Clients implements RecordKeeper {
   }
 
   /**
-   * A script that is started again and again floods by many short processes, so those with one name share a record. A
-   * process that was busy by itself, or whose lease lives on, keeps its own, so that its process id stays known.
+   * Keeps the record of a disconnected client. Processes with the same name are merged, so that a frequently restarted
+   * script shows up as one busy client. A process that was busy by itself, or has a live lease, stays separate to
+   * preserve its pid.
    */
   private remember(record: ClientRecord): void {
     const { via, address, entry, host, name, pid } = record
@@ -177,7 +178,7 @@ export class Clients implements RecordKeeper {
     for (const lease of record.leases ?? []) this.hand(lease, known)
   }
 
-  /** It forgets a quarter, so that it sorts only rarely. Those with leases go last. */
+  /** Evicts the least busy quarter of `gone`, so that sorting is rare. Records with leases are evicted last. */
   private forgetLeastBusy(): void {
     const ranked = [...this.gone]
       .map(([key, record]) => ({ key, record, recent: record.recent, total: record.total }))
@@ -192,7 +193,10 @@ export class Clients implements RecordKeeper {
     for (const lease of record.leases ?? []) if (!this.mayKeep(record, lease, store)) this.hand(lease, null)
   }
 
-  /** A lease has the number of its decree, which a follower's law may not have reached yet. */
+  /**
+   * Whether the lease may exist and belong to this client. A lease's id is its decree number, which a follower may not
+   * have applied yet.
+   */
   private mayKeep({ entry }: ClientRecord, lease: number, store: StoreFacts | null): boolean {
     return store === null || lease > store.applied || store.law.hasLease(lease, entry)
   }

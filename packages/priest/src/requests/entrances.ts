@@ -10,12 +10,14 @@ interface Entrance extends Here {
   close(): void
 }
 
-/** The ways by which citizens in the priest's own process reach it. Each is made when it is first needed. */
+/** The in-process endpoints of a priest, one per set of rights, created on first use. */
 export class Entrances {
   private readonly door: CitizensDoor
   private readonly access: Pick<Access, 'rightsOf' | 'onChange'>
   private readonly open: Open
-  /** By the version of an account, or else by the entry; null for all rights, and undefined for the program's own. */
+  /**
+   * Keyed by account version or rights entry name; null for all rights, undefined for the embedding program's citizens.
+   */
   private readonly all = new Map<number | string | null | undefined, Entrance>()
 
   constructor(door: CitizensDoor, access: Entrances['access'], open: Open) {
@@ -26,8 +28,8 @@ export class Entrances {
   }
 
   /**
-   * @param entry of a citizen of the door for HTTP; undefined for the program's own citizens
-   * @param version of the account of that name. Its entrance is closed when it ends
+   * @param entry the rights entry of an HTTP caller; undefined for the embedding program's citizens
+   * @param version the account version, if `entry` is an account. The entrance closes when that version is revoked
    */
   as(entry: string | null | undefined, version?: number): Entrance {
     const known = this.all.get(version ?? entry)

@@ -22,30 +22,29 @@ import type { Requester } from '../requester.js'
 import { type RequestMessage, splitIntoFrames } from './request.js'
 
 /*
- * A priest that does not preside forwards its citizens' requests to the president, and the president sends the replies
- * back. Both travel as parts that the messenger carries between priests without reading them: one byte for the kind,
- * the life that they belong to, then a frame as on a citizen's connection. The requests of an entry of the rights
- * have its name before the frame, where no citizen can write. Those of an account have a space and their stamp behind
- * the name.
+ * Header size of a forwarded message. A follower forwards its citizens' requests to the president, which sends the
+ * replies back. Both travel as opaque parts in the messenger's frames: one byte for the kind, the follower's `Life`,
+ * then a frame as on a citizen's connection. For a rights entry, its name precedes the frame, where no citizen can
+ * forge it. For an account, the name is followed by a space and the account version (stamp).
  */
 
 export const FORWARDED_HEAD_BYTES = 1 + 8
 
 /**
- * One run of a priest: 64 random bits, drawn when it starts and again when it opens its ledger under a new birth.
- * Requests that it forwards carry it, and replies give it back. Without it, a late reply to an earlier run would be
- * taken for the reply to a new request that has the same id.
+ * Identifies one run of a priest: 64 random bits, generated at start and when the ledger is reopened. Forwarded
+ * requests carry it, and replies echo it. Otherwise a late reply to an earlier run could be mistaken for the reply to a
+ * new request with the same id.
  */
 export type Life = Brand<string, 'Life'>
 
 /** @param hex 16 hex digits */
 export const lifeOf = (hex: string): Life => hex as Life
 
-/** As many hex digits as fit into a safe integer, and how many numbers they can write. */
+/** The number of hex digits that fit in a safe integer, and the number of values they can represent. */
 const DIGITS = 13
 const COUNT = 16 ** DIGITS
 
-/** Numbers that no other priest uses, since they are counted from the random bits of this one's life. */
+/** Returns a generator of numbers that no other priest uses, since it counts up from the random bits of `life`. */
 export function uniqueNumbers(life: Life): () => number {
   let last = Number.parseInt(life.slice(-DIGITS), 16)
   return () => {
@@ -82,7 +81,7 @@ function readLife(bytes: Uint8Array): Life {
   return lifeOf(hex)
 }
 
-/** @param owner the entry of the rights that all these requests are from; null for the shared secret */
+/** @param owner the rights entry that sent all these requests; null for the main secret */
 export function encodeForwardedRequests(
   life: Life,
   requests: readonly RequestMessage[],
@@ -133,29 +132,34 @@ function requestsIn(frame: Uint8Array): RequestMessage[] {
   return requests
 }
 
-/** The vouch of the priest that has forwarded this request; null if it gave none. */
+/**
+ * Returns the forwarding priest's statement that it has promised no higher ballot (its vouch); null if it gave none.
+ */
 export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
   const ballot = asked.type === 'inquiry' && asked.vouch !== undefined ? parseBallot(asked.vouch) : null
   return ballot && { by, ballot }
 }
 
 /**
- * How many of the latest ids of one priest are remembered, to notice a request that arrives twice. A priest never has
- * so many forwarded requests open at once.
+ * Number of recent request ids remembered per priest, to detect duplicates. A priest never has this many forwarded
+ * requests open.
  */
 const IDS_KEPT = 32_768
-/** The unread bytes on a link that is busy with replies. Each answer to any client of that priest waits behind them. */
+/**
+ * Backpressure threshold for a link that is busy with replies. Answers to all of that priest's clients queue behind
+ * these bytes.
+ */
 const LINK_UNREAD_BYTES_MAX = 256 * 1024
 
 /**
- * Another priest that forwards its citizens' requests to this one. The replies of a turn go back in one part as a rule.
+ * Another priest that forwards its citizens' requests to this one. A turn's replies are normally sent back together.
  */
 export class ForwardingPriest implements Requester {
   readonly isPriest = true
   gone = false
-  /** How many of its requests have no reply yet. */
+  /** Number of unanswered requests. */
   openRequests = 0
-  /** Of its replies since the last tick. */
+  /** Bytes of replies since the last tick. */
   recentBytes = 0
   readonly life: Life
   private readonly name: Name
@@ -163,10 +167,10 @@ export class ForwardingPriest implements Requester {
   private readonly onReply: () => void
   private replies: CitizenReply[] = []
   private bytes = 0
-  /** The last id that arrived in each place; an id's place is the id modulo IDS_KEPT. */
+  /** The last request id received in each slot, indexed by id modulo IDS_KEPT. */
   private readonly lastIds = new Float64Array(IDS_KEPT)
 
-  /** @param onReply a reply waits to be flushed, so a turn has to end */
+  /** @param onReply schedules a turn, so that queued replies are flushed */
   constructor(name: Name, life: Life, carrier: RequestCarrier, onReply: () => void) {
     this.name = name
     this.life = life
@@ -178,7 +182,10 @@ export class ForwardingPriest implements Requester {
     return this.bytes + this.carrier.bufferedBytes(this.name)
   }
 
-  /** Decrees count as unread too, and they must not stop reads by themselves. */
+  /**
+   * The lower threshold applies only while replies are heavy, since the link's buffer also holds decrees, which alone
+   * must not block reads.
+   */
   get unreadBytesMax(): number {
     return this.recentBytes > LINK_UNREAD_BYTES_MAX ? LINK_UNREAD_BYTES_MAX : READS_BYTES_MAX
   }
@@ -188,10 +195,10 @@ export class ForwardingPriest implements Requester {
   }
 
   /**
-   * Whether a forwarded request arrives for the first time. Messages may arrive twice (the paper, section 3.1). If the
-   * first copy was refused and the citizen was told that nothing will come of it, the second copy must not be proposed.
-   * An id so old that its first arrival is no longer known counts as repeated.
-   * @param id counted from 1 in each life; every forwarded request has its own
+   * Whether a forwarded request arrives for the first time. Messages may be duplicated (the paper, section 3.1). If the
+   * first copy was refused and the citizen was told that the write did not happen, the second must not be proposed. An
+   * id too old to be remembered counts as a duplicate.
+   * @param id unique per forwarded request, counted from 1 in each `Life`
    */
   isFirstArrival(id: number): boolean {
     const place = id % IDS_KEPT
@@ -212,7 +219,8 @@ export class ForwardingPriest implements Requester {
   flush(): void {
     if (this.replies.length === 0) return
     if (!this.gone) {
-      // Replies travel over another connection than requests, which may be made anew while requests still arrive.
+      // Keep the replies while our outgoing connection reconnects; requests arrive on a separate one that may still be
+      // up.
       if (!this.carrier.isConnected(this.name) && !this.isCongested) return
       for (const replies of splitIntoFrames(this.replies))
         this.carrier.forward(this.name, encodeForwardedReplies(this.life, replies))

@@ -14,8 +14,8 @@ interface Held {
 }
 
 /**
- * The replies of a priest that may have a wrong law, until a majority has confirmed the state that they come from.
- * Their requests count as under way.
+ * Holds back the replies of a priest that may run the wrong law code, until a majority has confirmed the state that
+ * produced them. Their requests count as in flight.
  */
 export class HeldReplies {
   private readonly options: RequestOptions
@@ -28,7 +28,7 @@ export class HeldReplies {
     this.open = open
   }
 
-  /** Sends the reply at once if its state is confirmed already. */
+  /** Holds a reply, or sends it immediately if the law's state is already confirmed. */
   add(request: PendingRequest, outcome: DecreeOutcome, send: () => void): void {
     const { law, clock, limits, me, ownLaw } = this.options
     if (ownLaw?.confirmations.covers(law.number)) return send()
@@ -40,7 +40,7 @@ export class HeldReplies {
     this.bytes += bytes
   }
 
-  /** Sends those that are confirmed, and asks the peers about the others. */
+  /** Sends the confirmed replies, and asks the peers to confirm the rest. */
   release(): void {
     const confirmations = this.options.ownLaw?.confirmations
     const [first, last] = [this.held[0], this.held.at(-1)]
@@ -55,7 +55,7 @@ export class HeldReplies {
       this.open.fail(request, this.unconfirmed(request))
   }
 
-  /** Removes and returns those for which the condition holds; without one, all. */
+  /** Removes and returns the replies that match `condition`, by default all. */
   remove(condition: (held: Held) => boolean = () => true): Held[] {
     const [kept, removed]: [Held[], Held[]] = [[], []]
     for (const held of this.held) (condition(held) ? removed : kept).push(held)

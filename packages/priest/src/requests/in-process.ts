@@ -1,7 +1,7 @@
 import { type Clock, type Door, MemoryHub, MemoryNetwork, type Network } from '@paxon/messenger'
 import { SENDING_MS_MAX } from '../scheduler.js'
 
-/** How a citizen in the same program reaches a priest: without a socket, and without a secret to prove. */
+/** How a citizen in the same process reaches a priest, without a socket or authentication. */
 export interface Here {
   readonly url: string
   readonly network: Network
@@ -9,12 +9,12 @@ export interface Here {
 
 const PRIEST = 'here'
 const PORT = 1
-/** A frame of this size may have some hundred events for watches. */
+/** A frame of this size can contain several hundred watch events. */
 const LARGE_FRAME_BYTES = 32 * 1024
 
 /**
+ * Creates an in-memory network that leads to the priest's door for citizens.
  * @param endOfTurn calls back soon, but not in the same turn
- * @param citizen the door that all citizens use
  */
 export function reachableHere(
   clock: Clock,
@@ -25,7 +25,8 @@ export function reachableHere(
   const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
-    // The citizen works on the priest's thread. A large frame that waits counts as unread, as on a slow network.
+    // The citizen runs on the priest's thread, so defer large frames once the turn's time is used up. They count as
+    // unread meanwhile, as on a slow network.
     const run = () => {
       if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
       else if (!isCancelled) call()
@@ -41,7 +42,7 @@ export function reachableHere(
   return { url: `ws://${PRIEST}:${PORT}`, network: new MemoryNetwork(hub, 'citizen'), close: () => inside.kill() }
 }
 
-/** @returns a function that tells whether less than a turn's time has gone by since its first call in this turn */
+/** Returns a function that reports whether at most `SENDING_MS_MAX` has elapsed since its first call in this turn. */
 function timeOfTurn(clock: Clock, endOfTurn: (call: () => void) => void): () => boolean {
   let since: number | null = null
   return () => {

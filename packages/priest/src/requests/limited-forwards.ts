@@ -4,21 +4,21 @@ import { mayBeRelease } from '../store/lease-rights.js'
 import type { OpenRequests, RequestOptions } from './open-requests.js'
 import type { PendingRequest } from './request.js'
 
-/** An account counts as limited for so long after the president has refused one of its writes, ms. */
+/** An account counts as rate-limited for this many ms after the president has refused one of its writes. */
 const LIMITED_MS = 1_000
 
 type Refusal = Extract<CitizenReply, { type: 'error' }>
 
 /**
- * The writes of limited accounts at a priest that forwards. Only the president knows whether a write is beyond its
- * limit, so each repetition waits here for the link, in the queue that all clients share. One that has no room gets
- * the president's last refusal, after which clients of all releases try again.
+ * Keeps rate-limited accounts from filling a follower's shared forwarding queue. Only the president enforces the
+ * limits, so every retry must queue for the link. A write that exceeds the space allowed for such accounts gets the
+ * president's last refusal, which clients of all releases retry.
  */
 export class LimitedForwards {
   private readonly options: Pick<RequestOptions, 'clock' | 'limits'>
   private readonly open: OpenRequests
   private readonly room: LimitedRoom<PendingRequest>
-  /** By the name of the account. */
+  /** The president's latest refusal, by account name. */
   private readonly latest = new Map<string, { readonly refusal: Refusal; readonly at: number }>()
 
   constructor(options: Pick<RequestOptions, 'clock' | 'limits'>, open: OpenRequests) {
@@ -29,7 +29,7 @@ export class LimitedForwards {
     open.queue('writes').onLeft = (request) => this.room.leave(request)
   }
 
-  /** The president has refused a write for the limit of its account. */
+  /** Records that the president has refused a write because of its account's rate limit. */
   refused({ owner }: PendingRequest, refusal: Refusal): void {
     if (owner === null) return
     const now = this.options.clock.now()
@@ -39,7 +39,7 @@ export class LimitedForwards {
     this.latest.set(owner, { refusal, at: now })
   }
 
-  /** Called when a write has entered the queue. It, or another one that waits there, may be refused. */
+  /** Called when a write has been queued. May refuse this write or another queued one. */
   queued(request: PendingRequest): void {
     const { owner, stamp } = request
     const latest = owner === null || stamp === undefined ? undefined : this.latest.get(owner)
@@ -54,6 +54,8 @@ export class LimitedForwards {
   }
 }
 
-/** The president may let it pass the limit. */
+/**
+ * Whether the president may exempt the request from the rate limit: it opens a session, or may release a lock or lease.
+ */
 const isSpared = ({ message: asked }: PendingRequest): boolean =>
   asked.type === 'petition' ? mayBeRelease(asked.body) : asked.type === 'session'

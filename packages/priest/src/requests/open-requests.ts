@@ -18,7 +18,7 @@ import { ReadWindows } from './read-windows.js'
 import { ANSWER_BYTES_MAX, answerTooLarge, type PendingRequest, releaseFrame } from './request.js'
 import { WriteWindows } from './write-windows.js'
 
-/** What the request table and its parts work with. */
+/** Dependencies of the request table and its parts. */
 export interface RequestOptions {
   readonly me: Name
   readonly parliament: string
@@ -47,17 +47,16 @@ export interface RequestOptions {
   readonly clock: Clock
   readonly time: ParliamentTime
   readonly carrier: RequestCarrier
-  /** As error messages call the law. */
+  /** The law's name for error messages. */
   readonly lawName: string
-  /** The roll as of the last decree of the law, and what a change waits for. */
+  /** The roll as of the last applied decree, and what a pending change waits for. */
   readonly roll: () => RollAnswer
-  /** The law threw at an inquiry, and the citizen got an error. */
+  /** Called when the law has thrown during an inquiry; the citizen gets an error. */
   readonly onLawThrew: (error: Error) => void
-  /** Requests have waited for long because of load. */
+  /** Called when load has delayed requests for a long time. */
   readonly onDelayed: () => void
   readonly onReplied: (request: PendingRequest, reply: CitizenReply) => void
   readonly limits: RequestLimits
-  /** Whether a sync of the ledger is under way. */
   readonly isSyncing: () => boolean
 }
 
@@ -72,13 +71,13 @@ export class RequestQueue extends FairQueue<PendingRequest> {
   }
 }
 
-/** All requests that have no reply yet: who has how many bytes open, which wait, and which are under way. */
+/** Tracks all unanswered requests: the queued ones, those in flight, and each client's total bytes. */
 export class OpenRequests {
-  /** In the order of their table. */
+  /** In the order of `QUEUES`. */
   readonly queues = Object.values(QUEUES).map((row) => new RequestQueue(row))
   /** Requests that were given to the core or forwarded. */
   readonly byTag = new NumberMap<PendingRequest>()
-  /** Those of them that were proposed here, by the number of their decree. */
+  /** The requests in `byTag` that were proposed here, by decree number. */
   readonly byNumber = new NumberMap<PendingRequest>()
   /** Bytes of the requests in `byTag`. */
   underWayBytes = 0
@@ -113,7 +112,7 @@ export class OpenRequests {
     return bytes
   }
 
-  /** @returns how many bytes its citizen had open before */
+  /** Counts a new request. @returns the bytes of its client's other open requests */
   add(request: PendingRequest): number {
     const { client } = request
     const before = this.bytesByClient.get(client) ?? 0
@@ -121,7 +120,10 @@ export class OpenRequests {
     return before
   }
 
-  /** Gives a renewal or a check the reserved room, if its citizen has some left. */
+  /**
+   * Lets a lease renewal or connectivity check use reserved capacity, unless its client already has `VITAL_MAX` that
+   * do.
+   */
   reserveFor(request: PendingRequest): void {
     const { client } = request
     const count = this.vitalByClient.get(client) ?? 0
@@ -129,16 +131,19 @@ export class OpenRequests {
     if (request.isVital) this.vitalByClient.set(client, count + 1)
   }
 
-  /** Called when no request is in any queue. */
+  /** Checks invariants that hold when all queues are empty. */
   checkWithEmptyQueues(): void {
     if (this.byTag.size > 0) return
     invariant(this.underWayBytes === 0 && this.byNumber.size === 0, 'only requests with a tag are under way')
     invariant(this.bytesByClient.size === 0, 'a request without a reply is in a queue or under way')
   }
 
-  /** The request is given to the core or forwarded, or takes over the tag of an earlier attempt. */
+  /**
+   * Marks a request as in flight (given to the core or forwarded) and returns its tag. A retry may reuse an earlier
+   * attempt's tag.
+   */
   tag(request: PendingRequest, now: number, tag: Tag = this.nextTag++): Tag {
-    // Its citizen may have been told that nothing was written.
+    // An answered request must not be sent: its citizen may have been told that nothing was written.
     invariant(!request.done && request.tag === null, 'a request that has a reply, or is under way, is not sent')
     request.tag = tag
     request.sentAt = now
@@ -148,7 +153,7 @@ export class OpenRequests {
     return request.tag
   }
 
-  /** The request is no longer under way. */
+  /** Marks a request as not in flight, and returns it. */
   untag(request: PendingRequest | undefined): PendingRequest | undefined {
     if (request === undefined) return undefined
     if (request.tag !== null && this.byTag.delete(request.tag)) {
@@ -161,7 +166,7 @@ export class OpenRequests {
     return request
   }
 
-  /** Whether its time is over, or nobody waits for the reply. If not, the timer is set for its deadline. */
+  /** Whether the request's deadline has passed or its requester is gone. If not, arms the timer for the deadline. */
   isOver(request: PendingRequest, now: number): boolean {
     if (now >= request.deadline || request.requester.gone) return true
     this.deadlines.setBy(request.deadline)
@@ -187,13 +192,16 @@ export class OpenRequests {
     subtract(this.bytesByClient, client, request.bytes)
     if (request.isVital) subtract(this.vitalByClient, client, 1)
     this.options.onReplied(request, reply)
-    // A client says farewell with an empty petition.
+    // An empty petition is a closing client's farewell, not a write.
     const written = request.message.type === 'petition' ? request.message.body.length : 0
     if (written > 0 && reply.type === 'answer' && !isStoreRefusal(reply.body)) request.requester.record?.passed(written)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 
-  /** Only a value that came attached is too long to be read as JSON. So the level has risen, and a retry gets it. */
+  /**
+   * Turns TOO_LARGE into a retryable BEHIND for a read that `detach` converted to JSON. Only a value written as an
+   * attachment can be too long for JSON, so the feature level has since risen and a retry will succeed.
+   */
   private toDetached({ message: asked }: PendingRequest, reply: CitizenReply): CitizenReply {
     if (asked.type !== 'inquiry' || reply.type !== 'error' || reply.code !== 'TOO_LARGE') return reply
     const why = `the law of ${this.options.me} had not reached the feature level that this answer needs`

@@ -10,8 +10,8 @@ const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
   asked.type === 'petition' ? JSON.stringify([owner, asked.session, asked.seq]) : null
 
 /**
- * Decrees that this priest has proposed, and whose petitions timed out before they passed. A retry waits for such a
- * decree. A second one would queue behind it on the slow link or disk, only to get the same answer.
+ * Decrees that this priest has proposed and whose petitions timed out before they passed. A retry waits for the
+ * existing decree, since a second one would queue behind it on the slow link or disk and yield the same answer.
  */
 export class OverdueDecrees {
   private readonly byPetition = new Map<string, OverdueDecree>()
@@ -40,7 +40,10 @@ export class OverdueDecrees {
     for (const [key, { number }] of this.byPetition) if (number <= this.law.number) this.byPetition.delete(key)
   }
 
-  /** Must be called when their numbers may become other decrees, whose answers the retries would then get. */
+  /**
+   * Must be called when the recorded numbers may be taken by other decrees, or retries would get those decrees'
+   * answers.
+   */
   clear(): void {
     this.byPetition.clear()
   }

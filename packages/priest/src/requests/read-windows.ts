@@ -4,25 +4,25 @@ import { hasUnread } from '../scheduler.js'
 import { type Life, uniqueNumbers } from './forwarding.js'
 import type { PendingRequest } from './request.js'
 
-/** What is expected of pages, and of other answers, until a citizen has had one. */
+/** Assumed sizes of a list page and of any other answer, until the citizen has received one. */
 const FIRST_PAGE_BYTES = 512 * 1024
 const FIRST_ANSWER_BYTES = 16 * 1024
 
 interface ReadWindow {
-  /** What other priests know the citizen by. */
+  /** The number that identifies this citizen to other priests. */
   readonly client: number
-  /** Expected of the reads that are under way. */
+  /** Expected total size of the answers to reads in flight. */
   bytes: number
-  /** Of its last answer of each kind. */
+  /** Size of the citizen's last answer of each kind. */
   readonly lastBytes: Record<ReturnType<typeof kindOf>, number>
-  /** When it last got an answer, by this priest's clock, ms. */
+  /** Time of the citizen's last answer, in ms on this priest's clock. */
   answeredAt: number
 }
 
 /**
- * Bounds the reads of each citizen that are under way to other priests. An answer that has arrived cannot be held back,
- * and on its way it delays those of all other citizens of this priest. Its size is not known before, so it is expected
- * to be like the last one.
+ * Limits each citizen's forwarded reads in flight. Answers cannot be throttled once requested, and on the shared link
+ * they delay those of all other citizens. An answer's size is unknown in advance, so it is estimated from the previous
+ * one.
  */
 export class ReadWindows {
   private readonly windows = new WeakMap<Requester, ReadWindow>()
@@ -36,7 +36,7 @@ export class ReadWindows {
     return (this.windows.get(requester)?.bytes ?? 0) + requester.unreadBytes > READS_BYTES_MAX
   }
 
-  /** The read is forwarded. @returns the number of its citizen */
+  /** Counts a read that is being forwarded. @returns the number that identifies its citizen */
   enter(request: PendingRequest): number {
     const window = this.windowOf(request.requester)
     request.expectedBytes = request.isVital ? 0 : window.lastBytes[kindOf(request)]
@@ -44,7 +44,7 @@ export class ReadWindows {
     return window.client
   }
 
-  /** It is no longer under way. */
+  /** Removes a finished read from its citizen's window. */
   leave(request: PendingRequest): void {
     if (request.expectedBytes === 0) return
     this.windowOf(request.requester).bytes -= request.expectedBytes
@@ -58,7 +58,9 @@ export class ReadWindows {
     window.answeredAt = now
   }
 
-  /** It has spent most of its time here, behind answers to its own citizen. So it is late because of load. */
+  /**
+   * Whether the read spent most of its time queued here behind answers to its own citizen, so that load made it late.
+   */
   hasHeldBack({ requester, deadline, sentAt, tag, message: asked }: PendingRequest): boolean {
     if (tag !== null && deadline - sentAt > asked.left / 2) return false
     const answeredAt = this.windows.get(requester)?.answeredAt ?? Number.NEGATIVE_INFINITY
@@ -79,7 +81,7 @@ export class ReadWindows {
   }
 }
 
-/** A short first page says nothing of the later ones. */
+/** First and later list pages are estimated separately, since a short first page does not predict later ones. */
 function kindOf({ message: asked }: PendingRequest): 'firstPage' | 'laterPage' | 'other' {
   if (asked.type !== 'inquiry') return 'other'
   return asked.copy !== undefined ? 'laterPage' : asked.keep === true ? 'firstPage' : 'other'

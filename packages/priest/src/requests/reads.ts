@@ -19,24 +19,27 @@ import {
   stateGone,
 } from './request.js'
 
-/** With so many watchers, the reads of their mirrors are gathered for this time, ms, and share one round. */
+/**
+ * With at least this many watchers, their periodic reads are batched for `GATHERING_MS` to share one heartbeat round.
+ */
 const GATHERING_WATCHERS_MIN = 16
 const GATHERING_MS = 50
-/** With so many, that time is doubled. It saves an idle fleet a seventh of its cost, and a longer one saves no more. */
+/**
+ * With at least this many watchers, `GATHERING_MS` is doubled. That saves a seventh of an idle fleet's cost; longer
+ * saves no more.
+ */
 const FLEET_WATCHERS_MIN = 256
 
 /**
- * The requests that are answered from the law without a decree.
+ * Handles the requests that are answered from the law without a decree.
+ * - Linearizable inquiries go to the president's core, which calls `confirmed` once a heartbeat round or a follower's
+ *   vouch shows that it still presides. They are answered when the law has applied that read index.
+ * - Any priest answers inquiries of level `local` and `at-least`, the latter once its law has caught up.
+ * - An inquiry into an earlier state is answered by the priest that keeps a copy of that state.
+ * - The freshness check of a mirror (a client-side copy) is answered by the priest that serves its watch, after all
+ *   changes up to the president's read index.
  *
- * - The president gives linearizable inquiries to its core. When a majority has answered a round of heartbeats, or
- *   a follower's vouch is enough, the core calls `confirmed`. They are answered as soon as the law has applied every
- *   decree up to there.
- * - Inquiries of level `local` and `at-least` are answered by any priest, the latter once its law has got far enough.
- * - An inquiry that names an earlier state is answered by the priest that keeps a copy of that state.
- * - The linearizable inquiry that keeps a mirror in touch is answered by the priest that serves the mirror, as of the
- *   decree that the president has named, and after all changes up to there.
- *
- * scheduler.ts says what each queue holds, and which read is answered next.
+ * scheduler.ts describes the queues and the order of service.
  */
 export class Reads {
   readonly vital: RequestQueue
@@ -74,25 +77,28 @@ export class Reads {
     })
   }
 
-  /** How many wait for a president. */
+  /** Number of reads waiting for a president. */
   get unconfirmed(): number {
     return this.queue.length + this.vital.length
   }
 
-  /** Lets a linearizable inquiry wait for a president. */
+  /** Queues a linearizable inquiry for the president. */
   push(request: PendingRequest): void {
     if (request.isVital) this.vital.push(request)
     else this.queue.push(request)
   }
 
-  /** Whether it is the inquiry by which a citizen that watches here finds out that its mirrors lack nothing. */
+  /** Whether this is the empty read with which a citizen that watches here checks that its mirrors are up to date. */
   isOfMirror({ message: asked, requester }: PendingRequest): boolean {
     if (asked.type !== 'inquiry' || asked.level !== 'linearizable' || asked.copy !== undefined) return false
     const standing = isEmptyQuestion(asked.body) ? this.options.watches?.standingOf(requester) : undefined
     return standing === 'served' || standing === 'owed'
   }
 
-  /** @returns whether the inquiry waits for others, as the checks and renewals of many watchers do */
+  /**
+   * Batches the request if it is a watcher's check or lease renewal and there are many watchers. @returns whether it
+   * did
+   */
   gathers(request: PendingRequest): boolean {
     const { watches } = this.options
     if (watches === null || watches.watchers < GATHERING_WATCHERS_MIN) return false
@@ -118,7 +124,7 @@ export class Reads {
     loop.schedule()
   }
 
-  /** Called at the end of each turn: answers what needs no president. */
+  /** Answers the reads that need no president. Called at the end of each turn. */
   answerOwn(): void {
     const { clock, law } = this.options
     if (this.postponed.length + this.local.length === 0) return
@@ -131,7 +137,7 @@ export class Reads {
     }
   }
 
-  /** Whether the citizen of a read that is to be forwarded has to get other answers first. */
+  /** Whether a read must wait to be forwarded until its citizen has received earlier answers. */
   waitsForWindow(request: PendingRequest): boolean {
     const { requester } = request
     if (requester.isPriest || requester.gone || request.isVital) return false
@@ -140,7 +146,10 @@ export class Reads {
     return waits
   }
 
-  /** The core gets the inquiries together: if it got the first one alone, the others would wait for a second round. */
+  /**
+   * Asks the core to confirm all queued linearizable reads in one step. If the first went alone, the rest would wait
+   * for a second heartbeat round.
+   */
   askForConfirmation(): void {
     const now = this.options.clock.now()
     const tags: Tag[] = []
@@ -153,7 +162,7 @@ export class Reads {
     )
     for (const request of requests) {
       const { effect, vouch } = request
-      // Only a heartbeat confirms a renewal.
+      // A follower's vouch can confirm a plain read, but a lease renewal (`effect`) needs a heartbeat round.
       if (effect === null && vouch !== null) {
         vouched.push({ tag: this.open.tag(request, now), vouch })
         continue
@@ -167,8 +176,8 @@ export class Reads {
   }
 
   /**
-   * This priest still presided after the inquiry had arrived, and every decree that was answered before it has a number
-   * up to `atLeast`.
+   * Called when the core has confirmed that this priest still presided after the inquiry arrived. `atLeast` is the read
+   * index: no decree answered before the inquiry has a higher number.
    */
   confirmed(tag: Tag, atLeast: number): void {
     const request = this.open.untag(this.open.byTag.get(tag))
@@ -176,12 +185,15 @@ export class Reads {
     invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
     if (request.effect !== null && this.failIfStale(request)) return
     if (request.effect !== null) this.narrowRenewal(request)
-    // The effect was possible when the round began, but another ballot or a decree may have come between.
+    // Requeue a renewal that cannot be applied: a new ballot or a decree may have intervened since the round began.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)
     if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
   }
 
-  /** The priest of an account's citizen cannot tell what a lease has while its law is rebuilt, so this looks again. */
+  /**
+   * Rechecks which leases an account may renew, since the forwarding priest cannot check that while its law is being
+   * rebuilt.
+   */
   private narrowRenewal(request: PendingRequest): void {
     const { law, store } = this.options
     const { message: asked, stamp } = request
@@ -193,7 +205,7 @@ export class Reads {
     request.effect = store.effectOf(request.message, request.owner)
   }
 
-  /** The law has applied this decree. */
+  /** Answers the reads that were waiting for the law to apply decree `number`. */
   applied(number: number): void {
     if (this.waitingForLaw.length === 0) return
     for (const request of this.waitingForLaw.remove(({ atLeast }) => atLeast <= number))
@@ -201,8 +213,8 @@ export class Reads {
   }
 
   /**
-   * Answers from the law, at once or when it has applied decree `atLeast` and all that the citizen has seen.
-   * @param isDue it was postponed, and the scheduler serves it now
+   * Answers from the law, once it has applied decree `atLeast` and every decree that the citizen has seen.
+   * @param isDue the read was postponed, and the scheduler is serving it
    */
   answer(request: PendingRequest, atLeast: number, isDue = false): void {
     const { message: asked } = request
@@ -227,7 +239,7 @@ export class Reads {
       return open.answer(request, law.number, encodeRollAnswer(options.roll()))
     }
     if (this.isOfMirror(request)) {
-      // The answer would overtake the state that stands for the missing changes, so the inquiry begins again.
+      // The watch has not been sent all changes yet, and the answer would overtake them. Restart the inquiry.
       if (options.watches?.standingOf(request.requester) === 'owed') return this.gather(request)
       const paceMs = options.watches?.pace(request.requester) ?? null
       if (paceMs !== null) return open.answer(request, law.number, encodeMirrorPace(paceMs))
@@ -260,7 +272,7 @@ export class Reads {
     return true
   }
 
-  /** Passes on what the law has said to an inquiry, also to one that has become a decree. */
+  /** Sends the law's result for an inquiry, including one that went through a decree. */
   reply(request: PendingRequest, outcome: Answered | Unanswered): void {
     const { me, lawName, onLawThrew } = this.options
     if (this.failIfStale(request)) return
@@ -269,15 +281,15 @@ export class Reads {
       return this.open.fail(request, lawThrew(lawName, outcome.why))
     }
     if (this.failIfWentBack(request, outcome.number)) return
-    // The decree of this inquiry came before the one that its citizen has asked for, so it is answered once more.
+    // The inquiry's decree precedes the one that its citizen requires (`seen`), so evaluate it again.
     if (request.message.type === 'inquiry' && outcome.number < request.message.seen) return this.answer(request, 0)
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
     this.open.answer(request, outcome.number, outcome.bytes)
   }
 
   /**
-   * Everything that was answered before the inquiry has at most this number. If its citizen has seen a higher one, the
-   * parliament has gone back, and the citizen is told so.
+   * Fails the read if its citizen has seen a decree above `number`, which bounds everything answered before the read.
+   * That means that the parliament was rolled back.
    */
   private failIfWentBack(request: PendingRequest, number: number): boolean {
     const { message: asked } = request
@@ -286,14 +298,17 @@ export class Reads {
     return true
   }
 
-  /** The priest that has checked the rights of an account may not have known that they had ended. */
+  /**
+   * Fails the request if its account version (`stamp`) was revoked. The priest that checked its rights may not have
+   * known.
+   */
   private failIfStale(request: PendingRequest): boolean {
     if (request.stamp === undefined || this.options.law.accounts.admits(request.stamp)) return false
     this.open.fail(request, staleStamp())
     return true
   }
 
-  /** The law of this priest may not answer the inquiry, or not yet. */
+  /** Fails an inquiry with BEHIND, because this priest's law is lagging or may not answer. */
   failAsBehind(request: PendingRequest): void {
     const { core, me, law } = this.options
     const seen = request.message.type === 'inquiry' ? request.message.seen : 0

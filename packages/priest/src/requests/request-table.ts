@@ -44,25 +44,25 @@ import {
 import { Writes } from './writes.js'
 
 /**
- * All requests of citizens that this priest has not replied to.
+ * Routes all citizens' requests that this priest has not yet answered.
  *
- * A request arrives over a citizen's connection, or from another priest that forwards it, and `submit` puts it into a
- * queue (QUEUES in scheduler.ts). At the end of each turn `dispatch` lets {@link Reads} and {@link Writes} take what
- * can go on. If another priest presides, it forwards the requests instead, and `forwardedReply` passes the replies on.
+ * `submit` queues a request from a citizen or a forwarding priest (QUEUES in scheduler.ts). At the end of each turn,
+ * `dispatch` hands queued requests to {@link Reads} and {@link Writes}. If another priest presides, it forwards them
+ * instead, and `forwardedReply` relays the replies.
  *
- * Each request gets exactly one reply: an answer, or an error that says whether the decree may still pass. The error
- * comes at the latest at the request's deadline (`expire`), when the link to the president is lost (`peerLost`) or
- * another one presides, or when this priest leaves (`end`).
+ * Each request gets exactly one reply: an answer, or an error that says whether the decree may still pass. The error is
+ * sent at the latest at the deadline (`expire`), when the link to the president is lost (`peerLost`) or the president
+ * changes, or when this priest leaves (`end`).
  */
 export class RequestTable {
-  /** Marks the requests that this priest forwards as its own. */
+  /** Id of this run, attached to forwarded requests. */
   readonly life: Life
   readonly reads: Reads
   readonly writes: Writes
   private readonly open: OpenRequests
   private readonly held: HeldReplies
   private readonly options: RequestOptions
-  /** The last priest that was heard to preside. */
+  /** The last known president. */
   private president: Name | null = null
 
   constructor(options: RequestOptions) {
@@ -96,7 +96,10 @@ export class RequestTable {
     loop.schedule()
   }
 
-  /** Turns a body with attached texts into JSON. @returns the refusal of one that would then be too large */
+  /**
+   * Converts a body with attached strings to plain JSON, for older feature levels. @returns an error if the result is
+   * too large
+   */
   private detach(request: PendingRequest): ParliamentError | null {
     const { message: asked } = request
     if (!('body' in asked)) return null
@@ -113,7 +116,10 @@ export class RequestTable {
     return new ParliamentError('TOO_LARGE', `the write has ${body.length} bytes as JSON; ${refusal.message}`)
   }
 
-  /** @param openBytes of the other requests of its citizen */
+  /**
+   * Returns the error with which to refuse a new request, or null. @param openBytes bytes of its citizen's other open
+   * requests
+   */
   private refusalOf(request: PendingRequest, openBytes: number): ParliamentError | null {
     const { message: asked } = request
     const { limits, me, law } = this.options
@@ -137,7 +143,10 @@ export class RequestTable {
     )
   }
 
-  /** An entry of the rights is refused everything while the law cannot keep apart what different entries own. */
+  /**
+   * Refuses all requests of a rights entry below `RIGHTS_LEVEL`, where the law cannot separate what different entries
+   * own.
+   */
   refusalForOwner(owner: string | null): ParliamentError | null {
     const refusal = owner === null ? null : refusalBelow(RIGHTS_LEVEL, this.options)
     return refusal && new ParliamentError(refusal.code, `the entry ${owner} has limited rights; ${refusal.message}`)
@@ -150,18 +159,24 @@ export class RequestTable {
     return asked.type === 'session' ? FIRST_LEVEL : (this.options.store?.levelOf(asked.type, asked.body) ?? FIRST_LEVEL)
   }
 
-  /** Schedules no turn: a request that the core or the president has just refused would be refused again at once. */
+  /**
+   * Queues a request without scheduling a turn: one that the core or president has just refused would immediately be
+   * refused again.
+   */
   private enqueue(request: PendingRequest): void {
     const { message: asked } = request
     const state = earlierStateOf(asked)
-    // We cannot ask the priest that keeps this state, and no other has it.
+    // The only priest that keeps this state cannot be asked from here.
     if (state !== undefined) this.open.fail(request, stateGone(state))
     else if (isLocalInquiry(asked)) this.reads.local.push(request)
     else if (becomesDecree(asked)) this.writes.push(request)
     else this.reads.push(request)
   }
 
-  /** Called at the end of each turn. Gives the core, or the priest that presides, all that it has room for. */
+  /**
+   * Passes as many queued requests as fit to the core, or forwards them to the president. Called at the end of each
+   * turn.
+   */
   dispatch(): void {
     const { reads, writes, open } = this
     const { core, carrier, clock, me } = this.options
@@ -179,12 +194,12 @@ export class RequestTable {
     } else if (president !== null && president !== me && carrier.isConnected(president)) this.forward(president)
   }
 
-  /** A president that was replaced may be frozen, and then its link stays open while nothing is answered. */
+  /** Stops waiting for replies from a replaced president, which may be frozen with its connection still open. */
   private followPresident(): void {
     const [before, { presidentName }] = [this.president, this.options.core]
     if (presidentName === null || presidentName === before) return
     this.president = presidentName
-    // An earlier state is asked of the priest that keeps it, whoever presides.
+    // Skip reads of an earlier state: they go to the priest that keeps it, whoever presides.
     for (const request of this.open.byTag.values())
       if (before !== null && request.forwardedTo === before && earlierStateOf(request.message) === undefined)
         this.giveUp(request, `${presidentName} has replaced the president ${before}`)
@@ -216,7 +231,7 @@ export class RequestTable {
     for (const { first, all } of byOwner.values()) this.sendTo(president, all, first)
   }
 
-  /** Later pages go to the priest that keeps their state, whoever presides. */
+  /** Forwards reads of later list pages to the priest that keeps the list's state, whoever presides. */
   private forwardPages(): void {
     const { reads } = this
     const { clock, carrier } = this.options
@@ -229,7 +244,10 @@ export class RequestTable {
     reads.pages.serve(isFull, serve, (request) => reads.waitsForWindow(request))
   }
 
-  /** The other priest refuses more than OPEN_REQUESTS_MAX, so the reserved room has to fit below that too. */
+  /**
+   * Whether the requests in flight have reached `room` times their limit. Including the reserve, the limit must stay
+   * within OPEN_REQUESTS_MAX, above which the receiver refuses.
+   */
   private hasForwardedAll(room: number): boolean {
     const { byTag, underWayBytes } = this.open
     const { waitingMax, waitingBytesMax } = this.options.limits
@@ -237,7 +255,7 @@ export class RequestTable {
     return byTag.size >= Math.floor(room * countMax) || underWayBytes >= room * waitingBytesMax
   }
 
-  /** The request as another priest gets it. */
+  /** Marks a request as in flight, and returns the message to forward. */
   private forwarded(request: PendingRequest, to: Name, now: number): RequestMessage {
     const id = this.open.tag(request, now)
     request.forwardedTo = to
@@ -245,7 +263,7 @@ export class RequestTable {
     const marginMs = Math.min(this.options.times.replyMarginMs, left / 10)
     const asked = { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
     if (asked.type !== 'inquiry') return asked
-    // Both fields are always set, so that nothing is passed on that the citizen has written there.
+    // Always overwrite `client` and `vouch`, so that a citizen cannot forge them.
     asked.client = becomesDecree(asked) ? undefined : this.open.windows.enter(request)
     const isPlainRead = asked.level === 'linearizable' && asked.copy === undefined && request.effect === null
     const ballot = isPlainRead ? this.options.core.vouchedBallot : null
@@ -258,7 +276,7 @@ export class RequestTable {
       this.options.carrier.forward(priest, encodeForwardedRequests(this.life, requests, owner, stamp))
   }
 
-  /** The priest that a request was forwarded to has replied. */
+  /** Handles the reply to a request that this priest forwarded. */
   forwardedReply(from: Name, reply: CitizenReply): void {
     if (reply.type !== 'answer' && reply.type !== 'error') return
     const request = this.open.byTag.get(reply.id)
@@ -276,8 +294,8 @@ export class RequestTable {
   }
 
   /**
-   * The core gives a request back. One that it had not proposed waits for the next president; one that it had proposed
-   * may still pass.
+   * Handles a request that the core has given up. An unproposed one is requeued for the next president; a proposed one
+   * fails, but may still pass.
    */
   failed(tag: Tag, why: 'unproposed' | 'abandoned'): void {
     const request = this.open.untag(this.open.byTag.get(tag))
@@ -286,7 +304,7 @@ export class RequestTable {
     this.open.fail(request, outcomeUnknown('the president resigned before the decree had passed; it may still pass'))
   }
 
-  /** The law may answer again, or may not any more. */
+  /** Re-evaluates open requests after a change in whether the law may answer. */
   verdictChanged(): void {
     const { reads, writes } = this
     const { law, loop, me } = this.options
@@ -296,27 +314,29 @@ export class RequestTable {
       for (const queue of this.open.queues.filter((each) => each.row.waitsFor === 'president' || each === reads.local))
         for (const request of queue.remove()) this.open.fail(request, lawNotDeterministic(this.options, 'none'))
     writes.overdue.clear()
-    // A halted law never comes to the decrees that were proposed here.
+    // A halted law will never apply the decrees that were proposed here.
     for (const request of law.verdict.halt ? this.open.byNumber.values() : [])
       this.giveUp(request, 'the law was halted')
     for (const request of reads.waitingForLaw.remove()) reads.answer(request, request.atLeast)
     loop.schedule()
   }
 
-  /** The link to a priest is lost. */
+  /** Gives up the requests forwarded to a priest whose connection was lost. */
   peerLost(name: Name): void {
     for (const request of this.open.byTag.values())
       if (request.forwardedTo === name) this.giveUp(request, `the link to the president ${name} broke`)
   }
 
-  /** A priest has connected again, and replies may have been lost meanwhile. Reads are cheap to ask again. */
+  /**
+   * Retries the reads forwarded to a priest that has reconnected, since replies may have been lost and reads are cheap.
+   */
   peerReturned(name: Name): void {
     for (const request of this.open.byTag.values())
       if (request.forwardedTo === name && !becomesDecree(request.message) && !earlierStateOf(request.message))
         this.giveUp(request, `the link from the president ${name} broke`)
   }
 
-  /** Waits no longer for the reply to a forwarded request. A petition may have passed; an inquiry is asked again. */
+  /** Stops waiting for a request in flight. A write fails with an unknown outcome; a read is requeued. */
   private giveUp(request: PendingRequest, why: string): void {
     this.open.untag(request)
     if (becomesDecree(request.message))
@@ -351,7 +371,7 @@ export class RequestTable {
     }
   }
 
-  /** Whether one of its requests has waited long for those of others, and not for want of a president. */
+  /** Whether a request in `queue` has waited `DELAYED_MS` because of load, rather than for lack of a president. */
   private isDelayed(queue: RequestQueue, now: number): boolean {
     for (const request of queue.row.isFair ? queue : [])
       if (now - (request.deadline - request.message.left) >= DELAYED_MS)
@@ -371,7 +391,7 @@ export class RequestTable {
     return this.open.windows.hasHeldBack(request)
   }
 
-  /** The error of a request whose deadline passes while it waits. */
+  /** Returns the error for a request that is still queued at its deadline. */
   private whyNotSent(request: PendingRequest): ParliamentError {
     const { core, me } = this.options
     if (this.waitedForOthers(request)) return tooLate(me)
@@ -379,9 +399,9 @@ export class RequestTable {
   }
 
   /**
-   * The error of an inquiry whose citizen has seen a decree that has not passed here; null for any other request. The
-   * president waits for that decree until the deadline, so a priest that has forwarded the inquiry gets no reply in
-   * time. It must not blame a missing majority while it hears the president, which would have resigned without one.
+   * Returns the error for an inquiry whose citizen has seen a decree not known here to have passed; otherwise null. The
+   * president holds such an inquiry until its deadline, so the forwarding priest times out. NO_MAJORITY would be wrong
+   * while a president is in contact, since it would have resigned without a majority.
    */
   private aheadOfParliament({ message: asked }: PendingRequest): ParliamentError | null {
     const { core, me } = this.options
@@ -396,7 +416,10 @@ export class RequestTable {
     this.reads.gatheringTimer.stop()
   }
 
-  /** This priest leaves. What was proposed or forwarded may still pass; nothing comes of the other requests. */
+  /**
+   * Fails all open requests because this priest is leaving. Proposed or forwarded writes may still pass; the others
+   * will not.
+   */
   end(): void {
     const { open } = this
     this.halt()

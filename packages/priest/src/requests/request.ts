@@ -16,31 +16,31 @@ import { staleStamp } from '../rights/account-limits.js'
 import type { Client } from '../scheduler.js'
 import type { ReadEffect } from '../store/lease-keeper.js'
 
-/** What the request table takes: everything that needs the president or the law. */
+/** The messages that the request table handles: all that need the president or the law. */
 export type RequestMessage = Extract<
   CitizenRequest,
   { type: 'petition' | 'session' | 'inquiry' | 'save' | 'roll' | 'want' | 'accounts' }
 >
 
-/** A request on its way to its one reply; request-table.ts describes the way. */
+/** A request that awaits its single reply; request-table.ts describes its lifecycle. */
 export interface PendingRequest {
   readonly requester: Requester
   readonly client: Client
-  /** The entry of the rights that it is from, as the priest of its citizen has found; null for the shared secret. */
+  /** The sender's rights entry or account, as authenticated by its own priest; null for the main secret. */
   readonly owner: string | null
-  /** Where the owner is an account: the version whose secret its citizen has proved. */
+  /** If `owner` is an account: the account version with which the citizen authenticated. */
   readonly stamp: number | undefined
-  /** The president has counted it against the limits of its account. */
+  /** Set once the president has charged the request to its account's rate limits. */
   isCharged?: true
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
-  /** It came with attached texts, and this priest has turned it into JSON. */
+  /** Set if the body had attached strings, which this priest converted to plain JSON. */
   isDetached?: true
-  /** What it counts against limits in bytes. */
+  /** The request's size for byte limits. */
   bytes: number
-  /** By this priest's clock, ms. */
+  /** In ms on this priest's clock. */
   readonly deadline: number
-  /** Identifies it towards the core, or towards the priest that it was forwarded to; null while it waits. */
+  /** Id used with the core or with the priest that the request was forwarded to; null while queued. */
   tag: Tag | null
   /** The number of the decree that it became; null until it is proposed here. */
   number: number | null
@@ -48,22 +48,27 @@ export interface PendingRequest {
   sentAt: number
   /** The president that it was forwarded to. */
   forwardedTo: Name | null
-  /** It has had its reply. */
+  /** Whether the reply has been sent. */
   done: boolean
-  /** It was still open when deadlines were last checked. */
+  /** Whether an earlier deadline check found the request open; see {@link releaseFrame}. */
   wasOpenAtLastCheck: boolean
   /** The decree that the law must have applied before it answers this inquiry. */
   atLeast: number
   effect: ReadEffect | null
-  /** Of the priest that has forwarded this inquiry. The field in the message does not count: a citizen can write it. */
+  /**
+   * The forwarding priest's statement that it has promised no higher ballot. `message.vouch` is not trusted, since a
+   * citizen can set it.
+   */
   readonly vouch: Vouch | null
-  /** A renewal or a check, within the room that its citizen has for these. It waits for no other request. */
+  /**
+   * Whether this is a lease renewal or connectivity check that uses reserved capacity. It waits for no other request.
+   */
   isVital: boolean
-  /** What its answer counts in the window of its citizen while it is forwarded. */
+  /** Estimated answer size, charged to the citizen's read window while the request is forwarded. */
   expectedBytes: number
 }
 
-/** What a request counts beside its body. */
+/** Bytes charged per request in addition to its body. */
 const HEAD_BYTES = 64
 
 export const pendingRequest = (
@@ -95,9 +100,9 @@ export const pendingRequest = (
 })
 
 /**
- * If another priest forwards the request, this is the session of a petition, and for an inquiry the number that this
- * priest has given to the connection, with a minus. All other requests that one priest forwards count as those of one
- * client, as do its inquiries before 0.8.
+ * Identifies a request's client for fair scheduling. A forwarded petition is identified by its session, and a forwarded
+ * inquiry by the negated number that the follower gave the connection. A follower's other requests, and inquiries from
+ * releases before 0.8, count as one client.
  */
 function clientOf(requester: Requester, asked: RequestMessage): Client {
   if (!requester.isPriest) return requester
@@ -105,7 +110,7 @@ function clientOf(requester: Requester, asked: RequestMessage): Client {
   return asked.type === 'inquiry' && asked.client !== undefined ? -asked.client : requester
 }
 
-/** It is answered from this priest's own law, without the president. */
+/** Whether the request is answered from this priest's own law, without the president. */
 export const isLocalInquiry = (asked: RequestMessage): boolean =>
   asked.type === 'inquiry' && (asked.level === 'local' || asked.level === 'at-least')
 
@@ -115,7 +120,7 @@ type EarlierState = { readonly by: Name; readonly decree: number }
 export const earlierStateOf = (asked: RequestMessage): EarlierState | undefined =>
   asked.type === 'inquiry' ? asked.copy : undefined
 
-/** It is proposed as a decree; a linearizable inquiry is confirmed by a majority instead. */
+/** Whether the request is proposed as a decree. A linearizable inquiry is confirmed by a majority instead. */
 export function becomesDecree(asked: RequestMessage): boolean {
   if (asked.type === 'inquiry') return asked.level === 'decree'
   return asked.type === 'accounts' ? asked.change !== undefined : asked.type !== 'roll'
@@ -166,11 +171,10 @@ export function envelopeOf(
 const sessionIdOf = (unique: number): number => SESSION_ID_MIN + (unique % SESSION_ID_MIN)
 
 /**
- * Called for each open request whenever deadlines are checked. The body of a request is a view into its frame, of up to
- * 2 MiB from a citizen and 16 MiB from a priest, and everything else in that frame may have been answered at once. A
- * request that is still open at the second check, 100 to 200 ms after it arrived, may hold on to at most twice the
- * bytes that it is counted with: otherwise its body is copied and the frame can be freed. Most requests are answered
- * sooner and are never copied.
+ * Lets the frame of a long-waiting request be freed. A body is a view into its frame (up to 2 MiB from a citizen, 16
+ * MiB from a priest), whose other requests may long be answered. Called for each open request at every deadline check.
+ * From the second check on, 100 to 200 ms after arrival, the body is copied if it retains more than twice
+ * `request.bytes`. Most requests are answered before that.
  */
 export function releaseFrame(request: PendingRequest): void {
   if (!request.wasOpenAtLastCheck) {
@@ -182,7 +186,7 @@ export function releaseFrame(request: PendingRequest): void {
   request.message = { ...asked, body: new Uint8Array(asked.body) }
 }
 
-/** The most messages in one frame: their heads together stay well below HEAD_BYTES_MAX. */
+/** Maximum messages per frame, so that their headers together stay well below HEAD_BYTES_MAX. */
 const FRAME_MESSAGES_MAX = 1_024
 /**
  * Once a frame has this many bytes of bodies, the next message goes into another frame. One more body of any size still
@@ -190,13 +194,14 @@ const FRAME_MESSAGES_MAX = 1_024
  */
 const FRAME_BODY_BYTES = 2 * 1024 * 1024
 
-/** Divides messages that leave together into frames that their receiver can read; usually there is one. */
+/** Splits messages into frames within the receiver's size limits; usually there is one. */
 export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(messages: readonly T[]): T[][] {
   const frames: T[][] = []
   let frame: T[] = []
   let bodyBytes = 0
   for (const message of messages) {
-    // The prefixes in a status can take a third of the longest head, and so can the commands of a law.
+    // These messages get their own frame: a status's prefixes, or a law's commands, can take a third of the maximum
+    // header size.
     if (
       'change' in message ||
       ('status' in message && (message.status.store?.prefixes || message.status.rights || message.status.ownLaw))
@@ -231,7 +236,7 @@ export const noMajority = (): ParliamentError => new ParliamentError('NO_MAJORIT
 /** With a larger body a decree would be too large for peers to read. */
 export const BODY_BYTES_MAX = DECREE_BYTES_MAX - ENVELOPE_HEAD_BYTES_MAX
 
-/** Null for a request whose body fits into a decree, together with the name of its owner. */
+/** Returns TOO_LARGE if the body and its owner's name do not fit into a decree; otherwise null. */
 export function bodyTooLarge({ message: asked, owner, stamp }: PendingRequest): ParliamentError | null {
   const bytesMax = BODY_BYTES_MAX - ownerBytesOf(owner, stamp)
   if (!('body' in asked) || asked.body.length <= bytesMax) return null
@@ -239,9 +244,8 @@ export function bodyTooLarge({ message: asked, owner, stamp }: PendingRequest): 
 }
 
 /**
- * Larger answers are not sent. One of this size, all the unread replies that another priest may have
- * (REPLIES_BYTES_MAX) and the decrees beside them still fit into what the messenger buffers for one peer. What does not
- * fit would be dropped without an error to anybody.
+ * Maximum answer size. One such answer, a peer's unread replies (REPLIES_BYTES_MAX) and concurrent decrees together fit
+ * in the messenger's per-peer buffer, which silently drops any excess.
  */
 export const ANSWER_BYTES_MAX = 2 * 1024 * 1024
 
@@ -252,7 +256,7 @@ export function answerTooLarge({ type }: RequestMessage, decree: number, bytes: 
   return new ParliamentError('TOO_LARGE', `decree ${decree} has passed, but ${what}`, 'unknown')
 }
 
-/** So much of what the law has thrown is sent, so that a thousand such replies fit into the head of one frame. */
+/** Error messages thrown by the law are truncated to this length, so that a thousand fit into one frame header. */
 const THROWN_CHARS_MAX = 100
 
 export function lawThrew(lawName: string, { message }: Error): ParliamentError {
@@ -260,7 +264,7 @@ export function lawThrew(lawName: string, { message }: Error): ParliamentError {
   return new ParliamentError('REFUSED_BY_LAW', what)
 }
 
-/** The law of this priest may not answer, or not yet. @param seen the decree that the citizen has seen */
+/** The error for a law that is lagging or may not answer. @param seen the decree that the citizen has seen */
 export function lawBehind(
   me: Name,
   { verdict, number }: Pick<LawKeeper, 'verdict' | 'number'>,
@@ -273,21 +277,21 @@ export function lawBehind(
   )
 }
 
-/** The citizen has seen a later decree than `knownTo`, the last one that this priest knows to have passed. */
+/** The error for a citizen that has seen a decree beyond `knownTo`, the last that this priest knows to have passed. */
 export function parliamentBehind(me: Name, knownTo: number, seen: number): ParliamentError {
   const where = `this parliament is only at decree ${knownTo}, as far as ${me} knows`
   const why = 'if you have seen a later state, it may have been restored from an older copy'
   return new ParliamentError('BEHIND', `you have seen or asked for decree ${seen}, and ${where}; ${why}`)
 }
 
-/** A later page of a list cannot be answered. @param by the priest that kept the state */
+/** The error for a later page of a list whose state is unavailable. @param by the priest that kept the state */
 export const stateGone = ({ by, decree }: EarlierState): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',
     `${by} does not keep the state as of decree ${decree} any more, or cannot be reached: begin with the first page again, or go on in the present state from after your last key`,
   )
 
-/** The citizen has seen a decree that was never passed here, as a majority has confirmed. */
+/** The error for a citizen that has seen a decree which, as a majority has confirmed, has not passed here. */
 export function parliamentWentBack(at: number, seen: number): ParliamentError {
   const what = `this parliament has gone back to decree ${at}, and you have seen decree ${seen}`
   const why = 'all its ledgers were restored from older copies, and what passed since is lost'
@@ -304,7 +308,7 @@ export function lawNotDeterministic(
   return new ParliamentError('LAW_NOT_DETERMINISTIC', what, outcome)
 }
 
-/** The decree has passed, and the law did not execute it as this request. @param number of that decree */
+/** The error for a request whose decree `number` has passed, but which the law did not execute. */
 export function notExecuted(
   kind: Exclude<DecreeOutcome['kind'], 'answered' | 'unanswered' | 'session'>,
   number: number,

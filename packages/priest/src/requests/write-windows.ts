@@ -1,21 +1,26 @@
 import type { Client } from '../scheduler.js'
 import { becomesDecree, type PendingRequest } from './request.js'
 
-/** What a client may have under way beside readers, where the quickest write takes up to WINDOW_MS. */
+/**
+ * Bytes of writes that a client may have in flight while others read. Scaled up if the fastest write exceeds WINDOW_MS.
+ */
 const WRITE_WINDOW_BYTES = 128 * 1024
 const WINDOW_MS = 8
-/** What the work for a write costs beside its bytes: one of 4 kB takes five times as long as a tiny one. */
+/** Fixed cost of a write, in bytes: a 4 kB write takes five times as long as a tiny one. */
 const WRITE_BYTES = 768
-/** For so long after a read, more are expected, ms. */
+/** For this many ms after a read, more reads are expected. */
 const READER_MS = 1_000
-/** The quickest write is that of this period and the one before, since the way to a majority can become longer. */
+/**
+ * The fastest write is tracked over this period and the previous one only, since the latency to a majority can
+ * increase.
+ */
 const PERIOD_MS = 2_000
 
 /**
- * Bounds the writes of each client that are under way while other clients read. A linearizable read waits behind all
- * writes that are under way: on the links, and in the turns of each priest. The president's own window lets that take
- * 100 ms, which is right for writers alone. Where priests are far apart or disks are slow, a write spends its time
- * where it holds nobody up, so the window grows in proportion to the quickest one.
+ * Limits each client's writes in flight while other clients read. A linearizable read queues behind all writes in
+ * flight, on the links and in each priest's loop. The president's pipeline allows that to take 100 ms, which suits only
+ * pure write loads. With distant priests or slow disks, a write spends most of its time blocking nobody, so the window
+ * grows with the fastest write's latency.
  */
 export class WriteWindows {
   private readonly underWay = new Map<Client, number>()
@@ -41,7 +46,7 @@ export class WriteWindows {
     return (this.underWay.get(client) ?? 0) >= WRITE_WINDOW_BYTES * Math.max(1, quickestMs / WINDOW_MS)
   }
 
-  /** @param sign 1 if it is under way from now on, and -1 if it is no longer */
+  /** @param sign 1 when the request is sent, -1 when it has finished */
   count({ client, bytes, message }: PendingRequest, sign: 1 | -1): void {
     if (!becomesDecree(message)) return
     const total = (this.underWay.get(client) ?? 0) + sign * (bytes + WRITE_BYTES)

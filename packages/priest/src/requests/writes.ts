@@ -20,30 +20,30 @@ import {
   type RequestMessage,
 } from './request.js'
 
-/** The longest time that petitions wait for the batch before them, ms. */
+/** Maximum time that petitions wait for the previous batch, in ms. */
 export const GATHER_MS = 4
 
-/** The most bytes of bodies in one step of the core, and so in one message to each peer. One body may exceed it. */
+/** Maximum body bytes per core step, and thus per message to each peer. One body may exceed it. */
 const STEP_BYTES_MAX = 1024 * 1024
 
 /**
- * Requests whose decrees are small and rare. A change of the roll may be what brings disks with room, and one of an
- * account what stops the service that fills them.
+ * Request types that are still proposed on full disks; they are small and rare. A roll change may add disks with space,
+ * and an account change may stop the service that fills them.
  */
 const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want', 'accounts'])
 
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * The requests that become decrees: petitions, openings of sessions, and inquiries of level `decree`. The president
- * gives them to its core, `proposed` tells their numbers, and `applied` replies. A retry waits for the decree of an
- * earlier attempt that is known to be under way. Otherwise it is a petition like any other: the law recognises it by
- * its session and sequence number, and gives the first answer again.
+ * Handles the requests that become decrees: petitions, session openings, and inquiries of level `decree`. The president
+ * passes them to its core, `proposed` records their numbers, and `applied` replies. A retry waits for an earlier
+ * attempt's decree if that is known to be in flight. Otherwise it is proposed again: the law deduplicates by session
+ * and sequence number, and repeats the first answer.
  */
 export class Writes {
-  /** They wait for a president, or for room in its window. */
+  /** Requests waiting for a president, or for space in its pipeline. */
   readonly queue: RequestQueue
-  /** Ends the wait for the batch before. */
+  /** Fires when petitions have waited `GATHER_MS` for the previous batch. */
   readonly batchTimer: SharedTimer
   readonly overdue: OverdueDecrees
   readonly limited: LimitedForwards
@@ -53,15 +53,15 @@ export class Writes {
   private readonly reads: Reads
   private readonly limits: AccountLimits
   /**
-   * For the decrees that have no session: openings of sessions, and inquiries. Two priests never propose identical
-   * decrees, so a passed decree belongs to one request only.
+   * Generates ids for decrees without a session (session openings and inquiries). Two priests thus never propose
+   * identical decrees, and a passed decree matches only one request.
    */
   private readonly nextUnique: () => number
-  /** Whether the store has to prepare for one in the queue. All wait with it, so that none overtakes another. */
+  /** Whether a queued write needs `store.prepare` first. The whole queue waits for that, to preserve order. */
   private needsPreparing = false
   private hasTtl = false
   private proposedAt = Number.NEGATIVE_INFINITY
-  /** When a decree was last answered while others waited, and how long it had been under way, ms. */
+  /** When a write last passed while others were queued, and how long it had been in flight, in ms. */
   private lastPassedAt = Number.NEGATIVE_INFINITY
   private lastPassMs = 0
 
@@ -84,7 +84,8 @@ export class Writes {
 
   push(request: PendingRequest): void {
     const earlier = this.overdue.takeFor(request)
-    // A former president forwards the retry, since its own law may be waiting for a disk that hangs.
+    // Only a president waits for the earlier attempt. A former one forwards the retry, since its own law may be blocked
+    // on a hung disk.
     if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     if (this.options.core.presides && this.refusedByAccount(request)) return
@@ -99,14 +100,14 @@ export class Writes {
     if (!this.options.core.presides) this.limited.queued(request)
   }
 
-  /** Gives the core as many as it has room for. */
+  /** Proposes as many queued requests as the core can accept. */
   propose(): void {
     const { queue, open } = this
     const { core, loop, clock, time, law, store, ownLaw, me } = this.options
     // Only the president refuses petitions for full disks, since a decree costs every disk the same.
     if (core.refusesForDiskSpace) {
       for (const request of queue) if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) open.fail(request, diskFull(me))
-      // The others need no preparing, and the store proposes nothing on full disks.
+      // The remaining requests need no `store.prepare`, which could not propose on full disks anyway.
       this.needsPreparing = false
     }
     if (this.needsPreparing && store?.prepare(this.hasTtl) === false) return
@@ -137,7 +138,10 @@ export class Writes {
     }
   }
 
-  /** A request is counted once: when it arrives, or when it is proposed if this priest did not preside before. */
+  /**
+   * Charges a request to its account's rate limits, and returns whether it was refused. This happens once: on arrival,
+   * or on proposal if this priest did not preside then.
+   */
   private refusedByAccount(request: PendingRequest): boolean {
     if (request.stamp === undefined || request.isCharged) return false
     request.isCharged = true
@@ -166,9 +170,9 @@ export class Writes {
   }
 
   /**
-   * Petitions that arrive while a batch is under way share the next one, with one message to each peer and one sync.
-   * They wait until the batch before has passed and is in this priest's ledger, but only for a short time: if the
-   * majority is far away or a disk is slow, they are proposed beside it.
+   * Whether to delay proposing, so that petitions arriving during a batch share the next one (group commit). They wait
+   * until the previous batch has passed and is synced here, but at most `GATHER_MS`: with a distant majority or a slow
+   * disk, batches overlap.
    */
   private waitsForBatch(): boolean {
     const now = this.options.clock.now()
@@ -180,9 +184,8 @@ export class Writes {
   }
 
   /**
-   * Refuses a petition that has less time left than twice what the last one took to pass: if it went on, its citizen
-   * might not hear in time whether it has passed. One that has waited for less than half of its time always goes on,
-   * since its citizen will not give it more time if it is refused.
+   * Refuses a petition with less time left than twice the last write's latency, since its citizen might not learn the
+   * outcome in time. A petition with at least half of its time left is never refused, since a retry would not get more.
    */
   refusedAsLate(request: PendingRequest, now: number): boolean {
     if (!becomesDecree(request.message) || !this.waitedForOthers(request)) return false
@@ -191,12 +194,12 @@ export class Writes {
     return true
   }
 
-  /** Other decrees have passed since the request arrived, so it waits because of load. */
+  /** Whether other decrees have passed since the request arrived, which means that load is delaying it. */
   waitedForOthers({ deadline, message: asked }: PendingRequest): boolean {
     return this.lastPassedAt >= deadline - asked.left
   }
 
-  /** The decree of a request has passed, here or at the president to which it was forwarded. */
+  /** Records the latency of a write that has passed, whether proposed here or forwarded. */
   passed({ sentAt }: PendingRequest): void {
     const now = this.options.clock.now()
     this.open.writeWindows.passed(now - sentAt, now)
@@ -205,7 +208,10 @@ export class Writes {
     this.lastPassMs = now - sentAt
   }
 
-  /** The core has proposed this petition. It may do so again, under another number. */
+  /**
+   * Records the decree number under which the core has proposed a request. It may later be proposed again under
+   * another.
+   */
   proposed(tag: Tag, number: number): void {
     const { byTag, byNumber } = this.open
     const request = byTag.get(tag)
@@ -216,7 +222,7 @@ export class Writes {
     byNumber.set(number, request)
   }
 
-  /** The law has applied a passed decree. If this priest has proposed it for a request, that gets its reply. */
+  /** Replies to the request, if any, for which this priest proposed the decree that was just applied. */
   applied(number: number, outcome: DecreeOutcome): void {
     const { open } = this
     const request = open.untag(open.byNumber.get(number))

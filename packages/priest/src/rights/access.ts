@@ -6,11 +6,14 @@ import { Rights } from './rights.js'
 import { type BodyRule, toDefinedLawBody } from './rules.js'
 import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.js'
 
-/** Who may come in at a priest, and with which rights. All its doors ask this, and it may change at any time. */
+/**
+ * The secrets that a priest accepts and the rights that each grants. All endpoints consult it, and it may change at any
+ * time.
+ */
 export class Access {
-  /** The rule for a law of `defineLaw`. The store brings its own. */
+  /** The authorization rule for request bodies of a `defineLaw` law. The built-in store has its own. */
   readonly bodyRule: BodyRule | undefined
-  /** Of the entries and their secrets; null where the priest has no secret. */
+  /** Digest of the rights entries and their secrets; null if the priest has no secret. */
   rightsDigest: string | null
   private readonly law: Law | DefinedLaw | undefined
   private readonly keyring: Keyring | null
@@ -19,7 +22,10 @@ export class Access {
   private byVersion: ReadonlyMap<number, Rights> = new Map()
   private readonly listeners: (() => void)[] = []
 
-  /** @param keyring null where the priest has no secret @param law as the option of a priest */
+  /**
+   * @param keyring null if the priest has no secret
+   * @param law the priest's `law` option
+   */
   constructor(keyring: Keyring | null, law?: Law | DefinedLaw) {
     this.keyring = keyring
     this.law = law
@@ -32,17 +38,17 @@ export class Access {
     return this.keyring?.accepted ?? []
   }
 
-  /** How many connections rest on another main secret than the priest's own; null where it has none. */
+  /** Number of connections authenticated with a main secret other than the priest's own; null if it has no secret. */
   get connectionsOnOthers(): number | null {
     return this.keyring?.connectionsOnOthers ?? null
   }
 
-  /** The own one comes first. */
+  /** The accepted main secrets, the priest's own first. */
   get mainSecrets(): AcceptedSecret[] {
     return this.secrets.filter(({ name }) => name === null)
   }
 
-  /** This main secret, while it is one of several that are accepted. */
+  /** Looks up `secret` among the main secrets, but only during a rotation, when several are accepted. */
   beingReplaced(secret: string | undefined): AcceptedSecret | undefined {
     return secret !== undefined && this.mainSecrets.length > 1 ? this.keyring?.mainOf(secret) : undefined
   }
@@ -53,19 +59,22 @@ export class Access {
   }
 
   /**
-   * For an entry, the same object for as long as its prefixes stay the same. Undefined where there is no such entry.
-   * @param version asks for an account instead, whose rights are undefined once that version has ended
+   * Returns a rights entry's rights, or undefined if there is no such entry. The same object is returned until its
+   * prefixes change.
+   * @param version looks up this account version instead; undefined once it has been revoked
    */
   rightsOf(name: string, version?: number): Rights | undefined {
     return version === undefined ? this.byName.get(name) : this.byVersion.get(version)
   }
 
-  /** Calls back after each change, when the secrets that it has left out are revoked. */
+  /** Registers a listener that is called after each change, once the removed secrets have been revoked. */
   onChange(listener: () => void): void {
     this.listeners.push(listener)
   }
 
-  /** Follows the accounts of the law. Without a secret anybody may do everything, so they mean nothing then. */
+  /**
+   * Adopts the law's current accounts. They are ignored if the priest has no secret, since everything is allowed then.
+   */
   setAccounts(accounts: Accounts): void {
     if (this.keyring === null || accounts === this.accounts) return
     this.accounts = accounts
@@ -96,7 +105,10 @@ export class Access {
   }
 }
 
-/** The main secrets are left out, since they rightly differ while they are being changed. So is any order. */
+/**
+ * Returns an order-independent digest of the rights entries and their secrets. Main secrets are excluded, since they
+ * legitimately differ between priests during a rotation.
+ */
 export function digestOf({ others, rights }: CheckedSecrets): string {
   const secretsOf = (entry: string) => new Set(others.flatMap(({ name, secret }) => (name === entry ? [secret] : [])))
   const entries = rights.map(({ name, read, write }) =>

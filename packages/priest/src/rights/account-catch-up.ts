@@ -7,17 +7,17 @@ export interface AccountCatchUpOptions {
   readonly clock: Clock
   readonly law: Pick<LawKeeper, 'number' | 'level' | 'accounts'>
   readonly hearsPresident: () => boolean
-  /** Whether this priest knows that its law lacks decrees, or has none on a new disk. */
+  /** Whether this priest knows that its law is missing decrees, or has just started on an empty disk. */
   readonly isBehind: () => boolean
-  /** Makes a linearizable read, whose reply names a decree. */
+  /** Performs a linearizable read. The reply's decree number is the read index. */
   readonly read: (requester: Requester, leftMs: number) => void
-  /** How long a read and the law together may take, ms. */
+  /** Timeout in ms for the read and for the law to catch up, together. */
   readonly patienceMs: number
 }
 
-/** Anybody can send a wrong proof, so reads begin at most once in this time, ms. */
+/** Minimum interval between reads in ms, since anybody can trigger one with a wrong secret. */
 export const CATCH_UP_PAUSE_MS = 50
-/** More that wait for one read are answered as if it had failed. */
+/** Maximum number of waiters per read. Further ones are answered as if the read had failed. */
 const WAITERS_MAX = 4_096
 
 type Waiter = (isCaughtUp: boolean) => void
@@ -25,18 +25,18 @@ type Waiter = (isCaughtUp: boolean) => void
 interface Round {
   readonly waiters: readonly Waiter[]
   readonly endsAt: number
-  /** What the president has named; null until it has answered. */
+  /** The read index that the president has returned; null until then. */
   decree: number | null
 }
 
 /**
- * Brings the accounts of this priest up to date before it refuses a secret or a request. The change that allows it may
- * have returned to its caller, and not have reached this law yet.
+ * Brings this priest's accounts up to date before it refuses a secret or a request. An account change that allows it
+ * may already have been acknowledged to its caller without being applied here.
  */
 export class AccountCatchUp {
   private readonly options: AccountCatchUpOptions
   private readonly timer: SharedTimer
-  /** They need a read that begins after they have come. */
+  /** Waiters for the next read. They cannot share the current one, which began before they arrived. */
   private next: Waiter[] = []
   private round: Round | null = null
   private begunAt = Number.NEGATIVE_INFINITY
@@ -46,22 +46,25 @@ export class AccountCatchUp {
     this.timer = new SharedTimer(options.clock, () => this.advance())
   }
 
-  /** Whether somebody waits for this priest's law. */
+  /** Whether the read has been answered, and the law has yet to reach its decree. */
   get awaitsLaw(): boolean {
     return this.round !== null && this.round.decree !== null
   }
 
-  /** @param done gets whether a refusal is right, as far as this priest can tell */
+  /**
+   * @param done called with true if the accounts are up to date as far as this priest can tell, so that a refusal is
+   * final
+   */
   catchUp(done: Waiter): void {
     const { law, hearsPresident, isBehind } = this.options
-    // The decree that has raised the level may be among those that this law lacks.
+    // Below `ACCOUNTS_LEVEL` there are no accounts, unless this priest has missed the decree that raised the level.
     if (law.level < ACCOUNTS_LEVEL && !isBehind()) return done(true)
     if (!hearsPresident() || this.next.length >= WAITERS_MAX) return done(this.seemsWithoutAccounts)
     this.next.push(done)
     this.timer.setBy(this.round?.endsAt ?? this.begunAt + CATCH_UP_PAUSE_MS)
   }
 
-  /** The law has carried out a decree. */
+  /** Called after the law has applied a decree. */
   applied(): void {
     const decree = this.round?.decree ?? Number.POSITIVE_INFINITY
     if (this.options.law.number >= decree) this.end(true)
@@ -74,7 +77,10 @@ export class AccountCatchUp {
     for (const done of waiters) done(false)
   }
 
-  /** In a parliament that uses no accounts, a wrong secret must still be called wrong during an outage. */
+  /**
+   * Whether the parliament appears to have no accounts. If so, a wrong secret must be reported as wrong even during an
+   * outage.
+   */
   private get seemsWithoutAccounts(): boolean {
     const { law, isBehind } = this.options
     return law.accounts.lastVersion === 0 && !isBehind() && !this.awaitsLaw

@@ -6,26 +6,29 @@ import { accountLimitText, ParliamentError } from '@paxon/wire'
 export interface LimitedRequest {
   readonly stamp: number | undefined
   readonly message: { readonly type: string; readonly body?: Uint8Array }
-  /** It has had its reply. */
+  /** Whether the reply has been sent. */
   readonly done: boolean
 }
 
 export interface AccountLimitsOptions {
   readonly clock: Clock
   readonly accounts: () => Accounts
-  /** Names the lock or the lease of this owner that a body gives back; null if it frees nothing. */
+  /** Returns an id for the lock or lease of `owner` that a request body releases; null if it releases nothing. */
   readonly freedBy: (body: Uint8Array, owner: string) => string | null
 }
 
-/** A client must open a session before it can release anything. So one may pass the limit in this time, ms. */
+/**
+ * One session opening per this many ms is exempt from the rate limit, since a client needs a session to release
+ * anything.
+ */
 const SPARE_SESSION_MS = 1_000
 
-/** Holds what a limit allows in one second, and may go into debt. */
+/** A token bucket that holds one second's allowance and may go negative. */
 class Bucket {
   private left = Number.POSITIVE_INFINITY
   private filledAt = 0
 
-  /** @param limit for each second; null for none */
+  /** Refills the bucket and reports whether it is empty. @param limit per second; null for unlimited */
   isEmpty(limit: number | null, now: number): boolean {
     const earned = (limit ?? 0) * (Math.max(0, now - this.filledAt) / 1_000)
     this.left = limit === null ? Number.POSITIVE_INFINITY : Math.min(limit, this.left + earned)
@@ -41,12 +44,12 @@ class Bucket {
 class Use {
   readonly writes = new Bucket()
   readonly bytes = new Bucket()
-  /** The releases that have passed the limit, by what they free. */
+  /** The releases that were exempted from the limit, keyed by the lock or lease that they release. */
   readonly releases = new Map<string, LimitedRequest>()
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
 
-/** How much each account has written through this president. docs/internals/ACCOUNTS.md has the rules. */
+/** Enforces the accounts' write rate limits at the president. docs/internals/ACCOUNTS.md has the rules. */
 export class AccountLimits {
   private readonly options: AccountLimitsOptions
   private readonly uses = new Map<string, Use>()
@@ -55,11 +58,15 @@ export class AccountLimits {
     this.options = options
   }
 
-  /** Counts a request. @returns its refusal instead, if it is beyond a limit or its version has ended */
+  /**
+   * Charges a request to its account. @returns an error instead if it exceeds a limit or its account version was
+   * revoked
+   */
   charge(request: LimitedRequest): ParliamentError | null {
     const { stamp, message } = request
     const accounts = this.options.accounts()
-    // A new president's law may lack the version. The executor judges the stamp then.
+    // A new president may not have applied this account version (`stamp`) yet. The executor checks it when applying the
+    // decree.
     if (stamp === undefined || stamp > accounts.lastVersion) return null
     const account = accounts.withVersion(stamp)
     if (account === undefined) return staleStamp()
@@ -93,18 +100,22 @@ export class AccountLimits {
     }
     const freed = type === 'petition' && body !== undefined ? this.options.freedBy(body, name) : null
     if (freed === null) return false
-    // Replies come in about the order of the decrees.
+    // Drop the answered releases. Stopping at the first open one suffices, since replies come roughly in decree order.
     for (const [key, earlier] of use.releases) {
       if (!earlier.done) break
       use.releases.delete(key)
     }
-    // Until the law has carried a release out, any number of copies would seem to free something too.
+    // Exempt one release at a time: until the law has applied it, any number of duplicates would seem to release
+    // something too.
     if (use.releases.get(freed)?.done === false) return false
     use.releases.set(freed, request)
     return true
   }
 }
 
-/** Clients of all releases repeat a call after this code, and then meet the account as it is now. */
+/**
+ * The error for a request from a revoked account version. Clients of all releases retry after BEHIND, and are then
+ * checked against the current account.
+ */
 export const staleStamp = (): ParliamentError =>
   new ParliamentError('BEHIND', 'the account was changed or removed while this request was on its way')

@@ -1,4 +1,4 @@
-/** The part of a room that all clients share which the writes of limited accounts may hold together. */
+/** The fraction of a shared queue that the writes of rate-limited accounts may occupy together. */
 export const LIMITED_PART = 1 / 2
 
 export interface RoomSize {
@@ -15,17 +15,17 @@ interface Holding<Write> {
 }
 
 /**
- * Counts the writes that wait because of the limits of their accounts, so that they leave room for everybody else.
- * When they take too much, the account that holds most loses its newest write. A single write always fits.
+ * Bounds the writes that are queued because of account rate limits, so that other clients still find space. On
+ * overflow, the account that occupies the most loses its newest write. A single write always fits.
  */
 export class LimitedRoom<Write> {
   private readonly byAccount = new Map<string, Holding<Write>>()
   private readonly places = new Map<Write, { readonly holding: Holding<Write>; readonly bytes: number }>()
-  /** Of all writes that have a place. */
+  /** Total size of the tracked writes. */
   bytes = 0
   private readonly size: () => RoomSize
 
-  /** @param size what they may hold together */
+  /** @param size returns the capacity for all accounts together */
   constructor(size: () => RoomSize) {
     this.size = size
   }
@@ -34,7 +34,7 @@ export class LimitedRoom<Write> {
     return this.byAccount.has(account)
   }
 
-  /** @returns the writes that have lost their places, and must be refused. This one may be among them. */
+  /** Adds a write. @returns the evicted writes, which must be refused; they may include this one */
   enter(account: string, write: Write, bytes: number): Write[] {
     const holding = this.byAccount.get(account) ?? { account, writes: new Set(), count: 0, bytes: 0 }
     this.byAccount.set(account, holding)
@@ -53,7 +53,7 @@ export class LimitedRoom<Write> {
     return losers
   }
 
-  /** Does nothing for a write that has no place. */
+  /** Removes a write, if it is tracked. */
   leave(write: Write): void {
     const place = this.places.get(write)
     if (place === undefined) return

@@ -4,11 +4,12 @@ import { type CharterFile, type CharterUse, type LoadedCharter, programOf } from
 import type { ClientRecord } from '../requests/client-record.js'
 import type { Access } from './access.js'
 
-// What a priest tells the main secret about its secrets and certificates, and about who depends on them.
+// Reports a priest's loaded secrets and certificates, and the clients that depend on them, to a holder of the main
+// secret.
 
-/** What only the reader of a priest's files knows. */
+/** Facts known only to the code that reads a priest's configuration files. */
 export interface CharterSource {
-  /** The files of the charter in whose place it has others. */
+  /** The charter files that this priest does not use, because it was given other values. */
   readonly ignored: readonly CharterFile[]
   /** The secret that is being replaced. */
   oldSecret(): string | undefined
@@ -45,7 +46,10 @@ export function loadedCharter(asker: ClientRecord, { access, tls, source, peers,
   }
 }
 
-/** How many programs besides the asker are connected with this secret, or with that of an account from it. */
+/**
+ * Counts the programs other than `asker` that are connected with this main secret, or an account secret derived from
+ * it.
+ */
 export function programsOn(main: MainSecret, records: readonly ClientRecord[], asker: ClientRecord): number {
   const using = records.filter((record) => record.isConnected && record.secret?.main === main && isUser(record))
   const programs = new Set(using.map(processOf))
@@ -53,14 +57,17 @@ export function programsOn(main: MainSecret, records: readonly ClientRecord[], a
   return programs.size
 }
 
-/** `parliament charter` dials with every secret, and before its hello a connection could be one of those. */
+/**
+ * Excludes `parliament charter`, which probes with every secret, and connections without a hello yet, which could be
+ * such probes.
+ */
 const isUser = ({ isIntroduced, name }: ClientRecord): boolean => isIntroduced && name !== 'parliament charter'
 
-/** Without a process id, only the port tells two clients of the library on one machine apart. */
+/** Identifies a client process. Without a pid, only the port distinguishes two library clients on one machine. */
 const processOf = (who: ClientRecord | CharterUse): string =>
   `${programOf(who)}\n${who.entry}\n${who.isConnected && who.via === 'socket' ? (who.pid ?? who.address) : ''}`
 
-/** The last use of each secret by each program. Those that a change would cut off come first. */
+/** Returns each program's last use of each secret. Uses that a rotation would cut off come first. */
 function usesIn(records: readonly ClientRecord[], asked: MainSecret | undefined, now: number): CharterUse[] {
   const latest = new Map<string, CharterUse>()
   for (const record of records.filter(isUser)) {

@@ -3,7 +3,7 @@ import type { Clock, ProvedSecret } from '@paxon/messenger'
 import type { Name } from '@paxon/synod'
 import { type ClientIdentity, latestUses, type Rotations, type SecretUse } from '@paxon/wire'
 
-/** For each older secret, so many programs are remembered. */
+/** Maximum number of programs remembered per older secret. */
 const USES_MAX = 16
 const MET_PRIESTS_MAX = 256
 
@@ -14,25 +14,28 @@ type User = Pick<ClientIdentity, 'via' | 'name' | 'host' | 'pid' | 'address' | '
 
 type Use = Omit<SecretUse, 'agoMs'> & { readonly at: number }
 
-/** One rotation, as far as this priest has seen it. */
+/** This priest's observations of one account's secret rotation. */
 interface Rotation {
-  /** Of the older secret. A narrowing gives that a higher version, but keeps the salt. */
+  /**
+   * The older secret's salt, which identifies it: narrowing an account's rights changes the version but not the salt.
+   */
   readonly salt: string
   readonly firstVersion: number
-  /** No use from then on was missed. */
+  /** The time since which every use has been recorded. */
   since: number
-  /** The latest first. */
+  /** Uses by closed connections, latest first. */
   ended: readonly Use[]
 }
 
 /**
- * Who has used the older secret of each account at this priest, and for how long it has watched that. A job that
- * connects only now and then is in no list of connected clients. All of this is lost when the priest ends.
+ * Records which clients have used each account's older secret during a rotation, and for how long this priest has
+ * observed that. A list of connected clients would miss jobs that connect only occasionally. The records do not survive
+ * a restart.
  */
 export class OlderSecrets {
   private readonly clock: Clock
   private byAccount: ReadonlyMap<string, Rotation> = new Map()
-  /** When each other priest was last connected. One that has left the roll has taken its uses with it. */
+  /** When each peer was last connected. The uses recorded by a peer that has left the roll are lost. */
   private readonly peers = new Map<Name, number>()
 
   constructor(clock: Clock) {
@@ -51,7 +54,7 @@ export class OlderSecrets {
     this.byAccount = rotations
   }
 
-  /** A connection uses its secret until it ends, also while it is idle. */
+  /** Records a disconnect as a use of the secret, since an idle connection still depends on it. */
   left(user: User): void {
     const rotation = this.rotationOf(user)
     if (rotation === undefined) return
@@ -92,7 +95,10 @@ export class OlderSecrets {
     }
   }
 
-  /** The connections of a secret that has ended may close after the next rotation has begun. */
+  /**
+   * Returns the rotation whose older secret this connection uses. The version is compared because connections with a
+   * revoked secret may close after the next rotation has begun.
+   */
   private rotationOf({ entry, secret }: User): Rotation | undefined {
     if (entry === null || !secret?.isOlder || secret.version === undefined) return undefined
     const rotation = this.byAccount.get(entry)

@@ -1,24 +1,24 @@
 import type { AccountRights, Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
 
-/** Why a request is refused, as the end of a sentence that begins with the name of the entry; null if it is allowed. */
+/** Why a request is refused, worded to follow the name of the rights entry; null if it is allowed. */
 export type Objection = string | null
 
-/** So much of a key and of the prefixes is quoted: a thousand refusals must fit into the head of one frame. */
+/** Limits on the key and prefixes quoted in a refusal, so that a thousand refusals fit into one frame header. */
 const KEY_CHARS_MAX = 100
 const PREFIX_CHARS_MAX = 30
 const PREFIXES_SHOWN_MAX = 3
 
 /** What the rights of an account have besides prefixes. */
 export interface AccountFacts extends Pick<AccountRights, 'rate' | 'bandwidth'> {
-  /** Its requests are stamped with this. */
+  /** The account version, with which the account's requests are stamped. */
   readonly version: number
 }
 
-/** The prefixes within which one entry or account may read and write. They hold for keys and for the names of locks. */
+/** The prefixes under which one rights entry or account may read and write. They apply to keys and lock names. */
 export class Rights {
   readonly name: string
-  /** Includes those for writing, since `cas` and conditions show values. */
+  /** Includes the write prefixes, since `cas` and conditions reveal values. */
   readonly read: readonly string[]
   readonly write: readonly string[]
   /** Null for an entry of the rights file. */
@@ -31,7 +31,7 @@ export class Rights {
     this.write = [...new Set(write)].sort()
   }
 
-  /** Such as `the account billing`. */
+  /** The name for messages, such as `the account billing`. */
   get title(): string {
     return `the ${this.account === null ? 'entry' : 'account'} ${this.name}`
   }
@@ -49,7 +49,7 @@ export class Rights {
     return objection('write', `${subject} ${shown(name, KEY_CHARS_MAX)}`, this.write)
   }
 
-  /** Whether all keys from `from` on and before `to` lie within one prefix. */
+  /** Whether the key range [`from`, `to`) lies within one readable prefix. */
   mayReadRange(from: string, to: string): boolean {
     return this.read.some((prefix) => from.startsWith(prefix) && (to.startsWith(prefix) || isEndOf(prefix, to)))
   }
@@ -62,7 +62,7 @@ function isWithin(prefixes: readonly string[], name: string): boolean {
 
 const ASCII_MAX = 0x7f
 
-/** Whether this is the first text after all that begin with the prefix, as `a0` is for `a/`. */
+/** Whether `text` is the first string that sorts after all strings with this prefix, as `a0` is for `a/`. */
 function isEndOf(prefix: string, text: string): boolean {
   const last = prefix.charCodeAt(prefix.length - 1)
   return last < ASCII_MAX && text === prefix.slice(0, -1) + String.fromCharCode(last + 1)

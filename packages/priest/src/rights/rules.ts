@@ -23,22 +23,25 @@ import {
 import type { Objection, Rights } from './rights.js'
 
 /*
- * Which right each request needs. A new kind of request does not compile until it has a case here. What operations and
- * questions read and write is in the tables of the law, which also decides which sessions and leases an entry may use.
+ * The requests that this file authorizes. A new request type does not compile until `objectionTo` handles it. The law's
+ * tables define what each operation reads and writes, and the law decides which sessions and leases a rights entry may
+ * use.
  */
 
 export type Request = Exclude<CitizenRequest, { type: 'hello' }>
 
-/** The rule for the bodies of petitions and inquiries, which depends on the law. */
+/** Authorizes the body of a petition or inquiry. The rule depends on the law. */
 export type BodyRule = (type: 'petition' | 'inquiry', body: Uint8Array, rights: Rights) => Objection
 
-/** A priest cannot read the bodies for a law of the user's own, so they need the right for everything. */
+/**
+ * Bodies for a user-defined law are opaque to the priest, so they require the right to the empty prefix (everything).
+ */
 const toAnyBody: BodyRule = (type, _, { read, write }) => {
   if (type === 'petition') return write.includes('') ? null : 'may not propose: it may write nothing'
   return read.includes('') ? null : 'may not inquire: it may read nothing'
 }
 
-/** A law of `defineLaw` has a memory limit like the store. */
+/** Like `toAnyBody`, but a `defineLaw` law also has a memory limit, which only the main secret may set. */
 export const toDefinedLawBody: BodyRule = (type, body, rights) => {
   if (type === 'petition' && limitIn(fieldsIn(body)) !== null) return onlyShared('set the memory limit')
   return toAnyBody(type, body, rights)
@@ -46,7 +49,7 @@ export const toDefinedLawBody: BodyRule = (type, body, rights) => {
 
 export const toKeyValueBody: BodyRule = (type, body, rights) => {
   if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
-  // A later page of a list comes this way too, since its question could ask the kept state for any key.
+  // Later pages of a list are checked here too, since their query could ask the retained state for any key.
   return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
 }
 
@@ -77,21 +80,22 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
 }
 
 /**
- * An older citizen would take FORBIDDEN for a bad frame. Its watch with `after` reads the key `-`, and ends at any
- * final code but REFUSED_BY_LAW. For a write that code would deny that an earlier attempt may have passed.
- * @param version of the messages that the citizen speaks
+ * Returns the error for a forbidden request. Older citizens would treat FORBIDDEN as a bad frame, so they get other
+ * codes. Reads get REFUSED_BY_LAW, since an older watch with `after` reads the key `-` and ends on any other final
+ * code. Writes get BAD_REQUEST, since REFUSED_BY_LAW would deny that an earlier attempt may have passed.
+ * @param version the citizen's protocol version
  */
 export function forbidden({ type }: Request, { title }: Rights, objection: string, version: number): ParliamentError {
   const older = type === 'inquiry' ? 'REFUSED_BY_LAW' : 'BAD_REQUEST'
   return new ParliamentError(version >= FORBIDDEN_VERSION ? 'FORBIDDEN' : older, `${title} ${objection}`)
 }
 
-/** Longer rights are left out of a status, since they might not fit into the head of a frame. */
+/** Rights longer than this are omitted from a status, since they might not fit into a frame header. */
 const TOLD_RIGHTS_CHARS_MAX = 128 * 1024
 
 /**
- * What an entry sees of a status. It could guess short values of others from the digests, and the prefixes
- * that it may not read would tell it the names of their keys.
+ * Returns the status as a restricted client may see it. Digests are removed, since they allow guessing others' short
+ * values, and so are unreadable prefixes, which reveal key names.
  */
 export function statusFor(
   rights: Rights,
@@ -110,8 +114,8 @@ export function statusFor(
 }
 
 /**
- * Why a change of an account is not proposed; null if it is, and for a request without one.
- * @param hasKeys whether the law is the built-in one, whose requests a priest can read
+ * Validates an account change. Returns null if it may be proposed, or if `text` is undefined.
+ * @param hasKeys whether the law is the built-in one, whose requests a priest can parse
  */
 export function refusalOfChange(text: string | undefined, hasKeys: boolean): ParliamentError | null {
   if (text === undefined) return null
@@ -129,7 +133,7 @@ const onlyShared = (what: string): string => `may not ${what}: that needs the ma
 export const isEmptyQuestion = (body: Uint8Array): boolean =>
   body.length === EMPTY_QUESTION.length && body.every((byte, at) => byte === EMPTY_QUESTION[at])
 
-/** @param read as the law itself reads the body. Another parser might take the other of two fields with one name */
+/** @param read the body as parsed by the law's own parser. Another parser might resolve duplicate fields differently */
 function toBody<T extends object>(read: T | Reason, rowOf: (read: T) => Row<T>, rights: Rights): Objection {
   if (typeof read === 'string') return `may only send what the key-value law can read: ${read}`
   for (const access of rowOf(read).accesses(read)) {
@@ -146,7 +150,7 @@ function toAccess(access: Access, rights: Rights): Objection {
     case 'write':
       return rights.toWrite(access.subject, access.name)
     case 'range':
-      // Nothing is filtered: a list that left keys out in silence would be a wrong answer.
+      // Allow or refuse the whole range: a list that silently omitted keys would be a wrong answer.
       return rights.mayReadRange(access.from, access.to)
         ? null
         : rights.toRead('the keys with the prefix', access.prefix)
@@ -160,6 +164,6 @@ function toAccess(access: Access, rights: Rights): Objection {
 function toTopic(topic: Topic, rights: Rights): Objection {
   if ('key' in topic) return rights.toRead('the key', topic.key)
   if ('prefix' in topic) return rights.toRead('the keys with the prefix', topic.prefix)
-  // A citizen follows the place of its lease in order to hear of the grant, which is a part of taking the lock.
+  // Watching a lease's place in a lock's queue is part of acquiring the lock, so it needs the write right.
   return 'lease' in topic ? rights.toWrite('the lock', topic.lock) : rights.toRead('the lock', topic.lock)
 }

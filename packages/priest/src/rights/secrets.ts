@@ -13,37 +13,40 @@ import { Rights } from './rights.js'
 
 /** All secrets that a priest knows. docs/operations/SECURITY.md explains them. */
 export interface Secrets {
-  /** The main secret, with which the priest dials too. */
+  /** The main secret, which the priest also uses for outgoing connections. */
   readonly secret: Secret
-  /** More secrets with all rights, while the secret is being changed. They are never used to dial. */
+  /**
+   * Further secrets with all rights, for rotating the main secret. They are accepted, but never used for outgoing
+   * connections.
+   */
   readonly acceptSecrets?: readonly Secret[] | undefined
-  /** Secrets for clients that may only use some keys and locks, by the name of their entry. */
+  /** Secrets for clients that may use only certain keys and locks, keyed by entry name. */
   readonly rights?: Readonly<Record<string, RightsEntry>> | undefined
 }
 
-/** What the clients with one of these secrets may do. Prefixes hold for keys and for the names of locks. */
+/** The permissions of clients that use one of `secrets`. Prefixes apply to keys and lock names. */
 export interface RightsEntry {
-  /** Several, while the secret of this entry is being changed. */
+  /** The entry's secrets; more than one during a rotation. */
   readonly secrets: readonly Secret[]
-  /** The empty prefix stands for everything. */
+  /** Readable prefixes. The empty prefix matches everything. */
   readonly read?: readonly string[] | undefined
-  /** What it may write it may also read. */
+  /** Writable prefixes, which are also readable. */
   readonly write?: readonly string[] | undefined
 }
 
-/** A listener tries the proof of each dialler against all secrets, so their number is limited. */
+/** The number of secrets is limited because each incoming connection's proof is tested against all of them. */
 export const ACCEPTED_SECRETS_MAX = 8
 export const RIGHTS_ENTRIES_MAX = 64
 export const ENTRY_SECRETS_MAX = 4
 
-/** Secrets that were checked. */
+/** Validated secrets and rights. */
 export interface CheckedSecrets {
   readonly others: readonly OtherSecret[]
   readonly rights: readonly Rights[]
 }
 
 /**
- * No error quotes a value, since a secret may stand in the wrong place.
+ * Validates secrets and rights. Errors never quote a value, since it could be a misplaced secret.
  * @param isBuiltIn whether the law is the key-value law
  * @throws ParliamentError USAGE
  */
@@ -72,8 +75,9 @@ export const checkSecretsFor = (secrets: Secrets, law: Law | DefinedLaw | undefi
 type Fields = Readonly<Record<string, unknown>>
 
 /**
- * The entries of rights, whose names and fields were checked. A misspelt field would take a right away in silence.
- * @param secretsField how the list of an entry's secrets is called
+ * Returns the rights entries after validating their names and field names. A misspelt field would silently remove a
+ * right.
+ * @param secretsField the name of the field that lists an entry's secrets
  * @throws ParliamentError USAGE
  */
 export function entriesIn(rights: unknown, secretsField: string): [name: string, entry: Fields][] {

@@ -3,17 +3,17 @@ import { type AcceptedSecret, HTTP_DOOR, hexOf } from '@paxon/messenger'
 import type { Bearer } from '../http-host.js'
 import type { Access } from './access.js'
 
-/** Where there is no secret, whoever shows no token has all rights for ever. */
+/** If the priest has no secret, a caller without a token has all rights and is never revoked. */
 const ANYBODY: Bearer = { entry: null, hold: () => () => {} }
 
-/** Which of the secrets that are accepted now a token of HTTP belongs to. */
+/** Maps HTTP bearer tokens to the currently accepted secrets. */
 export class Tokens {
   private readonly access: Access
-  /** By the hash of the token, so that the time of a lookup says nothing of how near a guess was. */
+  /** Keyed by the token's hash, so that lookup timing does not reveal how close a guess was. */
   private readonly byHash = new Map<string, Bearer>()
-  /** The hashes of tokens that would be accepted if the file of their secret had the priest's line ends. */
+  /** Hashes of tokens derived from an accepted secret whose file has different line endings than the priest's. */
   private readonly ofOtherLineEnds = new Set<string>()
-  /** For each connection of an entry: closes it if the prefixes of the entry are not what they were. */
+  /** One callback per connection of a rights entry, which closes it if the entry's prefixes have changed. */
   private readonly checks = new Set<() => void>()
 
   constructor(access: Access) {
@@ -41,7 +41,7 @@ export class Tokens {
   private read(): void {
     this.byHash.clear()
     this.ofOtherLineEnds.clear()
-    // In Node the key is there within the call.
+    // In Node, `keyOf` calls back synchronously.
     for (const secret of this.access.secrets)
       secret.proofs.keyOf(HTTP_DOOR, (key) => this.byHash.set(hashOf(hexOf(key)), this.bearerFor(secret)))
     for (const proofs of this.access.secrets.flatMap(({ withOtherLineEnds }) => withOtherLineEnds))
@@ -57,7 +57,7 @@ export class Tokens {
   private hold(secret: AcceptedSecret, end: () => void): () => void {
     const { name, version } = secret
     const release = secret.hold(end)
-    // An account that loses a prefix gets new versions, and so its accepted secrets are revoked.
+    // Accounts need no such check: one that loses a prefix gets new versions, which revokes its accepted secrets.
     if (name === null || version !== undefined) return release
     const rights = this.access.rightsOf(name)
     const check = () => this.access.rightsOf(name) === rights || end()

@@ -3,9 +3,9 @@ import type { Birth, Seat } from '@paxon/synod'
 import { keepLatest, type Tally, tally } from '../law/tally.js'
 
 /**
- * Which snapshots the other priests have. The digests of decrees and answers (law/digest-comparison.ts) do not see the
- * state: a value that was changed in memory shows only in a snapshot. So a snapshot counts only once a majority of the
- * roll has the same bytes.
+ * Tracks the peers' snapshots. A snapshot is agreed, and usable, only once a majority of the roll has the same bytes.
+ * The digests of decrees and answers (law/digest-comparison.ts) do not cover the state, so a value corrupted in memory
+ * shows only in a snapshot.
  */
 export class SnapshotAgreement {
   private readonly me: Birth
@@ -15,7 +15,7 @@ export class SnapshotAgreement {
     this.me = me
   }
 
-  /** A peer sends all its snapshots at once; they replace those that it sent before. */
+  /** Records a peer's complete list of snapshots, replacing its previous list. */
   receive(from: Birth, snapshots: readonly SnapshotInfo[]): void {
     keepLatest(this.received, from, snapshots)
   }
@@ -26,7 +26,7 @@ export class SnapshotAgreement {
     ).kind
   }
 
-  /** Whether each seat has this snapshot of this priest, as far as it has told. */
+  /** Whether every other priest on the roll has reported this same snapshot. */
   isListedByAll({ number, digest }: SnapshotInfo, roll: readonly Seat[]): boolean {
     const isSame = (info: SnapshotInfo) => info.number === number && info.digest === digest
     return roll.every(({ birth }) => birth === this.me || this.received.get(birth)?.some(isSame) === true)

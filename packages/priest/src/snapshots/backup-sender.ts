@@ -10,23 +10,26 @@ export interface BackupSenderOptions {
   readonly me: Name
   readonly ledger: Pick<Ledger, 'snapshots'>
   readonly clock: Clock
-  /** Why no snapshot as of this decree will come; null while one may come. */
+  /** Returns why no snapshot at this decree will be saved; null while one still may be. */
   readonly whyNotSaved: (decree: number) => ParliamentError | null
-  /** The law is paused, and too few ledgers are known to keep that: an edited law might find none to start from. */
+  /**
+   * Whether the law is paused but too few ledgers are known to have stored that, so that an edited law might find none
+   * to start from.
+   */
   readonly isPauseAtRisk: () => boolean
-  /** What a backup says of the parliament. */
+  /** The parliament's metadata for a backup's header. */
   readonly facts: () => Omit<BackupHead, 'decree' | 'digest' | 'bytes'>
 }
 
-/** After this time without a question a citizen has its backup, or has given up, ms. */
+/** After this many ms without a request, a citizen is assumed to have finished or abandoned its backup. */
 const SILENT_MS = 60_000
 
-/** The most backups that one priest sends at once. Each keeps a snapshot on the disk. */
+/** Maximum concurrent backups per priest. Each pins a snapshot on the disk. */
 export const BACKUPS_MAX = 4
-/** The most pieces that are being read for one backup. */
+/** Maximum concurrent chunk reads per backup. */
 const READS_MAX = 4
 
-/** A snapshot that one citizen reads. */
+/** One citizen's download of a snapshot. */
 interface Backup {
   readonly citizen: Requester
   readonly number: number
@@ -37,9 +40,9 @@ interface Backup {
 }
 
 /**
- * Gives citizens the agreed snapshots, piece by piece. Any priest has the same bytes, so a citizen that loses its
- * connection goes on at the next priest. A snapshot that is being read stays. It also stays for a citizen that may ask
- * again, after its last piece or the end of its connection, until another backup needs the place.
+ * Serves agreed snapshots to citizens as backups, in chunks. All priests have the same bytes, so a disconnected citizen
+ * can resume at another priest. A snapshot is pinned while it is being read. It stays pinned after the last chunk or a
+ * disconnect, for retries, until another backup needs the slot.
  */
 export class BackupSender {
   private readonly options: BackupSenderOptions
@@ -52,13 +55,14 @@ export class BackupSender {
   send(citizen: Requester, { id, decree, offset }: Extract<CitizenRequest, { type: 'saved' }>): void {
     const { me, ledger, facts, whyNotSaved, isPauseAtRisk } = this.options
     const { parliament, ...others } = facts()
-    // A later snapshot has all of an earlier one that was given up for it.
+    // The first request also accepts a later snapshot, since the requested one may have been skipped in its favour.
     const info = ledger.snapshots.all.find(
       ({ number, agreed }) => agreed && (number === decree || (offset === null && number > decree)),
     )
-    // The citizen asks again after a pause, or another priest.
+    // On this error the citizen retries after a pause, or tries another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
-    // `pauseLaw` sends this request too, also in older releases, and reports success once it is answered.
+    // Do not answer until a majority has stored the pause: `pauseLaw`, also in older releases, treats this answer as
+    // success.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info
@@ -91,7 +95,7 @@ export class BackupSender {
     for (const backup of this.backups) this.end(backup)
   }
 
-  /** @returns null if too many are under way */
+  /** Returns the citizen's existing or new backup; null if too many are in progress. */
   private backupFor(citizen: Requester, number: number): Backup | null {
     const all = [...this.backups]
     const known = all.find((backup) => backup.citizen === citizen && backup.number === number)
@@ -102,7 +106,7 @@ export class BackupSender {
     const release = this.options.ledger.snapshots.hold(number)
     const backup: Backup = { citizen, number, release, heardAt: 0, reads: 0, isComplete: false }
     this.backups.add(backup)
-    // Only now, since both may hold the same snapshot.
+    // Release the idle backup only after the new hold, since both may pin the same snapshot.
     if (isFull && idle !== undefined) this.end(idle)
     return backup
   }

@@ -2,20 +2,20 @@ import type { Birth } from '@paxon/synod'
 import type { Log } from '../logging/log.js'
 import { type Held, startsIn } from './snapshot-messages.js'
 
-/** How many bytes of cut decrees a ledger keeps at least, unless the option `history` says otherwise. */
+/** Default of the option `history`: the minimum bytes of old decrees that a ledger retains. */
 export const HISTORY_BYTES = 64 * 1024 * 1024
 
-/** For how long a priest without a vote replays old decrees, ms. */
+/** Maximum time in ms that a joining priest spends replaying old decrees before it can vote. */
 export const REPLAY_MS_MAX = 10_000
 
 /**
- * A replay of more than so many bytes in more than so many decrees is not begun, if the state has that size too. Small
- * keys are replayed at about 8 MiB a second, and the priest would then have to fetch and load a second large state. Few
- * decrees have few keys, and take far less time for their bytes.
+ * A replay is not attempted if it exceeds both limits and the state also exceeds `bytes`. Small keys replay at about 8
+ * MiB/s, so the priest would time out and have to fetch a second large snapshot. With few decrees there are few keys,
+ * which replay much faster per byte.
  */
 export const FUTILE_REPLAY = { bytes: 128 * 1024 * 1024, decrees: 8_000 }
 
-/** A snapshot is needed that includes the decrees up to `to`. Without `preferred` the newest is best. */
+/** A need for a snapshot that includes the decrees up to `to`. Without `preferred`, the newest is chosen. */
 export interface Need {
   readonly to: number
   readonly preferred?: number
@@ -25,43 +25,47 @@ export interface CopyFacts {
   readonly now: number
   /** The first decree that this priest lacks. */
   readonly next: number
-  /** Its ledger begins at a snapshot. */
+  /** Whether this priest's ledger begins at a snapshot. */
   readonly isCut: boolean
-  /** Of the peers that are connected. */
+  /** The snapshot lists of the connected peers. */
   readonly lists: readonly Held[]
-  /** The lists of further seats may still be on their way. */
+  /** Whether to keep waiting for the lists of further voting peers. */
   readonly mayWait: boolean
-  /** How many bytes of history it keeps. */
+  /** Bytes of history that this priest is to retain. */
   readonly historyBytes: number
 }
 
 type Stage =
-  /** An earlier run may have begun a copy. */
+  /** Just started; an earlier run may have begun copying. */
   | { readonly name: 'started' }
   | { readonly name: 'idle' }
   | { readonly name: 'copying'; replaysSince: number | null }
-  /** It takes a snapshot that includes `to`, which was the newest when it gave up. */
+  /** Copying was abandoned. Fetch a snapshot that includes `to`, the newest at that time. */
   | { readonly name: 'given up'; readonly to: number; readonly why: string }
 
-/** What a priest needs that copies no history: the newest snapshot, once a peer has cut a decree that it lacks. */
+/**
+ * The need of a priest that does not copy history: the newest snapshot, once a peer has truncated a decree that it
+ * lacks.
+ */
 export const usualNeed = (next: number, lists: readonly Held[]): Need | null =>
   lists.some(({ keptFrom }) => keptFrom > next) ? { to: next } : null
 
 /**
- * Decides from which snapshot a ledger starts that never had a seat, so that it gets the history of the others. It
- * outlives the openings of that ledger, since each snapshot causes one. docs/internals/WATCHES.md has the rules.
+ * Chooses the snapshot from which a new priest (one whose ledger never had a seat) starts, so that it also gets the
+ * peers' history by replaying. It survives reopening the ledger, which each received snapshot causes.
+ * docs/internals/WATCHES.md has the rules.
  */
 export class HistoryCopy {
   readonly birth: Birth
   private stage: Stage
 
-  /** @param noSeat nobody waits for its vote, so a start is no reason to hurry */
+  /** @param noSeat the priest is to stay a learner, so nobody waits for its vote and a restart is no reason to hurry */
   constructor(birth: Birth, noSeat: boolean) {
     this.birth = birth
     this.stage = { name: noSeat ? 'idle' : 'started' }
   }
 
-  /** @returns null while decrees are to be fetched, and no snapshot */
+  /** Returns the snapshot to fetch; null if the priest should fetch only decrees. */
   decide(facts: CopyFacts): Need | null {
     const { now, next, lists, isCut } = facts
     const usual = usualNeed(next, lists)
@@ -94,7 +98,10 @@ export class HistoryCopy {
     return { to: newest }
   }
 
-  /** The snapshot that leaves as much history as this priest keeps, or else the most. Null: it goes on where it is. */
+  /**
+   * Returns the newest snapshot that is followed by at least `historyBytes` of decrees, or else the oldest usable one.
+   * Null means to continue from the current position.
+   */
   startFor({ next, lists, isCut, historyBytes }: CopyFacts): number | null {
     const canGoOn = lists.some((list) => list.keptFrom <= next && startsIn(list).some(({ number }) => number >= next))
     if (canGoOn && isCut) return null
@@ -106,7 +113,7 @@ export class HistoryCopy {
     return (enough ?? (canGoOn ? undefined : starts[0]))?.number ?? null
   }
 
-  /** The snapshot as of this decree has arrived. */
+  /** Logs the shortened history if the received snapshot was fetched after copying was abandoned. */
   received(number: number, log: Log): void {
     if (this.stage.name !== 'given up') return
     const [historyFrom, { why }] = [number + 1, this.stage]
@@ -117,9 +124,12 @@ export class HistoryCopy {
   }
 }
 
-/** Whether a peer that has both snapshots shows too much to replay between them. */
+/**
+ * Whether the decrees between the snapshots `start` and `newest` are too many to replay, according to a peer that has
+ * both.
+ */
 function isFutile(start: number, newest: number, { lists, historyBytes }: CopyFacts): boolean {
-  // The time of a replay is only a guess, and whoever has raised `history` relies on that history.
+  // Always try if the operator has raised `history`: they rely on it, and the replay time is only an estimate.
   if (historyBytes > HISTORY_BYTES) return false
   if (newest - start <= FUTILE_REPLAY.decrees) return false
   return lists.some(({ snapshots }) => {

@@ -1,15 +1,15 @@
 import type { KeyValueLaw } from '@paxon/law'
 
-/** The store that a snapshot has a copy of. */
+/** The memory statistics of the store from which a snapshot is taken. */
 export type CopiedStore = Pick<KeyValueLaw, 'replacedBytes' | 'use'>
 
 /**
- * The pieces of one snapshot, while they are drawn from a copy of the state. That copy keeps in the heap whatever later
- * decrees replace, up to a second store. If they do so faster than the disk takes the pieces, these are drawn ahead,
- * and wait outside of the heap.
+ * Serializes a copy-on-write view of the state into snapshot chunks, on demand. The view retains everything that later
+ * decrees replace, which can double the heap. If that happens faster than the disk accepts chunks, they are serialized
+ * ahead and buffered off-heap.
  */
 export class SnapshotPieces {
-  /** Null once all are drawn, which frees the copy. */
+  /** Null once all chunks are serialized, which frees the view. */
   private pieces: Iterator<Uint8Array> | null
   private readonly store: CopiedStore | null
   private readonly replacedBefore: number
@@ -17,7 +17,7 @@ export class SnapshotPieces {
   private readonly ahead: Uint8Array[] = []
   private drawnBytes = 0
 
-  /** @param store null for a law of the user's own, of whose memory nothing is known */
+  /** @param store null for a user-defined law, whose memory use is unknown */
   constructor(pieces: Iterable<Uint8Array>, store: CopiedStore | null) {
     this.pieces = pieces[Symbol.iterator]()
     this.store = store
@@ -25,7 +25,7 @@ export class SnapshotPieces {
     this.storeBytes = store?.use.usedBytes ?? 0
   }
 
-  /** Whether pieces wait in memory. */
+  /** Whether serialized chunks are buffered in memory. */
   get isAhead(): boolean {
     return this.ahead.length > 0
   }
@@ -34,20 +34,20 @@ export class SnapshotPieces {
     return this.pieces === null
   }
 
-  /** @returns null after the last piece @throws what the law throws */
+  /** Returns the next chunk, or null after the last. @throws what the law throws */
   next(): Uint8Array | null {
     return this.ahead.shift() ?? this.draw()
   }
 
   /**
-   * Begins to draw ahead when the copy keeps half of this, and has drawn everything before it keeps more. So the work
-   * is spread over many decrees.
+   * Keeps the heap retained by the view within `roomBytes`. Serializing ahead starts at half of that and is complete at
+   * the full amount, which spreads the work over many decrees.
    */
   keepWithin(roomBytes: number): void {
     if (this.store === null) return
     const due = (2 * (this.store.replacedBytes - this.replacedBefore)) / Math.max(1, roomBytes) - 1
     while (this.pieces !== null && (due >= 1 || this.drawnBytes < due * this.storeBytes)) {
-      // A copy, since the buffer of a piece may be twice as long as the piece.
+      // Copy the chunk, since its underlying buffer may be twice as large.
       const piece = this.draw()?.slice()
       if (piece !== undefined) this.ahead.push(piece)
     }

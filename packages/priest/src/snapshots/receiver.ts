@@ -14,13 +14,13 @@ export interface SnapshotReceiverOptions {
   readonly transitOf: TransitOf
   readonly send: (to: Name, part: PieceWanted) => void
   /**
-   * A snapshot is of use if it includes the decrees up to this number, at least; null where none is needed. Asked
-   * often, since pages of decrees may arrive meanwhile.
+   * The last decree that a useful snapshot must include; null if none is needed. Called repeatedly, since missing
+   * decrees may arrive in the meantime.
    */
   readonly neededTo: () => number | null
-  /** The number of the snapshot to take, where that is not simply the newest. */
+  /** The number of the snapshot to fetch instead of the newest, if any. */
   readonly preferred?: () => number | undefined
-  /** The snapshot is durable and was read back. */
+  /** Called once the snapshot is durable and has been read back. */
   readonly onReceived: (info: SnapshotInfo) => void
 }
 
@@ -28,28 +28,28 @@ export interface SnapshotReceiverOptions {
 interface Transfer {
   readonly info: SnapshotInfo
   readonly writer: SnapshotWriter
-  /** How many bytes are there. */
+  /** Bytes received so far. */
   offset: number
-  /** Who was asked last, and is asked again as long as it answers; null while nobody can be asked. */
+  /** The peer asked last, which is used for as long as it answers; null while no peer is available. */
   giver: Name | null
-  /** Whether a piece is awaited: not while the last one is being written, nor while nobody can be asked. */
+  /** Whether a chunk request is outstanding. False while a received chunk is being written or no peer is available. */
   isAwaited: boolean
 }
 
-/** How often the wait for a piece looks whether it may be arriving, ms. */
+/** While waiting for a chunk, how often to check whether data is arriving, in ms. */
 const LOOK_MS = 100
-/** After an error of the disk, and while nobody has the snapshot, the next attempt waits for so long, ms. */
+/** Retry delay in ms after a disk error, or while no peer has the snapshot. */
 const RETRY_MS = 5_000
-/** A priest of any release answers with its list if it is asked for a snapshot that it lacks. */
+/** A request for a nonexistent snapshot, which makes a priest of any release answer with its snapshot list. */
 const LIST_WANTED: PieceWanted = { kind: 'wanted', number: 0, digest: '0'.repeat(32), offset: 0 }
 
 /**
- * Fetches a snapshot from other priests, piece by piece. If a priest goes, the next one that has the same snapshot is
- * asked from the same offset on.
+ * Fetches a snapshot from other priests, in chunks. If a peer disconnects, the transfer resumes at the same offset from
+ * another that has the same snapshot.
  */
 export class SnapshotReceiver {
   private readonly options: SnapshotReceiverOptions
-  /** What the peers have told last. */
+  /** Each peer's latest snapshot list. */
   private readonly held = new Map<Name, Held>()
   private readonly peers = new Set<Name>()
   private cancelListTimer: (() => void) | null = null
@@ -68,24 +68,24 @@ export class SnapshotReceiver {
     return { number: info.number, bytes: offset, of: info.bytes }
   }
 
-  /** The lists of the peers that are connected. */
+  /** The snapshot lists of the connected peers. */
   get lists(): Held[] {
     return [...this.held].flatMap(([name, held]) => (this.options.isConnected(name) ? [held] : []))
   }
 
-  /** A peer tells what it has. */
+  /** Records a peer's snapshot list. */
   heldBy(name: Name, held: Held): void {
     this.held.set(name, held)
     const { transfer } = this
-    // The peer that was asked does not have the snapshot any more.
+    // Start a transfer if there is none, or switch peers if the one being asked has dropped the snapshot.
     if (transfer === null) this.begin()
     else if (transfer.isAwaited && transfer.giver === name && !this.has(name, transfer.info)) this.ask(transfer, true)
   }
 
   /**
-   * Begins to fetch a snapshot that any peer has, unless one is being fetched or none is of use: the one of which most
-   * is there already, or else the preferred or the newest. Otherwise a large one might never arrive, since there is
-   * soon a later one.
+   * Starts fetching a snapshot, unless a transfer is running or none is needed. It picks the one with the most bytes
+   * already received, then the preferred, then the newest. Always taking the newest could keep a large snapshot from
+   * ever completing, since a newer one soon appears.
    */
   begin(): void {
     const neededTo = this.options.neededTo()
@@ -143,7 +143,7 @@ export class SnapshotReceiver {
     })
   }
 
-  /** A peer can be reached again. */
+  /** Called when a peer connects. */
   peerMet(name: Name): void {
     this.peers.add(name)
     this.askForListsLater()
@@ -151,7 +151,7 @@ export class SnapshotReceiver {
     if (transfer?.giver === null && this.has(name, transfer.info)) this.ask(transfer, false)
   }
 
-  /** Nothing can be sent to a peer any more. */
+  /** Called when the connection to a peer is lost. */
   peerLost(name: Name): void {
     this.peers.delete(name)
     const { transfer } = this
@@ -166,7 +166,10 @@ export class SnapshotReceiver {
     this.transfer = null
   }
 
-  /** Peers send their lists only when they connect or have news, and a full queue drops them. */
+  /**
+   * Polls peers for their snapshot lists while none offers a needed snapshot. Peers send lists only on connecting or on
+   * a change, and a full queue drops them.
+   */
   private askForListsLater(): void {
     const { clock, send, neededTo } = this.options
     const isStalled = () => this.transfer === null && !this.isStopped && neededTo() !== null
@@ -181,7 +184,7 @@ export class SnapshotReceiver {
   private goOn(transfer: Transfer): void {
     const { info, writer, offset } = transfer
     if (info.number < (this.options.neededTo() ?? Number.POSITIVE_INFINITY)) {
-      // Pages of decrees were faster.
+      // The missing decrees have arrived in the meantime, so this snapshot is not needed.
       writer.abandon()
       this.transfer = null
     } else if (offset < info.bytes) this.ask(transfer, false)
@@ -198,7 +201,7 @@ export class SnapshotReceiver {
       })
   }
 
-  /** @param another whoever was asked last has not answered, so another priest is asked if there is one */
+  /** Requests the next chunk. @param another the last peer has not answered, so try a different one if possible */
   private ask(transfer: Transfer, another: boolean): void {
     this.cancelTimer()
     const { clock, send, isConnected } = this.options
@@ -209,7 +212,7 @@ export class SnapshotReceiver {
     transfer.isAwaited = name !== undefined
     transfer.giver = name ?? null
     if (name === undefined) {
-      // Whoever comes back goes on with it. If others have only later ones by then, one of those is fetched.
+      // No connected peer has this snapshot. Resume if one returns; otherwise choose again, possibly a later snapshot.
       this.cancelTimer = clock.after(RETRY_MS, () => this.beginAgain())
       return
     }

@@ -11,7 +11,7 @@ interface Snapshot {
 /** A snapshot that could not be saved. */
 export interface SaveFailure {
   readonly number: number
-  /** Whether the law failed to give its state, and not the disk to take it. */
+  /** True if the law failed to serialize its state, false if the disk failed. */
   readonly isOfLaw: boolean
   readonly error: unknown
   /** Monotonic ms. */
@@ -22,44 +22,45 @@ export interface SnapshotSaverOptions {
   readonly store: SnapshotStore
   readonly clock: Clock
   readonly log: Log
-  /** About how many bytes of the ledger follow a decree. */
+  /** Approximate ledger bytes after a given decree. */
   readonly bytesAfter: (number: number) => number
-  /** Whether the ledger waits for the disk, or another program may wait for the event loop. */
+  /** Whether the ledger is waiting for the disk, or an embedding program may be waiting for the event loop. */
   readonly othersMayWait: () => boolean
   readonly onSaved: (info: SnapshotInfo) => void
 }
 
-/** While others have work, the saver rests after each piece for this many times as long as the piece took. */
+/**
+ * While the priest has other work, the saver pauses after each chunk for this multiple of the time that the chunk took.
+ */
 const REST = 3
 /**
- * A piece that waits longer than this has probably met a slow disk, ms. A write would notice such a wait. A shorter one
- * does not count as time that the piece took, since the priest serves others meanwhile.
+ * A disk wait longer than this many ms indicates a slow disk, which would delay ledger writes. Shorter waits do not
+ * count toward a chunk's time, since the priest serves others meanwhile.
  */
 const SLOW_MS = 10
 /**
- * So after a slow piece, earlier work counts too, for this many times as long as the piece took. The saver then leaves
- * most of that disk to a client that pauses between its writes.
+ * After a slow chunk, the saver also pauses if there was other work within this multiple of the chunk's time. That
+ * leaves most of a slow disk to a client that pauses between writes.
  */
 const WORK_COUNTS = 16
 /**
- * Nothing is cut until the snapshot is done, and under heavy writes the ledger grows ten times as fast as a snapshot
- * with rests. So the saver hurries once the ledger has gained more than this. It also hurries while pieces wait in
- * memory.
+ * The saver stops pausing once the ledger has grown by this much, or while chunks are buffered in memory. The ledger is
+ * not truncated until the snapshot is done, and under heavy writes it grows ten times as fast as a throttled snapshot.
  */
 const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
 /**
- * Writes the state of the law to the disk while decrees go on. One piece is drawn and written at a time. Between two of
- * them the priest does its other work: all priests save at the same time, and may share processors and a disk. If
- * anything fails, only this snapshot is lost.
+ * Writes snapshots of the law while decrees continue to be applied. It serializes and writes one chunk at a time and
+ * yields in between, since all priests save simultaneously and may share processors and a disk. A failure loses only
+ * that snapshot.
  */
 export class SnapshotSaver {
   private readonly options: SnapshotSaverOptions
   private current: (Snapshot & { readonly writer: SnapshotWriter }) | null = null
-  /** Begun once the current one is done. Of several only the last one is worth writing. */
+  /** The snapshot to start after the current one. A later request replaces it. */
   private next: (Snapshot & { readonly mayWrite: () => boolean }) | null = null
   private lastFailure: SaveFailure | null = null
-  /** Others have had work since the end of the last piece. */
+  /** Whether the priest has done other work since the last chunk. */
   private hadWork = false
   private workSeenAt = Number.NEGATIVE_INFINITY
 
@@ -76,9 +77,10 @@ export class SnapshotSaver {
   }
 
   /**
-   * @param draw takes the state as of now. It is called at once
-   * @param copied the built-in law, if that is what it takes a copy of
-   * @param mayWrite while it is false, the state waits in memory for a later `begin`
+   * Starts or queues a snapshot at decree `number`.
+   * @param draw captures the current state; called immediately
+   * @param copied the built-in law, if that is what `draw` copies
+   * @param mayWrite while it returns false, the state stays in memory for a later `begin`
    */
   save(
     number: number,
@@ -97,32 +99,32 @@ export class SnapshotSaver {
     this.begin()
   }
 
-  /** Gives up the snapshot of this decree, if it is still being drawn and a later one could begin in its place. */
+  /** Abandons the snapshot at decree `number`, if it is still being serialized and a later one is ready to start. */
   skip(number: number): void {
     if (this.current?.number === number && !this.current.pieces.isDrawn && this.next?.mayWrite()) this.goToNext()
   }
 
-  /** The priest has worked for somebody else, who may soon want more. */
+  /** Notes that the priest has served a client, so that the saver leaves time for more requests. */
   othersWork(): void {
     this.hadWork = true
   }
 
-  /** Called after each decree. @param roomBytes how much of the heap earlier states may take */
+  /** Called after each decree. @param roomBytes how much heap the states being saved may retain */
   keepWithin(roomBytes: number): void {
     this.current?.pieces.keepWithin(roomBytes)
     this.next?.pieces.keepWithin(roomBytes)
-    // Only one may wait in memory.
+    // Only one snapshot's chunks may be buffered in memory.
     if (this.next?.pieces.isAhead) this.goToNext()
   }
 
-  /** The later snapshot has all that the earlier one has. */
+  /** Abandons the current snapshot in favour of the next, which supersedes it. */
   private goToNext(): void {
     this.current?.writer.abandon()
     this.current = null
     this.begin()
   }
 
-  /** Gives up what is being written, for example because the law was found wrong. */
+  /** Abandons the current and the queued snapshot, for example because the law has diverged. */
   abandon(): void {
     this.next = null
     this.current?.writer.abandon()

@@ -6,38 +6,38 @@ import { PIECE_BYTES_MAX, type PieceWanted, type SnapshotPart } from './snapshot
 export interface SnapshotSenderOptions {
   readonly ledger: Pick<Ledger, 'snapshots'>
   readonly clock: Clock
-  /** It must not keep the bytes of a piece, which are only lent. */
+  /** Must not retain a chunk's bytes, whose buffer is only borrowed. */
   readonly send: (to: Name, part: SnapshotPart) => void
-  /** Bytes that the peer has not taken yet. */
+  /** Bytes in the send buffer for a peer. */
   readonly bufferedBytes: (to: Name) => number
   readonly transitOf: TransitOf
-  /** Tells the peer what this priest has instead. */
+  /** Sends the peer this priest's snapshot list. */
   readonly sendHeld: (to: Name) => void
 }
 
-/** A peer that takes a snapshot. */
+/** A peer that is fetching a snapshot. */
 interface Taker {
-  /** The last decree that it does not need any more: that of the snapshot, and later that before its next page. */
+  /** The peer needs only decrees after this one: at first the snapshot's number, then its catch-up position. */
   after: number
-  /** Lets the snapshot, and the decrees after it, go. */
+  /** Unpins the snapshot and the decrees after it. */
   release: () => void
   heardAt: number
-  /** What it has asked for last; null once that is on its way. */
+  /** The peer's pending chunk request; null once it is being served. */
   wanted: PieceWanted | null
   isReading: boolean
-  /** The last piece that it was sent. */
+  /** The last chunk sent to the peer. */
   sent?: { readonly offset: number; readonly at: number }
 }
 
 /**
- * After this time without a question, a taker has caught up or fallen silent, ms. In between it opens its ledger again
- * and restores its law, which may take long.
+ * After this many ms without a request, a peer is assumed to have caught up or died. It must cover the peer's reopening
+ * of its ledger and restoring of its law, which can be slow.
  */
 const SILENT_MS = 60_000
 
 /**
- * Gives agreed snapshots to priests that are too far behind. Each is sent one piece at a time, and none while it has
- * not taken what it was sent before. So neither memory nor the heartbeats to it suffer.
+ * Sends agreed snapshots to priests that are too far behind. Each gets one chunk at a time, and none while its send
+ * buffer is backed up, which bounds memory and keeps heartbeats flowing.
  */
 export class SnapshotSender {
   private readonly options: SnapshotSenderOptions
@@ -47,7 +47,7 @@ export class SnapshotSender {
     this.options = options
   }
 
-  /** A peer asks for a piece. */
+  /** Handles a peer's request for a chunk. */
   wanted(from: Name, wanted: PieceWanted): void {
     const { ledger, sendHeld, clock } = this.options
     const { number, digest } = wanted
@@ -66,8 +66,8 @@ export class SnapshotSender {
   }
 
   /**
-   * A peer asks for decrees: if it took a snapshot before, it still needs those after it. What it has got by now may
-   * go. Otherwise the ledger would grow for ever if the peer is always a little behind.
+   * Advances the pin of a peer that has fetched a snapshot and is asking for the decrees after `after`. Earlier decrees
+   * are released, or the ledger would grow for ever if the peer stayed slightly behind.
    */
   pageWanted(from: Name, after: number): void {
     const taker = this.takers.get(from)
@@ -80,7 +80,7 @@ export class SnapshotSender {
     release()
   }
 
-  /** Called regularly: sends what there was no room for, and lets go what nobody asks for any more. */
+  /** Sends the chunks deferred by backpressure, and releases the pins of silent peers. */
   tick(now: number): void {
     for (const [name, taker] of this.takers) {
       if (now - taker.heardAt < SILENT_MS) this.sendPiece(name, taker)
@@ -112,7 +112,7 @@ export class SnapshotSender {
         taker.sent = { offset, at: clock.now() }
         return
       }
-      // After a temporary error, such as too many open files, the taker asks again.
+      // After a temporary error, such as too many open files, keep the snapshot; the peer will ask again.
       if (error === null || isTemporaryError(error.cause)) return
       ledger.snapshots.remove(number)
       sendHeld(to)

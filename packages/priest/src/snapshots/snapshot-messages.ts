@@ -3,32 +3,33 @@ import { BadFrame } from '@paxon/wire'
 import { SNAPSHOTS } from '../carrier.js'
 
 /*
- * What priests tell each other about snapshots. It travels as parts that the messenger carries unread, like digests
- * (law/digest-comparison.ts) and forwarded requests. Used from feature level 3 on.
+ * The messages about snapshots between priests, used from feature level 3 on. The messenger carries them as opaque
+ * parts, like digests (law/digest-comparison.ts) and forwarded requests.
  */
 
 /** Names a snapshot: two with the same number and digest have the same bytes. */
 export type SnapshotId = Pick<SnapshotInfo, 'number' | 'digest'>
 
-/** What a priest has: its snapshots, and the first decree that its ledger still holds. */
+/** A priest's snapshot list, and the first decree that its ledger still holds. */
 export interface Held {
   readonly kind: 'held'
   readonly keptFrom: number
   readonly snapshots: readonly ListedSnapshot[]
   /**
-   * From feature level 8 on: how many seats are present and absent, without the receiver's. Both are 0 from a priest
-   * that has no vote or is catching up, since its roll may be an old one.
+   * From feature level 8 on: how many voting priests are present and absent, excluding the receiver. Both are 0 if the
+   * sender cannot vote or is catching up, since its roll may be outdated.
    */
   readonly seats?: { readonly present: number; readonly absent: number }
 }
 
 export interface ListedSnapshot extends SnapshotInfo {
-  /** How many bytes of the ledger follow it. Only a list with `seats` has that. */
+  /** Ledger bytes after this snapshot. Set only in lists that have `seats`. */
   readonly bytesAfter?: number
 }
 
 /**
- * The snapshots from which a peer lets another priest go on. One that it held for somebody may have lost its decrees.
+ * Returns a peer's agreed snapshots whose following decrees it still has. A pinned snapshot may have outlived its
+ * decrees.
  */
 export const startsIn = ({ keptFrom, snapshots }: Held): ListedSnapshot[] =>
   snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)
@@ -47,19 +48,22 @@ export interface Piece extends SnapshotId {
 
 export type SnapshotPart = Held | PieceWanted | Piece
 
-/** The most bytes of a snapshot that are sent at once: less than a page of decrees, so that votes are not delayed. */
+/** Maximum chunk size. It is smaller than a catch-up page of decrees, so that votes are not delayed. */
 export const PIECE_BYTES_MAX = 512 * 1024
 
-/** A priest has fewer: the last two agreed ones, two that wait for agreement, and those that others are taking. */
+/**
+ * Maximum length of a snapshot list. A priest has fewer: the last two agreed ones, two awaiting agreement, and those
+ * being fetched.
+ */
 export const HELD_MAX = 64
 
 const [HELD, WANTED, PIECE, HELD_WITH_SEATS] = [0, 1, 2, 3]
 const NUMBER_BYTES = 8
 const DIGEST_BYTES = 16
-/** The two bytes of the kind, then a number, a digest and a second number. */
+/** A message starts with two type bytes. A record consists of a number, a digest and a second number. */
 const HEAD_BYTES = 2
 const RECORD_BYTES = NUMBER_BYTES + DIGEST_BYTES + NUMBER_BYTES
-/** In a list each record has a byte more, which says whether the snapshot is agreed. */
+/** In a list, each record has an extra byte for the `agreed` flag. */
 const LISTED_BYTES = RECORD_BYTES + 1
 const SEATS_AT = HEAD_BYTES + NUMBER_BYTES
 

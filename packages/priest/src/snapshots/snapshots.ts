@@ -24,16 +24,16 @@ export interface SnapshotIntervals {
 }
 
 export const SNAPSHOT_INTERVALS: SnapshotIntervals = { decrees: 100_000, bytes: 32 * 1024 * 1024 }
-/** A ledger keeps its last 2α decrees for a priest that was away for a short time, but only so many bytes of them. */
+/** A ledger retains its last 2α decrees (α is the pipeline depth) for briefly absent priests, up to this many bytes. */
 export const RECENT_BYTES = 64 * 1024 * 1024
 
-/** The built-in store may save once the ledger has gained this share of its last snapshot. */
+/** The built-in store may save early, once the ledger has grown by this fraction of the last snapshot's size. */
 const EARLY_SHARE = 1 / 2
 
-/** What a decree takes in the ledger beside its own bytes, about. */
+/** Approximate per-decree overhead in the ledger. */
 const RECORD_BYTES = 16
 
-/** What a member of a parliament knows. */
+/** The parts of `Member` that snapshots depend on. */
 export interface MemberFacts {
   readonly alpha: number
   readonly lawKeeper: { readonly level: number; readonly verdict: Verdict }
@@ -41,11 +41,11 @@ export interface MemberFacts {
   readonly core: Pick<LegislatorCore, 'roll' | 'heldTo' | 'missingAfter' | 'wantsSeat' | 'learnerReason'>
   readonly attendance: { readonly rollCall: RollCall }
   readonly isCatchingUp: boolean
-  /** Tells how much memory watches take. */
+  /** Reports the memory used by watches. */
   readonly store: { readonly watches: { readonly bytes: number } } | null
 }
 
-/** What a law of the user's own asks of the snapshots; law/own-law.ts explains the fields. */
+/** The snapshot requirements of a user-defined law; law/own-law.ts explains the fields. */
 interface OwnLawFacts {
   readonly known: Agreed
   readonly boundaryToCross: number | null
@@ -60,75 +60,75 @@ export interface SnapshotsOptions {
   readonly log: Log
   readonly times: Times
   readonly messenger: Carrier & { isConnected(name: Name): boolean; connectedNames(): Name[]; transitOf: TransitOf }
-  /** Something was given to the messenger, which has to be flushed. */
+  /** Called after a message was queued, so that the messenger gets flushed. */
   readonly onSent: () => void
   readonly intervals: SnapshotIntervals
-  /** Null for a law of the user's own, of whose memory nothing is known. */
+  /** Null for a user-defined law, whose memory use is unknown. */
   readonly memory: CopiedStore | null
-  /** Only the history of keys can be read, so no other law needs older snapshots. */
+  /** Whether the law is a key-value law. Only those have a readable history, which needs older snapshots. */
   readonly hasKeys: boolean
-  /** A program has embedded the priest, which cannot tell when that has work. */
+  /** Whether the priest is embedded in a program, whose demand for the event loop it cannot see. */
   readonly sharesProcess: boolean
-  /** How many bytes of the ledger are kept at least. */
+  /** Minimum bytes of old decrees to retain. */
   readonly history: number | 'all'
-  /** Null for a law of the user's own, which may be unable to replay old decrees. */
+  /** Null for a user-defined law, which may be unable to replay old decrees. */
   readonly copy: HistoryCopy | null
   /** Null until the priest takes part in a parliament. */
   readonly member: () => MemberFacts | null
-  /** A majority has saved another state than this priest. Returns whether the law is rebuilt for that. */
+  /** Called when a majority's snapshot differs from this priest's. Returns whether the law will be rebuilt. */
   readonly onDiffers: (why: string) => boolean
-  /** A majority has saved the same state. */
+  /** Called when a majority has saved the same snapshot. */
   readonly onAgreed: () => void
-  /** A snapshot has arrived from others. The ledger must be opened again, and goes on from it. */
+  /** Called when a snapshot was received. The ledger must be reopened to continue from it. */
   readonly onReceived: () => void
 }
 
 /**
- * After this time without a snapshot, the others have no room for it either, ms. Where the last one was large, it is as
- * much longer as a slow disk takes to write that.
+ * If no peer has saved a snapshot after this many ms, their disks are assumed to be full too. The time that a slow disk
+ * needs to write the last snapshot is added.
  */
 const OTHERS_SAVE_MS = 30_000
 const SLOW_BYTES_PER_MS = 1_000
 
 /**
- * The snapshots of one priest. All priests save the state of the law as of the same decree, and tell each other the
- * digest of the bytes. Only a snapshot that a majority shares starts a law, is given to others, or lets decrees go from
- * the ledger.
+ * Manages one priest's snapshots. All priests save the law's state at the same decree and exchange digests of the
+ * bytes. Only a snapshot that a majority shares (an agreed one) is restored, sent to others, or used to truncate the
+ * ledger.
  */
 export class Snapshots {
-  /** How far the law has got, while it is built from a snapshot and the ledger. */
+  /** Progress while the law is being rebuilt from a snapshot and the ledger. */
   lawProgress: NonNullable<PriestStatus['progress']> | null = null
   private readonly options: SnapshotsOptions
   private readonly agreement: SnapshotAgreement
   private readonly saver: SnapshotSaver
   private readonly sender: SnapshotSender
   private readonly receiver: SnapshotReceiver
-  /** When the first list of a peer has arrived. */
+  /** When the first snapshot list from a peer arrived. */
   private firstListAt: number | null = null
-  /** Since when each seat has been absent, and the seats of which the peers were told so. */
+  /** Since when each voting priest has been absent, and the absences last reported to peers. */
   private absentSince = new Map<Name, number>()
   private absent: readonly Name[] = []
-  /** What was told to all peers last. */
+  /** The snapshot list last broadcast to peers. */
   private told: { readonly keptFrom: number; readonly snapshots: readonly SnapshotInfo[] } = {
     keptFrom: 1,
     snapshots: [],
   }
   /** Snapshots that no majority shares. */
   private readonly disputed = new Set<number>()
-  /** What has passed since the last decree that asked for a snapshot, and up to where that was counted. */
+  /** Decrees and bytes applied since the last `save` decree, and the last decree counted. */
   private since = { decrees: 0, bytes: 0 }
   private countedTo = 0
-  /** The last decree that asked for a snapshot when one was due. Any other is probably that of a backup. */
+  /** The last `save` decree that came when a snapshot was due. Any other was probably requested for a backup. */
   private lastRoutine = 0
-  /** Snapshots for which the store was told that a majority has them. */
+  /** Snapshots that this run has already asked the snapshot store to mark as agreed. */
   private readonly agreeing = new Set<number>()
   /** The digests of the snapshots that were there when the ledger was opened. */
   private readonly inherited: ReadonlySet<string>
-  /** The option `history`, or less while the disk is short of room. */
+  /** The option `history`, or less while disk space is low. */
   private historyBytes = 0
-  /** {@link RECENT_BYTES}, or less while the disk is short of room. */
+  /** {@link RECENT_BYTES}, or less while disk space is low. */
   private recentBytes = RECENT_BYTES
-  /** The first decree of the ledger when room became short, until the loss of history was logged. */
+  /** The ledger's first decree when disk space became low; `logged` once the loss of history has been logged. */
   private shortage: { readonly keptFrom: number } | 'logged' | null = null
 
   constructor(options: SnapshotsOptions) {
@@ -190,9 +190,9 @@ export class Snapshots {
   }
 
   /**
-   * Enough has passed since the last snapshot. Those of a large state are rarer: otherwise the disk would do more work
-   * for them than for the decrees. The built-in store saves a byte several times as fast as it replays one, so it saves
-   * earlier, unless a seat is still busy with the last snapshot.
+   * Whether the president should propose a snapshot. Snapshots of a large state are rarer, or they would cost more disk
+   * work than the decrees. The built-in store saves several times faster than it replays, so it saves early, unless a
+   * voting priest is still writing the last snapshot.
    */
   get isDue(): boolean {
     if (!this.mayBeDue || this.saver.isSaving) return false
@@ -200,12 +200,12 @@ export class Snapshots {
     const { bytes } = this.since
     const last = ledger.snapshots.all.at(-1)
     if (last === undefined || bytes >= last.bytes) return true
-    // If the history fits between two snapshots, an early one must not make it need a third.
+    // Do not save early if the history fits between two regular snapshots but would then span a third.
     if (bytes < this.historyBytes && this.historyBytes <= last.bytes) return false
     return memory !== null && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
   }
 
-  /** Before this, no president asks for a snapshot by itself. */
+  /** The minimum condition for a routine snapshot. One that comes sooner was explicitly requested. */
   private get mayBeDue(): boolean {
     const { intervals, ledger } = this.options
     const { decrees, bytes } = this.since
@@ -213,7 +213,10 @@ export class Snapshots {
     return bytes >= EARLY_SHARE * (ledger.snapshots.all.at(-1)?.bytes ?? 0)
   }
 
-  /** The law has carried out a decree; while it is rebuilt, once more. @param atStart counts until there is a member */
+  /**
+   * Called for each applied decree, and again when the law is rebuilt. @param atStart the verdict to use until there is
+   * a member
+   */
   applied(
     number: number,
     decree: Decree,
@@ -235,14 +238,15 @@ export class Snapshots {
     if (outcome.kind === 'save') {
       const mayWrite = () => (this.options.member()?.lawKeeper.verdict ?? atStart()).maySave
       this.saver.save(number, () => executor.snapshotInPieces(), memory, mayWrite)
-      // A backup need not wait for a snapshot that nobody waits for. A user's law may need that of a certain decree.
+      // Abandon an unfinished routine snapshot, so that a backup need not wait for it. Not for user-defined laws, which
+      // may need the snapshot at a specific decree.
       if (memory !== null && number !== this.lastRoutine) this.saver.skip(this.lastRoutine)
     }
     if (memory !== null && this.saver.isSaving)
       this.saver.keepWithin(roomBeside(memory) - (this.options.member()?.store?.watches.bytes ?? 0))
   }
 
-  /** The priest has served a client, so a snapshot that is being saved leaves time for the next request. */
+  /** Notes that the priest has served a client, so that the saver leaves time for more requests. */
   othersWork(): void {
     this.saver.othersWork()
   }
@@ -253,7 +257,9 @@ export class Snapshots {
     return this.agreement.isGivenByMajority(decree, ledger.snapshots.all, member()?.core.roll ?? [])
   }
 
-  /** Why no snapshot as of this decree will come, as far as this priest can tell; null while one may come. */
+  /**
+   * Returns why no snapshot at this decree will be saved, as far as this priest can tell; null while one still may be.
+   */
   whyNotSaved(number: number): ParliamentError | null {
     const { failure, isSaving } = this.saver
     if (failure === null || failure.number < number || isSaving) return null
@@ -273,8 +279,9 @@ export class Snapshots {
   }
 
   /**
-   * The law was found wrong: what it has saved is of no use.
-   * @param mayBeEdited an earlier run may have had the right law, so its snapshots stay until a majority judges them
+   * Discards the snapshots that are not agreed, because the law has diverged.
+   * @param mayBeEdited an earlier run may have had the right law code, so its snapshots stay until a majority judges
+   * them
    */
   lawWasWrong(mayBeEdited = false): void {
     this.saver.abandon()
@@ -286,13 +293,13 @@ export class Snapshots {
     this.changed()
   }
 
-  /** What a halted law was saving is of no use, and it may need a snapshot from others. */
+  /** Abandons the snapshot being saved by a halted law, and fetches one from peers if needed. */
   lawHalted(): void {
     this.saver.abandon()
     this.receiver.begin()
   }
 
-  /** A part that a peer has sent. @throws BadFrame */
+  /** Handles a snapshot message from a peer. @throws BadFrame */
   received(from: Identity, bytes: Uint8Array): void {
     const part = decodeSnapshotPart(bytes)
     if (part.kind === 'wanted') return this.sender.wanted(from.name, part)
@@ -303,7 +310,7 @@ export class Snapshots {
     this.compare()
   }
 
-  /** A peer is connected: it learns what this priest has. */
+  /** Sends this priest's snapshot list to a newly connected peer. */
   peerMet(name: Name): void {
     this.sendHeld(name)
     this.receiver.peerMet(name)
@@ -313,7 +320,7 @@ export class Snapshots {
     this.receiver.peerLost(name)
   }
 
-  /** A peer asks for the decrees after a number. @param isCut they are not in this ledger any more */
+  /** Called when a peer asks for the decrees after `after`. @param isCut they have been truncated from this ledger */
   pageWanted(from: Name, after: number, isCut: boolean): void {
     this.sender.pageWanted(from, after)
     if (isCut) this.sendHeld(from)
@@ -325,7 +332,7 @@ export class Snapshots {
     const from = ownLaw?.startsAgainFrom ?? null
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
-    // A peer may have named its snapshots before it could be reached, and does not name them again.
+    // Retry, since a peer's list may have arrived before we could connect to that peer, and is not sent again.
     if (ownLaw?.boundaryToCross || this.copy !== null) this.receiver.begin()
     this.followAbsences(now)
     this.saver.begin()
@@ -335,7 +342,10 @@ export class Snapshots {
     if (keptFrom !== this.told.keptFrom || !areSame(snapshots.all, this.told.snapshots)) this.changed()
   }
 
-  /** Gives up old decrees until there is room for a snapshot and twice the reserve. With `all`, it gives up nothing. */
+  /**
+   * Shortens the history until the disk has space for a snapshot plus twice the reserve. Does nothing if `history` is
+   * `all`.
+   */
   fitHistory(freeBytes: number): void {
     const { ledger, history, log } = this.options
     if (history === 'all') return
@@ -349,15 +359,16 @@ export class Snapshots {
       )
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
-    // What is held for others goes first, which may be enough.
+    // First release the decrees pinned for others, which may free enough.
     const mustShorten = lacking > 0 && !ledger.snapshots.giveUpHeldDecrees()
-    // The history can only begin at a snapshot. So it is shortened again and again, until that frees enough.
+    // The history can begin only at a snapshot, so quarter it on each call until enough is freed.
     const fitted = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
     this.keepHistory(fitted(this.historyBytes, history))
     this.recentBytes = fitted(this.recentBytes, RECENT_BYTES)
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
     if (lacking <= 0) return
-    // Pages go only when one is begun, and no write would cause that on a full disk.
+    // Truncate explicitly: old segment files are normally deleted when a new one is started, which no write triggers on
+    // a full disk.
     this.cut()
     ledger.cutNow(freeBytes)
   }
@@ -374,8 +385,8 @@ export class Snapshots {
   }
 
   /**
-   * Which snapshot is of use; null where none is needed. One is needed if a peer has cut
-   * decrees that this ledger lacks, or if the first decrees of this ledger were cut and its own snapshots are damaged.
+   * Returns the snapshot that this priest needs, or null. It needs one if a peer has truncated decrees that this ledger
+   * lacks, or if this ledger is truncated and its own snapshots are damaged.
    */
   private need(): Need | null {
     const { ledger, member, clock, times } = this.options
@@ -391,12 +402,15 @@ export class Snapshots {
     return copy.decide({ now, next, lists, mayWait, historyBytes, isCut: ledger.keptFrom > 1 })
   }
 
-  /** Null unless this priest may copy the history. */
+  /** The `HistoryCopy`, while this priest is waiting for a seat; otherwise null. */
   private get copy(): HistoryCopy | null {
     return this.options.member()?.core.wantsSeat ? this.options.copy : null
   }
 
-  /** A peer that copies the history replays an old roll, and cannot tell by itself that a seat is absent. */
+  /**
+   * Reports absent voting priests to peers. A peer that is copying history has an outdated roll, and cannot detect
+   * absences itself.
+   */
   private followAbsences(now: number): void {
     const { member, times, copy } = this.options
     const known = member()
@@ -410,11 +424,11 @@ export class Snapshots {
     this.changed()
   }
 
-  /** This priest's snapshots have changed, or the first decree that it keeps. */
+  /** Broadcasts and re-judges this priest's snapshot list after it or `keptFrom` has changed. */
   private changed(): void {
     const { ledger, member, messenger } = this.options
     this.told = { keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all }
-    // Priests without a seat judge nothing, but they cut their ledgers too once a majority shares a snapshot.
+    // Send to learners too: they do not count toward agreement, but need it to truncate their own ledgers.
     if (member() !== null) for (const name of messenger.connectedNames()) this.sendHeld(name)
     this.compare()
   }
@@ -426,13 +440,14 @@ export class Snapshots {
     for (const info of ledger.snapshots.all) {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
-      // The priests that have shared the snapshot of a boundary may be away.
+      // The snapshot at a law boundary (a change of a user-defined law) is already known to be agreed; the priests that
+      // shared it may be absent.
       const isOfBoundary = info.digest === known.ownLaw?.known.boundary?.snapshot
       const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
-        // The record that its decrees have passed may not be written yet. If the priest were killed now, the next
-        // opening would take the ledger for one that is behind its snapshot, and let all decrees before that go.
-        // A law that waits for this snapshot must accept that: if all are halted, no president tells what has passed.
+        // Wait until the ledger durably records the snapshot's decrees as passed. After a crash, it would otherwise
+        // seem to be behind its snapshot, and drop all earlier decrees. A halted law that needs this snapshot cannot
+        // wait: if all laws are halted, no president announces what has passed.
         if (number > ledger.heldTo && !(isOfBoundary && known.ownLaw?.boundaryToCross)) continue
         this.agreeing.add(number)
         this.disputed.delete(number)
@@ -453,8 +468,8 @@ export class Snapshots {
   }
 
   /**
-   * Lets old decrees go. The recent ones stay, and so does the history. So do at least as many bytes as a snapshot has,
-   * since sending fewer decrees is cheaper than sending a snapshot.
+   * Truncates the ledger, retaining the recent decrees and the history. It also retains at least a snapshot's worth of
+   * bytes, since sending that few decrees is cheaper than sending a snapshot.
    */
   private cut(): void {
     const { ledger, member, history } = this.options
@@ -477,7 +492,7 @@ export class Snapshots {
     const held = { kind: 'held', keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all } as const
     if (level < HISTORY_LEVEL) return this.send(to, held)
     const others = known !== null && knowsSeats(known) ? known.core.roll.filter(({ name }) => name !== to) : []
-    // A seat may have returned since the last tick.
+    // Recheck the absences, since a priest may have returned since the last tick.
     const absences = others.length === 0 ? [] : (known?.attendance.rollCall.absent ?? [])
     const absent = absences.filter(({ name }) => name !== to && this.absent.includes(name)).length
     const snapshots = held.snapshots.map((info) => ({ ...info, bytesAfter: ledger.bytesAfter(info.number) }))

@@ -8,38 +8,38 @@ export interface CatchUpOptions {
   readonly history: Pick<ChangeHistory, 'read' | 'keepTail'>
   readonly clock: Clock
   readonly scheduler: Scheduler
-  /** The last decree that the law has applied; null while its answers must not be given. */
+  /** The last applied decree; null while the law must not answer. */
   readonly applied: () => number | null
-  /** Sends the state, and moves the reader to its decree. @returns its bytes */
+  /** Sends the current state to a watch, and advances the watch to that decree. @returns the bytes sent */
   readonly sendState: (reader: Watch) => number
-  /** A reading of the history has got further, perhaps to its end. */
+  /** Called when a `history` or `past` watch has advanced, possibly to its end. */
   readonly advanced: (reader: Watch, after: number) => void
 }
 
-/** What a reply takes beside its body, about. */
+/** Approximate size of a reply without its body. */
 const REPLY_BYTES = 64
 
 /**
- * Brings watches up to date that are behind, when the scheduler says so. One stretch of the history is in memory at a
- * time, however many read and however far behind they are, and all who are within it share it.
+ * Brings lagging watches up to date, paced by the scheduler. Only one stretch (range of decrees) of the history is in
+ * memory at a time, regardless of the number of watches and their lag. All watches positioned within it share it.
  */
 export class CatchUp {
-  /** Since when a stretch is wanted and the disk gives none; null otherwise. */
+  /** Since when a history read has been waiting for the disk; null if none is. */
   stuckSince: number | null = null
   private readonly options: CatchUpOptions
-  /** Each of these is also in one of the next three. */
+  /** All lagging watches. Each is also in `waiting`, `forState` or `forStretch`. */
   private readonly behind = new Set<Watch>()
-  /** They wait for room, or for their stretch. The one that has waited longest comes first. */
+  /** Watches waiting for flow-control credit or for their stretch to be read, longest-waiting first. */
   private readonly waiting = new Set<Watch>()
   private readonly forState = new FairQueue<Watch>(({ watcher }) => watcher)
-  /** The next stretch is read once all of these have had the present one. */
+  /** Watches to be served from the current stretch. The next one is read once this is empty. */
   private readonly forStretch = new FairQueue<Watch>(({ watcher }) => watcher)
-  /** For each citizen, how many of its watches are behind and may be mirrors. */
+  /** Per citizen, the number of lagging watches that may be mirrors (client-side copies). */
   private readonly owed = new WeakMap<object, number>()
   private shared: { readonly stretch: Stretch; readonly bodies: SharedBody[] } | null = null
   private reading: object | null = null
   private readings = 0
-  /** For each citizen, the last reading that was made because it had waited longest. */
+  /** Per citizen, the value of `readings` when it was last chosen for having waited longest. */
   private readonly lastReadings = new WeakMap<Watcher, number>()
 
   constructor(options: CatchUpOptions) {
@@ -53,7 +53,7 @@ export class CatchUp {
     return this.behind
   }
 
-  /** Whether a watch of this citizen is behind that may be a mirror. */
+  /** Whether this citizen has a lagging watch that may be a mirror. */
   owes(citizen: object): boolean {
     return (this.owed.get(citizen) ?? 0) > 0
   }
@@ -75,7 +75,7 @@ export class CatchUp {
     if (this.behind.size === 0) this.reset()
   }
 
-  /** Drops what was read, and what is being read. */
+  /** Discards the current stretch and any read in progress. */
   reset(): void {
     for (const reader of this.forStretch.remove()) this.waiting.add(reader)
     this.shared = this.reading = this.stuckSince = null
@@ -109,7 +109,7 @@ export class CatchUp {
       if (scheduler.isBlocked(reader.watcher) || !hasRoom(reader)) continue
       if (reader.after === null || reader.after === upTo) this.enqueue(this.forState, reader)
       else if (reader.after < upTo) ofHistory.push(reader)
-      // A law that was rebuilt has not come to its place again yet.
+      // The watch is ahead of the law, which is being rebuilt. Check again later.
       else scheduler.lookLater()
     }
     if (this.reading !== null || this.shared !== null) return
@@ -118,8 +118,8 @@ export class CatchUp {
   }
 
   /**
-   * Three readers alternate. The nearest is soon done, the furthest takes all others along on its way, and the citizen
-   * that has waited longest must not starve.
+   * Chooses where to read next, rotating among three watches: the least behind, which finishes soon; the furthest
+   * behind, which picks up the others on its way; and that of the longest-waiting citizen, which must not starve.
    */
   private nextPlace(readers: readonly Watch[]): number {
     const which = this.readings++ % 3
@@ -158,7 +158,7 @@ export class CatchUp {
       const bytes = reader.after === null ? sendState(reader) : this.sendStretch(reader, reader.after)
       scheduler.charge(reader.watcher, REPLY_BYTES + bytes, clock.now() - startedAt)
       if (reader.after === applied()) return this.delete(reader)
-      // The law has gone on since it was enqueued.
+      // The watch is still behind, since the law has advanced after it was enqueued.
       if (this.shared === null) scheduler.wake()
     }
     if (!this.behind.has(reader)) return
@@ -166,7 +166,7 @@ export class CatchUp {
     this.waiting.add(reader)
   }
 
-  /** @returns the bytes that were sent */
+  /** Sends a watch its changes from the current stretch. @returns the bytes sent */
   private sendStretch(reader: Watch, after: number): number {
     if (this.shared === null || !isWithin(this.shared.stretch, after)) return 0
     const { stretch, bodies } = this.shared
@@ -177,7 +177,7 @@ export class CatchUp {
     const to = ends ? Math.min(stretch.to, reader.upTo) : stretch.to
     const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
       if (number <= after || number > to || !changes.some(isOwn)) return false
-      // The rest of the stretch is read again later.
+      // Stop when the citizen's window is full; the rest of the stretch is read again later.
       if (isCongested(reader)) return true
       const isShared = !ends && changes.every(isOwn)
       const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))

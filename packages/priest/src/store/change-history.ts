@@ -15,7 +15,7 @@ import type { FaultLog } from '../logging/fault-log.js'
 import type { Log } from '../logging/log.js'
 import { FirstDate } from './first-date.js'
 
-/** What the decrees after `after`, up to `to`, have changed. Decrees that have changed no key are left out. */
+/** The key changes made by the decrees in (`after`, `to`]. Decrees that changed no key are omitted. */
 export interface Stretch {
   readonly after: number
   readonly to: number
@@ -26,29 +26,29 @@ export interface Stretch {
   }[]
 }
 
-/** Where earlier states come from. */
+/** The snapshots from which earlier states are read. */
 export interface PastSource {
   readonly snapshots: Pick<SnapshotStore, 'all' | 'read' | 'hold'>
   readonly onUnreadable: (error: Error) => void
 }
 
-/** Why a stretch cannot be read: the ledger does not give it yet, it was cut, or the disk has damaged it. */
+/** Why a stretch cannot be read: it is not available yet, has been truncated, or is damaged on disk. */
 export type NoStretch = 'later' | 'cut' | 'damaged'
 
-/** A stretch is made of about so many bytes of decrees and notes. */
+/** Approximate size of the decrees and notes read for one stretch. */
 export const STRETCH_BYTES = 256 * 1024
-/** The most bytes of the latest decrees that are kept in memory, while a watch is behind. */
+/** Maximum bytes of recent decrees cached in memory while a watch is behind. */
 export const LATEST_BYTES_MAX = 8 * 1024 * 1024
-/** What V8 needs for a decree beside its bytes, about. */
+/** Approximate V8 overhead per decree. */
 const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
-/** A larger last decree is not kept for a watch that may never come, since it holds on to its whole frame. */
+/** With no watches, `lastDecree` is dropped if it is larger than this, since it retains its whole frame. */
 const UNWATCHED_BYTES_MAX = 64 * 1024
 
-/** Notes the outcome of each decree, and reads what earlier decrees have changed from the ledger and these notes. */
+/** Records a note of what each decree changed, and reconstructs earlier changes from the ledger and these notes. */
 export class ChangeHistory {
-  /** What the decree has changed that the law has carried out last. */
+  /** The changes made by the last applied decree. */
   last = NO_CHANGES
   readonly law: KeyValueLaw
   /** Null for a subclass of the store, whose snapshots and decrees may have other forms. */
@@ -58,14 +58,14 @@ export class ChangeHistory {
   private changes = NO_CHANGES
   private operation: Operation | null = null
   /**
-   * The ledger gives a decree only once a synced record says that it has passed. Under steady writes, a watch would
-   * never get up to date from the ledger alone.
+   * Cache of the most recent decrees. The ledger returns a decree only once it is durably recorded as passed, so under
+   * steady writes a watch could never catch up from the ledger alone.
    */
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
-  /** The tail begins with it, since a watch falls behind at a decree that was just carried out. */
+  /** The last applied decree. It seeds `tail`, since that is the decree at which a watch falls behind. */
   private lastDecree: Decree | null = null
   private to = 0
-  /** The highest decree at which a reading has found a page or a note unreadable. */
+  /** The highest decree for which a read has hit a damaged ledger file or note. */
   private unreadable = 0
   private firstDate = new FirstDate(1)
 
@@ -84,7 +84,7 @@ export class ChangeHistory {
       ? { snapshots: ledger.snapshots, onUnreadable: (error) => faults.unreadable(error) }
       : null
     law.onChanges = (_, changes, operation = null) => {
-      // A subclass may carry out several operations for one decree, and other ones than the decree has.
+      // Accumulate, since a subclass may execute several operations per decree, and not only those in the decree.
       this.changes = this.changes.length === 0 ? changes : [...this.changes, ...changes]
       this.operation = isBuiltIn ? operation : null
     }
@@ -100,17 +100,20 @@ export class ChangeHistory {
     return Math.max(this.ledger.historyFrom, this.ledger.notes.from)
   }
 
-  /** Whether some changes after this decree are known to be cut or unreadable. */
+  /** Whether some changes after this decree are known to be truncated or unreadable. */
   lacksAfter(after: number): boolean {
     return after + 1 < this.from || after < this.unreadable
   }
 
-  /** The date at which the history begins; null if it is not known. It lags by a moment after a cut. */
+  /** The date at which the history begins; null if unknown. It lags briefly after a truncation. */
   get since(): string | null {
     return this.firstDate.date
   }
 
-  /** Looks for {@link since}, if the history begins elsewhere by now. @returns whether that search is over */
+  /**
+   * Continues the search for {@link since}, restarting it if the history's start has moved. @returns whether the search
+   * is finished
+   */
   findDate(applied: number): boolean {
     const { from } = this
     if (from !== this.firstDate.from) this.firstDate = new FirstDate(from)
@@ -118,17 +121,17 @@ export class ChangeHistory {
     return !this.firstDate.isOpen(applied)
   }
 
-  /** A majority has saved the same state as this law as of this decree. */
+  /** The decree of the latest snapshot that a majority shares, or 0. */
   get agreedTo(): number {
     return this.ledger.snapshots.all.findLast(({ agreed }) => agreed)?.number ?? 0
   }
 
-  /** About how many bytes of the ledger follow this decree. */
+  /** Approximate ledger bytes after this decree. */
   bytesAfter(number: number): number {
     return this.ledger.bytesAfter(number)
   }
 
-  /** Call it before a snapshot as of this decree is begun. */
+  /** Records the changes of the decree just applied. Call it before starting a snapshot at that decree. */
   carriedOut(law: NotedLaw, decree: Decree, outcome: DecreeOutcome): void {
     this.ledger.notes.add(law, noteOf(this.changes, this.operation), outcome.kind === 'save')
     this.last = this.changes
@@ -148,13 +151,13 @@ export class ChangeHistory {
     }
   }
 
-  /** The law is about to be put back. It may have made changes for a decree that was never noted. */
+  /** Called before the law is reset. Drops any changes from a decree that was never recorded. */
   rewind(): void {
     this.changes = NO_CHANGES
     this.tail = this.lastDecree = null
   }
 
-  /** This priest has no watch at present. */
+  /** Frees a large cached decree. Called while this priest has no watches. */
   unwatched(): void {
     if (this.lastDecree !== null && this.lastDecree.length > UNWATCHED_BYTES_MAX) this.lastDecree = null
   }
@@ -165,7 +168,7 @@ export class ChangeHistory {
     else this.tail ??= { after: this.to - decrees.length, bytes: bytesOf(decrees[0]), decrees }
   }
 
-  /** Reads what the next decrees after this one have changed. It may call back in the same turn. */
+  /** Reads the changes of the next stretch of decrees after `after`. `done` may be called in the same turn. */
   read(after: number, done: (read: Stretch | NoStretch) => void): void {
     const { tail, ledger } = this
     const damaged = () => {
@@ -193,7 +196,7 @@ export class ChangeHistory {
     })
   }
 
-  /** Each read of the history's decrees passes here, so that no damage goes unreported. */
+  /** Wraps `ledger.read` to log damage. All reads of the history's decrees must use it. */
   private readonly readDecrees: Ledger['read'] = (after, maxBytes, done) =>
     this.ledger.read(after, maxBytes, (run, error) => {
       if (error !== null && !error.isCut && !isTemporaryError(error.cause)) this.faults.unreadable(error)
@@ -203,7 +206,7 @@ export class ChangeHistory {
 
 const bytesOf = (decree: Decree | undefined): number => (decree === undefined ? 0 : decree.length + DECREE_BYTES)
 
-/** How many decrees from this index on reach that size together. */
+/** Returns how many decrees, starting at index `first`, it takes to reach `bytesMax`. */
 function countWithin(decrees: readonly Decree[], first: number, bytesMax: number): number {
   let end = first
   for (let bytes = 0; end < decrees.length && bytes < bytesMax; end++) bytes += bytesOf(decrees[end])

@@ -3,10 +3,10 @@ import { isTemporaryError, type Ledger } from '@paxon/ledger'
 import type { Decree } from '@paxon/synod'
 
 const READ_BYTES = 16 * 1024
-/** The search ends after so many bytes, since a ledger from before feature level 6 has no dates. */
+/** The search gives up after this many bytes, since decrees from before feature level 6 have no dates. */
 const SEARCH_BYTES_MAX = 1024 * 1024
 
-/** Finds the first date in a history. Olive-days and some other decrees have none. */
+/** Finds the first date in a history. Olive-days (no-op decrees) and some other decrees have none. */
 export class FirstDate {
   /** The first decree of that history. */
   readonly from: number
@@ -21,7 +21,7 @@ export class FirstDate {
     this.searchedTo = from - 1
   }
 
-  /** Whether the decrees up to this one may still give the date. */
+  /** Whether the search is unfinished and has unexamined decrees up to `to`. */
   isOpen(to: number): boolean {
     return this.date === null && this.bytesLeft > 0 && this.searchedTo < to
   }
@@ -34,7 +34,7 @@ export class FirstDate {
     this.bytesLeft -= decree.length
   }
 
-  /** Reads on, as far as the ledger gives the decrees now. */
+  /** Continues the search through the decrees that the ledger can currently return. */
   search(read: Ledger['read'], to: number): void {
     if (this.isReading || !this.isOpen(to)) return
     this.isReading = true

@@ -2,21 +2,23 @@ import { asPlainJson, hasMore, isPageOfLocks, type KeyValueLaw, readQuestion } f
 import type { Clock } from '@paxon/messenger'
 import { isEmptyQuestion } from '../rights/rules.js'
 
-/** A state is kept for this time after the last page of it was asked for, ms. */
+/** A copy is kept for this many ms after its last use. */
 export const COPY_MS = 60_000
-/** The most states that are kept. */
 export const COPIES_MAX = 64
 
 interface Copy {
   readonly law: KeyValueLaw
-  /** It was kept for a list of locks. Other copies have the keys alone, and cost nothing when locks change. */
+  /**
+   * Whether the copy includes locks, for a list of locks. Other copies have only keys, and cost nothing when locks
+   * change.
+   */
   readonly hasLocks: boolean
-  /** The parliament time of the state, from which a list of locks tells for how long they are held. */
+  /** The parliament time of the state, from which a list of locks computes how long each has been held. */
   readonly time: number
   /** {@link KeptCopies.replacedBytes} when it was copied. The growth since then bounds what only this copy retains. */
   readonly replacedBefore: number
   usedAt: number
-  /** Somebody has asked for a later page, and that was not the last one. */
+  /** Whether a client is paging through this copy: it has read a later page, but not the last. */
   isReadOn: boolean
 }
 
@@ -26,10 +28,10 @@ function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
 }
 
 /**
- * States of the law as of earlier decrees, for the later pages of lists. All priests have the same state as of one
- * decree, so its number identifies a copy. A copy costs nothing at first. It keeps the entries and the nodes of the
- * tree that are replaced later. If these take too much memory, the oldest copies go. If there are too many copies,
- * those go first of which nobody has read a second page, or that were read to their end.
+ * Copy-on-write views of the store at earlier decrees, from which the later pages of lists are served. A decree number
+ * identifies a copy, since all priests have the same state at that decree. A copy is free at first, but retains the
+ * entries and tree nodes that are later replaced. If those take too much memory, the oldest copies are dropped. If
+ * there are too many copies, those that nobody is paging through are dropped first.
  */
 export class KeptCopies {
   private readonly law: KeyValueLaw
@@ -38,7 +40,7 @@ export class KeptCopies {
   /** The oldest first. */
   private readonly byNumber = new Map<number, Copy>()
 
-  /** @param bytesMax how much memory all copies together may keep for themselves now */
+  /** @param bytesMax returns how much memory all copies together may currently retain */
   constructor(law: KeyValueLaw, clock: Clock, bytesMax: () => number) {
     this.bytesMax = bytesMax
     this.law = law
@@ -46,9 +48,9 @@ export class KeptCopies {
   }
 
   /**
-   * Keeps the present state if it has just given an answer that has a next page.
-   * @param number its last decree
-   * @param time its parliament time, which a list of keys does not need
+   * Keeps a copy of the current state if `answer`, just computed from it, has a next page.
+   * @param number the last applied decree
+   * @param time the state's parliament time, which a list of keys does not need
    */
   keepFor(answer: Uint8Array, number: number, time = 0): void {
     if (!hasMore(answer)) return
@@ -64,7 +66,10 @@ export class KeptCopies {
     }
   }
 
-  /** Asks the state as of a decree. @returns null if it is not kept any more; of locks only their list ever is */
+  /**
+   * Queries the copy at decree `number`. @returns null if it is gone or cannot answer; of queries about locks, only
+   * lists are supported
+   */
   ask(question: Uint8Array, number: number, room?: number): Uint8Array | null {
     this.dropOld()
     const copy = this.byNumber.get(number)
@@ -72,19 +77,19 @@ export class KeptCopies {
     copy.usedAt = this.clock.now()
     // The feature level may have risen since the copy was made.
     const answer = copy.law.queryWithin(room, copy.law.takesAttached ? question : asPlainJson(question), copy.time)
-    // The empty question only keeps the copy, for a reader that is still in its first page.
+    // An empty query only keeps the copy alive, for a client that is still processing its first page.
     if (!isEmptyQuestion(question)) copy.isReadOn = hasMore(answer)
     return answer
   }
 
-  /** Called regularly. */
+  /** Drops the copies that have expired or retain too much memory. Called periodically. */
   dropOld(): void {
     const now = this.clock.now()
     for (const [number, { usedAt }] of this.byNumber) if (now - usedAt >= COPY_MS) this.byNumber.delete(number)
     this.dropCostly()
   }
 
-  /** Called after each decree. */
+  /** Drops the copies that retain too much memory. Called after each decree. */
   dropCostly(): void {
     if (this.byNumber.size === 0) return
     const bytesMax = this.bytesMax()

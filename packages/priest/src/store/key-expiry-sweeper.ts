@@ -11,26 +11,32 @@ export interface SweeperOptions {
   readonly own: OwnDecrees
 }
 
-/** The least time between sweeps for keys that have just become due, ms. */
+/** Minimum interval between sweeps for keys that have just expired, in ms. */
 export const SWEEP_DUE_MS = 50
 /**
- * The least and the most time between sweeps while no key is due, ms. Without them the clock of the keys would stand
- * still, and each new president would begin where the last write was.
+ * Bounds on the interval between sweeps while no key is due, in ms. Without idle sweeps the keys' expiry clock would
+ * stand still, and each new president would resume from the time of the last write.
  */
 export const SWEEP_IDLE_MS = 1_000
 const SWEEP_IDLE_MS_MAX = 60_000
-/** Between the two, it is this share of the time until the next key is due. An election adds no more to that key. */
+/**
+ * Within those bounds, the interval is this fraction of the time until the next key expires. An election delays that
+ * key by no more than that.
+ */
 const IDLE_SHARE = 1 / 200
-/** So many sweeps may be under way, so that deleting keeps up with writing. */
+/** Maximum sweeps in flight; several, so that deleting keeps up with writing. */
 export const SWEEPS_MAX = 4
 
-/** The president's part of keys that expire: it proposes the sweeps. docs/internals/PROTOCOL.md has the rules. */
+/**
+ * Proposes sweeps, the decrees that advance the expiry clock and delete expired keys, while this priest presides.
+ * docs/internals/PROTOCOL.md has the rules.
+ */
 export class Sweeper implements Proposer {
   private readonly keys: Pick<KeyValueLaw, 'expiringCount' | 'overdueMs' | 'dueInMs' | 'sweptAt'>
   private readonly options: SweeperOptions
   /** The ballot in which the sweeps of `underWay` were proposed. */
   private ballot: Ballot | null = null
-  /** The numbers of the sweeps that were proposed and not carried out yet. */
+  /** Decree numbers of the sweeps proposed and not yet applied. */
   private underWay: number[] = []
   /** The parliament time of the last sweep. */
   private proposedAt = Number.NEGATIVE_INFINITY
@@ -41,9 +47,9 @@ export class Sweeper implements Proposer {
   }
 
   /**
-   * Whether this president may propose a write with a TTL; if not, it proposes its first sweep. Until the law has
-   * carried that out, sweeps of an earlier president could pass after the write, and count time from before it against
-   * its key.
+   * Returns whether this president may propose a write with a TTL; if not, proposes its first sweep. Until that sweep
+   * is applied, an earlier president's sweeps could pass after the write, and count time from before the write against
+   * the key's TTL.
    */
   prepare(): boolean {
     const { keeper, own, time } = this.options
@@ -61,20 +67,23 @@ export class Sweeper implements Proposer {
     return false
   }
 
-  /** A write with a TTL is about to be proposed. An election would add the time since the last sweep to its key. */
+  /**
+   * Proposes a sweep before a write with a TTL, if the last sweep is old. Otherwise an election would extend the key's
+   * life by the time since that sweep.
+   */
   sweepBeforeWrite(): void {
     const { keeper, time } = this.options
     if (keeper.level < HISTORY_LEVEL || this.ballot === null || this.underWay.length > 0) return
     if (time.now() - this.keys.sweptAt >= SWEEP_IDLE_MS) this.propose(this.ballot)
   }
 
-  /** Called at the end of each turn: proposes what is due. It does nothing while no key has a TTL. */
+  /** Proposes a sweep if one is due. Called at the end of each turn; does nothing while no key has a TTL. */
   advance(): void {
     const { keys } = this
     if (keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
     const now = this.options.time.now()
     const { length: underWay } = this.underWay
-    // Writes wait behind each sweep. So a backlog gets the next one at once only if none is under way.
+    // Each sweep delays the writes behind it, so a backlog skips the pause only if no sweep is in flight.
     const goesOn = underWay === 0 && keys.overdueMs() > 0
     const pauseMs = goesOn ? 0 : this.pauseMs(keys.dueInMs(now))
     if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)
@@ -88,18 +97,18 @@ export class Sweeper implements Proposer {
 
   private propose(ballot: Ballot): void {
     const { core, keeper, time, own } = this.options
-    // On full disks the keys wait, since sweeps would use up the room that is kept for elections.
+    // Do not sweep on full disks, since that would use up the space reserved for elections.
     if (!keeper.verdict.mayRead || !own.hasRoom || core.refusesForDiskSpace || own.goAboveNamed()) return
     this.proposedAt = time.now()
     own.propose(this, { kind: 'sweep', time: this.proposedAt, ballot: numberOf(ballot) })
   }
 
-  /** A sweep has this number. */
+  /** Records the decree number of a proposed sweep. */
   proposed(number: number): void {
     this.underWay.push(number)
   }
 
-  /** The law has carried out this decree. @returns whether writes or more sweeps may have waited for it */
+  /** Called for each applied decree. @returns whether writes or further sweeps may have been waiting for it */
   applied(number: number): boolean {
     if (number < (this.underWay[0] ?? Number.POSITIVE_INFINITY)) return false
     this.underWay = this.underWay.filter((each) => each > number)

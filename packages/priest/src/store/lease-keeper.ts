@@ -15,50 +15,56 @@ export interface LeaseKeeperOptions {
   readonly own: OwnDecrees
 }
 
-/** What the president does for a linearizable inquiry besides answering it. Nobody waits for such an answer. */
+/**
+ * A side effect that the president performs for a linearizable inquiry, namely a lease renewal. Such an inquiry is not
+ * urgent, so its confirmation may wait for the next regular heartbeat.
+ */
 export interface ReadEffect {
-  /** What it counts against the limits in bytes, besides the body. */
+  /** Bytes charged against the request limits in addition to the body. */
   readonly bytes: number
   readonly refusal: ParliamentError | null
-  /** If not, the inquiry waits. */
+  /** Whether the effect can be performed at present. If not, the inquiry waits. */
   isPossible(): boolean
-  /** A majority has confirmed the president. @returns false if the inquiry has to wait, and be confirmed once more */
+  /**
+   * Performs the effect, once a majority has confirmed the president. @returns false if the inquiry must wait and be
+   * confirmed again
+   */
   carryOut(): boolean
 }
 
-/** What a renewal counts for each lease. Its list is in the heap, which has less room than there is for bodies. */
+/** Bytes charged per lease in a renewal. The parsed list lives on the heap, where space is scarcer than for bodies. */
 const RENEWED_BYTES = 64
 
-/** If the last look at the clock was longer ago than this, the process stood still for the rest of the time, ms. */
+/** A longer gap between two clock readings counts as a process pause for the excess, in ms. */
 const STEP_MS_MAX = 200
 
-/** A decree of the president's own that was not carried out yet, and which leases it ends. */
+/** A `presides` or `expire` decree that is proposed but not yet applied, and the leases that it ends. */
 interface UnderWay {
   readonly number: number
   readonly leases: ReadonlySet<number>
 }
 
 /**
- * The president's part of leases. It notes when each lease was renewed, and proposes to end those whose TTL is over.
- * docs/internals/PROTOCOL.md says why each of these rules is there:
- *
- * - Each ballot gives all leases their whole TTL once more, from when the law has named it.
- * - While there are leases, the first decree of a ballot names it. From there on the law ignores what lower ballots
- *   have proposed to end. So nothing is renewed before the law has carried that decree out.
- * - If the law has named a higher ballot, which only an earlier roll had promised, the president first goes above it.
- * - While a decree that ends a lease is under way, renewals of that lease wait for its outcome.
+ * The president's side of leases: tracks renewals in memory, and proposes to end the leases whose TTL has elapsed.
+ * docs/internals/PROTOCOL.md explains these rules:
+ * - A new ballot restarts every lease's TTL, from when the law has recorded that ballot.
+ * - While there are leases, a ballot's first decree (`presides`) records the ballot in the law, which then ignores
+ *   expiries proposed by lower ballots. Nothing is renewed until that decree is applied.
+ * - If the law has recorded a higher ballot, which only an earlier roll had promised, the president first moves above
+ *   it.
+ * - While a decree that ends a lease is in flight, renewals of that lease wait for its outcome.
  */
 export class LeaseKeeper implements Proposer {
   private readonly law: LeasesOfLaw
   private readonly options: LeaseKeeperOptions
   private readonly time: RunningTime
-  /** The fields below hold only for this ballot, and are reset with the next. */
+  /** The ballot that the fields below belong to. They are reset when it changes. */
   private ballot: Ballot | null = null
   private isNamed = false
-  /** What the decree that is being proposed ends; null at any other time. */
+  /** The leases ended by the decree that `advance` is proposing; null outside that call. */
   private proposing: ReadonlySet<number> | null = null
   private underWay: UnderWay | null = null
-  /** By {@link RunningTime}. */
+  /** Lease deadlines, on the {@link RunningTime} clock. */
   private leases = new LeaseTimes()
   /** The last lease that was added to `leases`. */
   private knownTo = 0
@@ -71,13 +77,13 @@ export class LeaseKeeper implements Proposer {
     this.time = new RunningTime(options.clock)
   }
 
-  /** Null for a question that renews no leases. @param asker as for {@link renew} */
+  /** Returns the renewal that a query asks for; null if it renews no leases. @param asker as for {@link renew} */
   renewalBy(question: Uint8Array, level: Level, asker: string | null): ReadEffect | null {
     const read = isRenewal(question) ? readQuestion(question) : ''
     return typeof read === 'object' && 'renew' in read ? this.renewalOf(read.renew, level, asker) : null
   }
 
-  /** A method of its own, so that the variables of these closures are not allocated for other questions. */
+  /** A separate method, so that the closures' variables are not allocated for other queries. */
   private renewalOf(leases: readonly number[], level: Level, asker: string | null): ReadEffect {
     return {
       bytes: RENEWED_BYTES * leases.length,
@@ -87,12 +93,12 @@ export class LeaseKeeper implements Proposer {
     }
   }
 
-  /** Whether these leases can be renewed now. If not, the renewal waits for a decree that is under way. */
+  /** Whether these leases can be renewed at present. If not, the renewal waits for a decree in flight. */
   mayRenew(leases: readonly number[]): boolean {
     this.followBallot()
     const { keeper } = this.options
-    // A renewal of leases that have all ended need not wait. A lease has the number of its decree, so one with a higher
-    // number than the law's last decree may still begin.
+    // A renewal of leases that have all ended need not wait. A lease's id is its decree number, so an id above the last
+    // applied decree has not ended; it may still begin.
     const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
     if (keeper.verdict.mayRead && leases.every(hasEnded)) return true
     if (!this.isNamed) return false
@@ -101,23 +107,26 @@ export class LeaseKeeper implements Proposer {
   }
 
   /**
-   * A majority has confirmed that this priest still presided after the renewal had arrived.
-   * @param asker an entry of the rights renews only its own leases; null for the shared secret
-   * @returns false if the renewal has to wait, and be confirmed once more
+   * Renews leases, once a majority has confirmed that this priest still presided after the renewal arrived.
+   * @param asker a rights entry, which renews only its own leases; null for the main secret
+   * @returns false if the renewal must wait and be confirmed again
    */
   renew(leases: readonly number[], asker: string | null = null): boolean {
     if (!this.mayRenew(leases)) return false
     const now = this.time.now()
-    // A lease that `addNew` has not seen yet is skipped. It gets its whole TTL there.
+    // A lease that `addNew` has not seen yet is skipped; it gets its full TTL when added.
     for (const lease of leases) if (asker === null || this.law.hasLease(lease, asker)) this.leases.renew(lease, now)
     return true
   }
 
-  /** Called at the end of each turn: proposes what is due. It does nothing while there is no lease. */
+  /**
+   * Proposes a `presides` or `expire` decree if one is due. Called at the end of each turn; does nothing without
+   * leases.
+   */
   advance(): void {
     const { law } = this
     const { keeper, own } = this.options
-    // The law that was wrong may have lacked a lease that the rebuilt one has.
+    // Start over after the law is rebuilt: the diverged state may have lacked a lease that the rebuilt one has.
     if (!keeper.verdict.mayRead) return this.forgetLeases()
     this.followBallot()
     if (this.ballot === null) return
@@ -135,25 +144,26 @@ export class LeaseKeeper implements Proposer {
   }
 
   /**
-   * The decree that {@link advance} gave to the core has this number. If this priest goes on to a higher ballot, it may
-   * propose the decree again, as one of the lower ballot. Nothing waits for that.
+   * Records the number of the decree that {@link advance} is proposing. Later calls are ignored: after moving to a
+   * higher ballot the core may propose the decree again, but it names the lower ballot and nothing waits for it.
    */
   proposed(number: number): void {
     if (this.proposing !== null) this.underWay = { number, leases: this.proposing }
   }
 
-  /** The law has carried out this decree. @returns whether renewals may have waited for it */
+  /** Called for each applied decree. @returns whether renewals may have been waiting for it */
   applied(number: number): boolean {
     if (this.underWay === null || number < this.underWay.number) return false
     this.underWay = null
     if (this.isNamed || compareBallots(this.options.keeper.namedBallot, this.ballot) > 0) return true
     this.isNamed = true
-    // A new roll may have had a president of its own, which renewed leases until that roll promised our ballot.
+    // Restart all TTLs: a new roll may have had its own president, which renewed leases until that roll promised our
+    // ballot.
     this.leases.renewAll(this.time.now())
     return true
   }
 
-  /** Whatever is known of an earlier ballot counts for nothing: another president may have renewed leases since. */
+  /** Resets all state when the ballot changes, since another president may have renewed leases in between. */
   private followBallot(): void {
     const { ballot } = this.options.own
     if (sameBallot(ballot, this.ballot)) return
@@ -163,7 +173,7 @@ export class LeaseKeeper implements Proposer {
     this.forgetLeases()
   }
 
-  /** All leases of the law are added anew, each with its whole TTL. */
+  /** Forgets all deadlines, so that `addNew` adds every lease again with its full TTL. */
   private forgetLeases(): void {
     this.leases = new LeaseTimes()
     this.knownTo = 0
@@ -179,7 +189,7 @@ export class LeaseKeeper implements Proposer {
     }
   }
 
-  /** The leases whose TTL is over. */
+  /** Returns up to `EXPIRED_MAX` leases whose TTL has elapsed. */
   private ended(now: number): number[] {
     const ended: number[] = []
     if (now < this.nextEndAt) return ended
@@ -194,13 +204,13 @@ export class LeaseKeeper implements Proposer {
   }
 }
 
-/** Only the president knows whether a lease was renewed in time. */
+/** Renewals must be linearizable, since only the president knows whether a lease was renewed in time. */
 const notRenewedAt = (level: Level): ParliamentError =>
   new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
 
 /**
- * The time during which this process ran, ms. A process that was frozen has not read the renewals that arrived
- * meanwhile, and a clock may jump. Neither must end a lease early, so each look at the clock adds only a little.
+ * A clock, in ms, that excludes process pauses. A frozen process has not read the renewals that arrived meanwhile, and
+ * a clock may jump. Neither must end a lease early, so each reading advances by at most `STEP_MS_MAX`.
  */
 class RunningTime {
   private readonly clock: Clock

@@ -3,22 +3,22 @@ import type { Rights } from '../rights/rights.js'
 import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
 /*
- * A lease outlasts the request that began it, so it may have locks and keys under a prefix that its entry has lost
- * since. The priest of the citizen looks that up in its own law, because it alone knows the rights of an entry.
- * For an account the president does so too.
+ * A lease outlives the request that created it, so it may hold locks and keys under a prefix that its rights entry has
+ * since lost. The citizen's own priest checks this against its law, because only it knows the entry's rights. For an
+ * account, the president checks too.
  */
 
 type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
 
-/** No lease has this number: a lease has the number of its decree, and the opening of a session comes before it. */
+/** An id that no lease can have: a lease's id is its decree number, and a session's opening must precede it. */
 const NO_LEASE = 1
 /** The name of a lock has up to 1,024 bytes as JSON. */
 const RELEASE_BYTES_MAX = 1_100
 
 /**
- * Takes the leases out of a renewal that have something which the entry may not write. They are not renewed, and the
- * answer says that they have ended, which clients of all releases understand. A refusal would hit the other leases too.
- * @returns null if the question stays as it is
+ * Removes from a renewal the leases that hold something which the client may not write. The answer reports them as
+ * ended, which clients of all releases understand. Refusing the request would affect the other leases too.
+ * @returns null if the query is unchanged
  */
 export function withoutForbiddenLeases(
   question: Uint8Array,
@@ -36,7 +36,10 @@ export function withoutForbiddenLeases(
   )
 }
 
-/** The rule for bodies. An entry needs no right to give back a lock of its own lease, as it needs none to end that. */
+/**
+ * Returns the store's authorization rule. A client needs no right to unlock a lock held by its own lease, just as it
+ * needs none to end that lease.
+ */
 export const bodyRuleOf =
   (law: OwnLeases): BodyRule =>
   (type, body, rights) => {
@@ -45,13 +48,16 @@ export const bodyRuleOf =
     return typeof read === 'object' && read.op === 'unlock' && law.hasLease(read.lease, rights.name) ? null : objection
   }
 
-/** A release has short texts, and must not carry other bytes past the limit of an account. */
+/**
+ * Whether a body may end a lease or release a lock. Releases are exempt from rate limits, so the size is capped to
+ * prevent smuggling other data.
+ */
 export function mayBeRelease(body: Uint8Array): boolean {
   const name = body.length <= RELEASE_BYTES_MAX ? nameOfOperation(body) : null
   return name === 'end' || name === 'unlock'
 }
 
-/** Names the lease that a body ends, or the lock or the place in its queue that it gives back; null for neither. */
+/** Returns an id for the lease that a body ends, or for the lock or queue position that it gives up; otherwise null. */
 export function freedBy(
   body: Uint8Array,
   owner: string,

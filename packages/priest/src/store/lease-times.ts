@@ -1,9 +1,9 @@
 /**
- * When each lease ends unless it is renewed. The store may have over a million leases, and does not count what the
- * president keeps for them. So this is three lists of numbers, and no object for each lease.
+ * The deadline of each lease. It uses three parallel arrays instead of an object per lease, since there may be over a
+ * million leases and this memory does not count toward the store's limit.
  */
 export class LeaseTimes {
-  /** Rising. */
+  /** Lease ids in ascending order. */
   private readonly leases: number[] = []
   private readonly ttlsMs: number[] = []
   private readonly endsAt: number[] = []
@@ -12,7 +12,7 @@ export class LeaseTimes {
     return this.leases.length
   }
 
-  /** @param lease higher than all before */
+  /** @param lease must be higher than all ids added before */
   add(lease: number, ttlMs: number, now: number): void {
     this.leases.push(lease)
     this.ttlsMs.push(ttlMs)
@@ -34,7 +34,7 @@ export class LeaseTimes {
     for (let at = 0; at < this.size; at++) this.endsAt[at] = now + (this.ttlsMs[at] ?? 0)
   }
 
-  /** Goes through all leases in their order, and removes those for which the condition does not hold. */
+  /** Visits all leases in order, and removes those for which `condition` is false. */
   keep(condition: (lease: number, endsAt: number) => boolean): void {
     const { leases, ttlsMs, endsAt } = this
     let kept = 0

@@ -9,13 +9,13 @@ import { hasRoom, type Lack, send, type Watch } from './watch-kinds.js'
 export interface PastStatesOptions extends PastSource {
   readonly clock: Clock
   readonly scheduler: Scheduler
-  /** The watch was sent all keys of its snapshot, or cannot get them. */
+  /** Called when a watch has been sent all keys of its snapshot, or with `lack` if it cannot get them. */
   readonly done: (watch: Watch, lack: Lack | null) => void
 }
 
-/** A snapshot is kept from being cut for at most this time in one go, ms, however many read it and however slowly. */
+/** Maximum duration of one pin on a snapshot, in ms, regardless of how many read it and how slowly. */
 export const PAST_HOLD_MS = 60_000
-/** An event has keys and values of about so many characters. */
+/** Approximate size of one event's keys and values, in characters. */
 const EVENT_CHARS = 16 * 1024
 
 interface Source {
@@ -26,27 +26,27 @@ interface Source {
 /** How far a watch has got in its snapshot. */
 interface Scan {
   readonly source: Source
-  /** Of the next line; null before the first was sought. */
+  /** File offset of the next line; null before the first seek. */
   offset: number | null
 }
 
 /**
- * Sends watches of the kind `past` the keys of a snapshot, after `CatchUp` has sent them the changes that follow it.
- * The citizen puts the two together, so no earlier state is ever built here. One piece of a snapshot is read at a
- * time, when the scheduler says so. Between two pieces a watch is only an offset.
+ * Sends `past` watches the keys of a snapshot, after `CatchUp` has sent them the changes that follow it. The citizen
+ * combines the two, so the priest never builds an earlier state. One chunk is read at a time, paced by the scheduler;
+ * between chunks a watch holds only an offset.
  */
 export class PastStates {
-  /** Since when a piece is wanted and the disk gives none; null otherwise. */
+  /** Since when a chunk read has been waiting for the disk; null if none is. */
   stuckSince: number | null = null
   private readonly options: PastStatesOptions
   private readonly held = new Map<number, Source & { readonly release: () => void }>()
   private readonly scans = new Map<Watch, Scan>()
-  /** Those that have all changes. */
+  /** The watches that have received all changes and are waiting for the snapshot's keys. */
   private readonly due = new Set<Watch>()
-  /** Those of them that had room when they were last looked at. */
+  /** The watches in `due` that had flow-control credit when last checked. */
   private readonly queue = new FairQueue<Watch>(({ watcher }) => watcher)
   private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
-  /** The piece that is being sent. `busySince` leaves out the wait for the disk. */
+  /** The chunk being sent. `busySince` excludes the wait for the disk. */
   private piece: { busySince: number; bytes: number } | 'failed' | null = null
 
   constructor(options: PastStatesOptions) {
@@ -68,10 +68,10 @@ export class PastStates {
   }
 
   /**
-   * Chooses the newest state from which the changes lead to `upTo`.
+   * Chooses the newest base state from which the retained changes lead to `watch.upTo`.
    * @param from the first decree whose changes this priest has
-   * @returns `base`: the decree of that state, which is empty for 0; null if there is none. `oldest`: the first decree
-   * before which this priest can tell the state
+   * @returns `base`: that state's decree (0 for the empty store), or null if there is none. `oldest`: the first decree
+   * whose preceding state this priest can provide
    */
   begin(watch: Watch, from: number): { readonly base: number | null; readonly oldest: number | null } {
     const agreed = this.options.snapshots.all.filter(({ agreed }) => agreed)
@@ -82,7 +82,7 @@ export class PastStates {
     return { base, oldest: starts[0] === undefined ? null : starts[0] + 1 }
   }
 
-  /** The watch was sent all changes. */
+  /** Starts sending the snapshot's keys to a watch that has received all changes. */
   sendKeys(watch: Watch): void {
     if (!this.scans.has(watch)) return this.options.done(watch, null)
     this.due.add(watch)
@@ -98,7 +98,7 @@ export class PastStates {
     this.lastRead = this.piece = this.stuckSince = null
   }
 
-  /** Stops waiting for the disk. @returns the watches that have waited, which are to end */
+  /** Stops waiting for the disk. @returns the waiting watches, which the caller must end */
   giveUp(): Watch[] {
     this.piece = this.stuckSince = null
     return [...this.due]
@@ -118,7 +118,7 @@ export class PastStates {
         (error: Error) => this.failed(watch, scan, error),
       )
       .then((isTemporary) => {
-        // Each piece ends its client's round, so that clients share the disk too.
+        // Charge at least a full scheduler round per chunk, so that clients also share the disk fairly.
         if (!isTemporary)
           scheduler.charge(watch.watcher, Math.max(ROUND_BYTES, piece.bytes), clock.now() - piece.busySince)
         if (this.piece !== piece) return
@@ -158,7 +158,7 @@ export class PastStates {
     if (isOver) this.options.done(watch, null)
   }
 
-  /** @returns whether the reading is to be tried again */
+  /** Handles a failed snapshot read. @returns whether to retry */
   private failed(watch: Watch, { source }: Scan, error: Error): boolean {
     const { snapshots, onUnreadable, done } = this.options
     if (isTemporaryError(error.cause)) return true
@@ -169,7 +169,10 @@ export class PastStates {
     return false
   }
 
-  /** A later reader does not prolong the hold. After its end, a reading goes on as long as the snapshot stays. */
+  /**
+   * Pins a snapshot for `PAST_HOLD_MS`; later readers do not extend that. Afterwards, reading continues for as long as
+   * the snapshot exists.
+   */
   private hold({ number, bytes }: SnapshotInfo): Source {
     const known = this.held.get(number)
     if (known !== undefined) return known

@@ -38,20 +38,20 @@ export interface StoreOptions extends WatchesOptions, LeaseKeeperOptions, Sweepe
 }
 
 /**
- * All that a priest does for the key-value law besides carrying out its decrees: it serves watches and the later pages
- * of lists, and as president it ends leases and sweeps keys. A priest with a law of the user's own has no store.
+ * Everything that a priest does for the key-value law besides applying decrees: it serves watches and later pages of
+ * lists, and as president it expires leases and keys. A priest with a user-defined law has no `Store`.
  *
- * A law that extends the key-value law is only counted and watched. It is never told the feature level, because that
- * would change its answers, so it has no leases and no keys that expire.
+ * A subclass of the key-value law gets only statistics and watches. It is never given the feature level, which would
+ * change its answers, so it has no leases or expiring keys.
  */
 export class Store {
   readonly law: KeyValueLaw
   readonly history: ChangeHistory
   readonly watches: Watches
   readonly copies: KeptCopies
-  /** What the log calls the operation in a body. */
+  /** Returns the name of a body's operation, for the log. */
   readonly nameOf = nameOfOperation
-  /** A law that extends the key-value law has none of these three. */
+  /** `bodyRule`, `leases` and `sweeper` are unset for a subclass of the key-value law. */
   readonly bodyRule: BodyRule | undefined
   private readonly leases: LeaseKeeper | null = null
   private readonly sweeper: Sweeper | null = null
@@ -80,22 +80,25 @@ export class Store {
     return type === 'inquiry' ? levelOfQuestion(body) : levelOfOperation(body)
   }
 
-  /** A request as all priests can read it at the present feature level. A subclass may have forms of its own. */
+  /**
+   * Converts a body to plain JSON if the current feature level does not allow attachments. A subclass's bodies are left
+   * alone, since it may have its own formats.
+   */
   inFormOfLevel(body: Uint8Array): Uint8Array {
     return isBuiltInLaw(this.law) && !this.law.takesAttached ? asPlainJson(body) : body
   }
 
-  /** The part of a question that these rights allow; null if they allow all of it. */
+  /** Returns a lease renewal without the leases that `rights` forbid; null if nothing has to be removed. */
   narrowed(question: Uint8Array, rights: Pick<Rights, 'name' | 'write'>): Uint8Array | null {
     return this.leases && withoutForbiddenLeases(question, rights, this.law)
   }
 
-  /** Names the lock or the lease of this owner that a body gives back; null if it frees nothing. */
+  /** Returns an id for the lock or lease of `owner` that a body releases; null if it releases nothing. */
   freedBy(body: Uint8Array, owner: string): string | null {
     return this.leases && freedBy(body, owner, this.law)
   }
 
-  /** What the president does for an inquiry besides answering it; null for all but renewals of leases. */
+  /** Returns the lease renewal that the president must perform for an inquiry; null for other inquiries. */
   effectOf(asked: { readonly body: Uint8Array; readonly level: Level }, owner: string | null): ReadEffect | null {
     return this.leases?.renewalBy(asked.body, asked.level, owner) ?? null
   }
@@ -106,14 +109,16 @@ export class Store {
   }
 
   /**
-   * It spares plain increments a sweep. A body that spells the field with escapes only risks that its key ends later.
+   * Whether the body contains `"ttlMs"`; this spares plain increments a sweep. If the field name is escaped, the key
+   * may merely expire later.
    */
   namesTtl(body: Uint8Array): boolean {
     return Buffer.from(body.buffer, body.byteOffset, jsonPartOf(body).length).includes('"ttlMs"')
   }
 
   /**
-   * @param hasTtl one of the writes names a TTL
+   * Prepares for proposing writes that may set a TTL.
+   * @param hasTtl one of the writes contains a TTL
    * @returns false while the president still waits for its first sweep
    */
   prepare(hasTtl: boolean): boolean {
@@ -122,7 +127,6 @@ export class Store {
     return true
   }
 
-  /** The law has carried out this decree. */
   applied(number: number): void {
     this.watches.applied(number)
     // Renewals may have waited for this decree, and so may writes with a TTL.
@@ -150,14 +154,16 @@ export class Store {
 
 export const hasKeys = (law: Law): boolean => law instanceof KeyValueLaw
 
-/** What tells how much memory a law and its copies take; null for a law of the user's own. */
+/** Returns the memory statistics of the built-in law; null for a user-defined law. */
 export const memoryOfLaw = (law: Law): Pick<KeyValueLaw, 'use' | 'replacedBytes'> | null =>
   isBuiltInLaw(law) ? law : null
 
-/** How the built-in law's answer begins if a condition has failed, or it has refused the decree. */
+/** Prefixes of the built-in law's answers for a failed condition and for a refusal. */
 const FAILURES = ['{"ok":false', '{"refused":'].map(utf8)
 
-/** False for a law of the user's own, whose answers mean nothing to a priest. */
+/**
+ * Whether an answer reports a failed condition or a refusal. False for a user-defined law, whose answers are opaque.
+ */
 export function hasFailed(lawName: string, outcome: DecreeOutcome): boolean {
   if (lawName !== KeyValueLaw.NAME || outcome.kind !== 'answered') return false
   for (const start of FAILURES) if (startsWith(outcome.bytes, start)) return true

@@ -13,7 +13,9 @@ import {
 import { causeOf } from '@paxon/ledger'
 import { type Topic, utf8 } from '@paxon/wire'
 
-/** What the law is asked for the state of a topic. @throws RangeError if its text is over a limit */
+/**
+ * Returns the query that reads a topic's current state. @throws RangeError if its key, prefix or lock name is too long
+ */
 export function questionFor(topic: Topic, attached = false): Uint8Array {
   if (attached && !('lock' in topic))
     return attachedQuestion('key' in topic ? { op: 'get', key: topic.key } : { list: { prefix: topic.prefix } })
@@ -27,7 +29,7 @@ export const nameIn = (topic: Topic): string =>
 export const concerns = (topic: Topic): ((change: Pick<KeyChange, 'key'>) => boolean) =>
   'key' in topic ? ({ key }) => key === topic.key : ({ key }) => 'prefix' in topic && key.startsWith(topic.prefix)
 
-/** The body of an event: `[key, value, version]` for each key, or the holders of the lock. */
+/** Encodes the body of a watch event: `[key, value, version]` for each key, or the holders of the lock. */
 export function encodeChanges(changes: readonly Change[], attached = false): Uint8Array {
   const [first] = changes
   if (first !== undefined && 'lock' in first) {
@@ -40,11 +42,11 @@ export function encodeChanges(changes: readonly Change[], attached = false): Uin
   )
 }
 
-/** The same in a reading of the history: `[cause, changes]`. */
+/** Encodes an event of a `history` watch: `[cause, changes]`. */
 export const encodeWithCause = (changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array =>
   encodeIn(attached, [causeOf(decree), changes.map(({ key, value }) => [key, value])])
 
-/** The same in a reading of the past: `[key, value, effect]` for each key. */
+/** Encodes an event of a `past` watch: `[key, value, effect]` for each key. */
 export function encodeWithEffects(changes: readonly KeyChange[], decree: Uint8Array, attached = false): Uint8Array {
   const effectOf = effectsOf(operationIn(decree))
   return encodeIn(
@@ -56,7 +58,7 @@ export function encodeWithEffects(changes: readonly KeyChange[], decree: Uint8Ar
 export const encodeIn = (attached: boolean | undefined, json: object): Uint8Array =>
   attached ? encodeAttached(json) : utf8(JSON.stringify(json))
 
-/** The body of an event that many may get, in the form that each has asked for. Each form is encoded at most once. */
+/** An event body shared by many watches, as plain JSON or with attachments. Each form is encoded at most once. */
 export type SharedBody = (attached?: boolean) => Uint8Array
 
 export function sharedBody(changes: readonly Change[]): SharedBody {
@@ -64,18 +66,21 @@ export function sharedBody(changes: readonly Change[]): SharedBody {
   return (attached = false) => (forms[Number(attached)] ??= encodeChanges(changes, attached))
 }
 
-/** Those who are interested in one topic. Most topics have one, and a set would take more memory than its watch. */
+/**
+ * The subscribers of one topic. A single one is stored directly: that is the common case, and a Set would be larger
+ * than the watch.
+ */
 type Group<T> = T | Set<T>
 
 /**
- * Finds those who are interested in a change by its key, and by each length that a watched prefix has. So a decree that
- * concerns nobody costs the same however many there are.
+ * Finds a change's subscribers with one lookup for its key and one per distinct length of a watched prefix. The cost of
+ * a decree that matches nobody thus does not depend on the number of subscribers.
  */
 export class TopicIndex<T> {
   private readonly keys = new Map<string, Group<T>>()
   private readonly prefixes = new Map<string, Group<T>>()
   private readonly locks = new Map<string, Group<T>>()
-  /** Those who wait for a lock, by {@link placeName}. */
+  /** Subscribers that wait for a lock, keyed by {@link placeName}. */
   private readonly places = new Map<string, Group<T>>()
   /** How many watched prefixes have each length. */
   private readonly lengths = new Map<number, number>()
@@ -104,8 +109,8 @@ export class TopicIndex<T> {
   }
 
   /**
-   * Gives each member the changes that concern it, as the body of an event, once.
-   * @param number of the decree that made them
+   * Calls `give` once per subscriber, with an event body of the changes that match its topic.
+   * @param number the decree that made the changes
    */
   distribute(changes: readonly Change[], give: (member: T, body: SharedBody) => void, number = 0): void {
     const concerned = new Map<Group<T>, Change[]>()
@@ -119,12 +124,15 @@ export class TopicIndex<T> {
           if (length <= change.key.length) collect(this.prefixes.get(change.key.slice(0, length)), change, concerned)
       }
     }
-    // Nearly all decrees have one change, which is the same for all.
+    // Nearly all decrees make a single change, so all subscribers can share one body.
     const only = changes.length === 1 && concerned.size > 0 ? sharedBody(changes) : null
     for (const [group, own] of concerned) giveTo(group, only ?? sharedBody(own), give)
   }
 
-  /** A waiter hears of its own grant only. If all heard of each, a queue would cost the square of its length. */
+  /**
+   * Notifies a lock's waiter of its own grant only. Notifying every waiter of each grant would be quadratic in the
+   * queue's length.
+   */
   private tellGrants({ lock, holders }: LockChange, number: number, give: (member: T, body: SharedBody) => void): void {
     for (const holder of holders) {
       const group = holder.token === number ? this.places.get(placeName(lock, holder.lease)) : undefined

@@ -6,13 +6,16 @@ import { nameIn } from './topics.js'
 
 /** The connection of a citizen that watches. */
 export interface Watcher {
-  /** The replies of one turn leave together. */
+  /** Queues a reply, to be sent with the others of this turn. */
   push(reply: CitizenReply): void
-  /** Bytes that were sent to the citizen and not taken by the network yet. */
+  /** Bytes of replies still buffered for sending. */
   readonly unreadBytes: number
-  /** Of the messages that the citizen speaks. */
+  /** The citizen's protocol version. */
   readonly version: number
-  /** How many more bytes of events and states may be on their way, if the citizen limits that. */
+  /**
+   * Flow-control credit for the whole connection, in bytes of events and states; undefined if the citizen sets no
+   * limit.
+   */
   window?: number
 }
 
@@ -22,13 +25,15 @@ export type WatchRequest = Extract<CitizenRequest, { type: 'watch' }>
 export type Lack = Exclude<NoStretch, 'later'>
 
 /**
- * | kind | what it is | when it is behind |
+ * The kinds of watch.
+ *
+ * | kind | what it sends | when it is behind |
  * |---|---|---|
- * | `changes` | each change of keys, as fast as its reader grants room | it catches up from the history |
- * | `mirror` | the present keys; so is each watch of a citizen before 0.6 | the same, unless the state is cheaper |
- * | `lock` | the holders of a lock | it gets the state, since locks have no history |
- * | `history` | the changes up to a decree with their causes, as room is granted | it always is, and ends at `upTo` |
- * | `past` | the changes from a snapshot up to a decree, and then that snapshot's keys | likewise |
+ * | `changes` | every key change, as the client grants credit | catches up from the history |
+ * | `mirror` | the current keys; also any watch of a citizen before 0.6 | the same, or gets the state if cheaper |
+ * | `lock` | the holders of a lock | gets the state, since locks have no history |
+ * | `history` | the changes up to a decree with their causes, as credit is granted | always is, and ends at `upTo` |
+ * | `past` | the changes from a snapshot up to a decree, then that snapshot's keys | likewise |
  */
 export type Kind = 'changes' | 'mirror' | 'lock' | 'history' | 'past'
 
@@ -37,31 +42,33 @@ export interface Watch {
   readonly id: number
   readonly watcher: Watcher
   readonly topic: Topic
-  /** It reads attached texts. */
+  /** Whether the client accepts strings as attachments after the JSON. */
   readonly attached: true | undefined
-  /** It begins once the law has this decree. */
+  /** The watch starts once the law has applied this decree. */
   readonly beginsAt: number
-  /** The last decree of a `history` or a `past`. Other kinds go on, and have 0. */
+  /** The last decree of a `history` or `past` watch; 0 for the unbounded kinds. */
   readonly upTo: number
   /**
-   * It has been sent all changes up to this decree. Null: it waits for the state. This counts only while the watch is
-   * behind. From then on it gets each change as the law makes it.
+   * The decree up to which all changes have been sent; null if the watch needs the full state. Meaningful only while
+   * the watch is behind; afterwards it gets each change as it is applied.
    */
   after: number | null
-  /** How many more bytes of events its reader takes, if it {@link wantsEachChange}. */
+  /** Flow-control credit in bytes of events; used only if the watch {@link wantsEachChange}. */
   room: number
-  /** Set if it waits for the state because this priest does not have its changes. */
+  /** Set if the watch needs the full state because this priest does not have its changes. */
   lacks: Lack | null
 }
 
-/** @returns null for a reading of the history that is about a lock, or names no room */
+/** @returns null for an invalid history request: one about a lock, or without `room` */
 function kindOf({ topic, room, upTo, past }: WatchRequest): Kind | null {
   if ('lock' in topic) return upTo === undefined ? 'lock' : null
   if (upTo === undefined) return room === undefined ? 'mirror' : 'changes'
   return room === undefined ? null : past ? 'past' : 'history'
 }
 
-/** @param seen no state before this decree may be shown @returns null for a request of no kind */
+/**
+ * Creates the watch for a request; null if the request is invalid. @param seen no state before this decree may be sent
+ */
 export function watchFor(request: WatchRequest, watcher: Watcher, seen: number): Watch | null {
   const { id, topic, after, attached, upTo = 0, room = 0 } = request
   const kind = kindOf(request)
@@ -69,19 +76,24 @@ export function watchFor(request: WatchRequest, watcher: Watcher, seen: number):
   return kind && { kind, id, watcher, topic, attached, beginsAt, upTo, after, room, lacks: null }
 }
 
-/** The others are content with the state, and name no room. */
+/**
+ * Whether the watch needs every change. Mirrors and lock watches accept the current state instead, and have no credit
+ * of their own.
+ */
 export const wantsEachChange = ({ kind }: Watch): boolean => kind !== 'mirror' && kind !== 'lock'
 
-/** A reading ends at `upTo`, and has no use for the present state. */
+/** Whether the watch is a bounded read of the history, which ends at `upTo` and cannot use the current state. */
 export const isReading = ({ kind }: Watch): boolean => kind === 'history' || kind === 'past'
 
-/** What V8 needs for a watch beside the characters of its topic, about. */
+/** Approximate V8 overhead per watch, excluding its topic's characters. */
 const WATCH_BYTES = 280
 
-/** The index has another text with the name of a lock for each who waits for it. */
+/**
+ * Estimates a watch's memory. A lock waiter's name counts twice, since the index keeps another string that contains it.
+ */
 export const bytesOf = ({ topic }: Watch): number => WATCH_BYTES + ('lease' in topic ? 2 : 1) * memoryOf(nameIn(topic))
 
-/** What is told of a lock is short, and does not wait for the window. */
+/** Whether flow control allows sending to this watch. Lock events are short, so they ignore the connection's window. */
 export const hasRoom = (watch: Watch): boolean =>
   (watch.room > 0 || !wantsEachChange(watch)) &&
   !hasUnread(watch.watcher) &&

@@ -58,38 +58,37 @@ export interface WatchesOptions {
 
 type Reach = Extract<CitizenReply, { type: 'watching' }>['reach']
 
-/** The most watches of one citizen. */
 export const WATCHES_OF_CITIZEN_MAX = 10_000
-/** The most watches of all citizens of a priest. */
+/** Maximum number of watches per priest. */
 export const WATCHES_MAX = 100_000
-/** What V8 needs for an event until it is sent, and for a body beside its bytes. */
+/** Approximate V8 overhead per unsent event, and per event body. */
 const EVENT_BYTES = 64
 const BODY_BYTES = 200
-/** A watch is far behind if more bytes of the ledger follow its place. */
+/** A watch is far behind if more than this many ledger bytes follow its position. */
 export const FAR_BYTES = 4 * 1024 * 1024
-/** The most citizens that begin far behind and have not caught up. */
+/** Maximum number of citizens that started far behind and are still catching up. */
 export const FAR_CITIZENS_MAX = 2_048
-/** If the disk gives no changes for this time, ms, those who wait for them go on without it. */
+/** If a history read stalls for this many ms, mirrors get the state instead and other watches fail. */
 export const STUCK_MS = 2_000
-/** How often citizens are told how far they have seen everything, ms. */
+/** Interval in ms between `seen` messages, which tell citizens the decree up to which their watches are complete. */
 export const SEEN_MS = 5_000
-/** The same while so much is written that their place would soon be far behind, ms. */
+/** The shorter `seen` interval under heavy writes, when a citizen's known position would soon be far behind. */
 const SEEN_MS_MIN = 1_000
-/** With more watchers, their mirrors are asked to leave so many ms between their reads. */
+/** With more than `CROWD` watching citizens, mirrors are asked to wait `PACE_MS` between their freshness checks. */
 const CROWD = 1_024
 const PACE_MS = 3_000
 
 const NO_BYTES: Uint8Array = new Uint8Array(0)
 
 /**
- * What citizens follow at this priest. Changes come from its own law, so any priest can serve a watch, and each change
- * is sent once and in the order of the decrees. A watch is a place in that order: one that has no room for a change, or
- * that begins at an earlier decree, is behind until it has caught up from the history.
+ * Serves the watches of this priest's citizens. Changes come from the local law, so any priest can serve a watch. Each
+ * change is sent once, in decree order. A watch that runs out of flow-control credit, or starts at an earlier decree,
+ * is behind until it has caught up from the history.
  */
 export class Watches {
   readonly copies: KeptCopies
   private readonly law: KeyValueLaw
-  /** Why the law does not know a question yet, because of the parliament's feature level. */
+  /** Returns an error if a query needs a higher feature level than the parliament has. */
   private readonly refusalForLevel: (question: Uint8Array) => ParliamentError | null
   private readonly options: WatchesOptions
   private readonly catchUp: CatchUp
@@ -99,15 +98,18 @@ export class Watches {
   private readonly byWatcher = new Map<Watcher, Map<number, Watch>>()
   private count = 0
   private watchBytes = 0
-  /** The memory of the events that this turn has made. Many events may share a body, in each of its two forms. */
+  /**
+   * Memory used by this turn's events. `lastBodies` holds the last body of each encoding, so that a shared body is
+   * counted once.
+   */
   private readonly turn = { eventBytes: 0, lastBodies: [NO_BYTES, NO_BYTES] }
-  /** Those that wait for the law to come as far as their citizens have seen. */
+  /** Watches waiting for the law to reach their `beginsAt`. */
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
-  /** By citizen, the new watches that are told their place before its next check is answered. */
+  /** Per citizen, the new watches whose position is sent just before its next freshness check is answered. */
   private readonly checking = new WeakMap<object, Set<Watch>>()
   private seenAt = 0
-  /** The decree of the last `seen`, and the citizens whose mirrors were answered since then. */
+  /** The decree of the last `seen` message, and the citizens whose freshness checks were answered since then. */
   private seenDecree = 0
   private readonly paced = new Set<object>()
 
@@ -130,7 +132,6 @@ export class Watches {
     this.copies = new KeptCopies(law, clock, () => Math.min(shareOf(law), roomBeside(law) - this.bytes))
   }
 
-  /** How many watches there are. */
   get size(): number {
     return this.count
   }
@@ -139,12 +140,12 @@ export class Watches {
     return this.catchUp.readers.size
   }
 
-  /** The memory that watches take. */
+  /** Estimated memory used by watches. */
   get bytes(): number {
     return this.watchBytes
   }
 
-  /** How many citizens watch. */
+  /** Number of citizens that have a watch. */
   get watchers(): number {
     return this.byWatcher.size
   }
@@ -154,13 +155,18 @@ export class Watches {
     return byCitizen.get(citizen)?.size ?? 0
   }
 
-  /** `owed`: a watch of this citizen that may be a mirror lacks changes that the law has applied. */
+  /**
+   * Returns `owed` if the citizen has a lagging watch that may be a mirror, and `served` if it has only other watches.
+   */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
     const byCitizen: ReadonlyMap<object, unknown> = this.byWatcher
     return !byCitizen.has(citizen) ? 'no watcher' : this.catchUp.owes(citizen) ? 'owed' : 'served'
   }
 
-  /** A check of this citizen is being answered. @returns after how many ms it should ask again; null for as usual */
+  /**
+   * Called when a citizen's freshness check is answered; reports the positions of its new watches. @returns ms until
+   * its next check; null for the default
+   */
   pace(citizen: object): number | null {
     this.paced.add(citizen)
     for (const watch of this.checking.get(citizen) ?? [])
@@ -181,7 +187,7 @@ export class Watches {
     if (refusal !== null) return watcher.push(errorReply(id, refusal))
     if (this.beginsFarBehind(watch)) this.far.add(watcher)
     const own = this.byWatcher.get(watcher) ?? new Map<number, Watch>()
-    // An id that is used twice replaces the first watch.
+    // A reused id replaces the earlier watch.
     this.unwatch(watcher, id)
     this.law.tellsLocks = true
     this.byWatcher.set(watcher, own)
@@ -246,7 +252,7 @@ export class Watches {
     this.forget(watch)
   }
 
-  /** The connection has ended. */
+  /** Removes all watches of a closed connection. */
   watcherGone(watcher: Watcher): void {
     for (const watch of this.byWatcher.get(watcher)?.values() ?? []) this.forget(watch)
     this.byWatcher.delete(watcher)
@@ -254,7 +260,7 @@ export class Watches {
     this.far.delete(watcher)
   }
 
-  /** The law has applied this decree, and its outcome may be told to citizens. */
+  /** Sends the changes of the decree just applied. Called only when its outcome may be shown to citizens. */
   applied(number: number): void {
     this.copies.dropCostly()
     if (this.count === 0) return
@@ -262,7 +268,7 @@ export class Watches {
     if (last.length > 0) this.index.distribute(last, (watch, body) => this.changed(watch, number, body), number)
   }
 
-  /** Called at the end of each turn, before its replies leave. */
+  /** Called at the end of each turn, before replies are flushed. */
   turnEnds(): void {
     if (this.waiting.size > 0 && this.options.keeper.verdict.mayRead) this.beginWaiting()
     this.turn.eventBytes = 0
@@ -288,7 +294,7 @@ export class Watches {
     if (watch.after !== null) watch.watcher.push({ type: 'watching', id, decree: watch.after })
   }
 
-  /** A reading of the history is behind until it ends, so it needs no place in the index. */
+  /** Starts a `history` watch. It is served by `CatchUp` until it ends, so it is not added to the index. */
   private beginReading(watch: Watch): void {
     const { from, since } = this.options.history
     const after = watch.after ?? Math.min(from - 1, watch.upTo)
@@ -327,8 +333,9 @@ export class Watches {
   }
 
   /**
-   * While the law is rebuilt, what it has told since its last agreed snapshot may be wrong, so the state follows. If
-   * it will not answer any more, citizens have to ask another priest.
+   * Reacts to a change in whether the law may answer. During a rebuild, events since the last agreed snapshot may have
+   * been wrong, so the watches get the full state afterwards. If the law will not answer again, they fail, and citizens
+   * must use another priest.
    */
   verdictChanged(): void {
     this.copies.clear()
@@ -345,7 +352,6 @@ export class Watches {
     else this.endAll(refusal)
   }
 
-  /** Called regularly. */
   tick(now: number): void {
     this.copies.dropOld()
     if (this.count === 0) return this.options.history.unwatched()
@@ -356,11 +362,13 @@ export class Watches {
       for (const watch of this.pasts?.giveUp() ?? []) this.endForDisk(watch)
     if (now - this.seenAt < SEEN_MS_MIN) return
     if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
-    // A president resigns without a majority. So a priest that hears one, and lacks no decree, has missed no change.
+    // Send `seen` only while in contact with a president and not behind. A president resigns without a majority, so
+    // this priest has then missed no change.
     if (!keeper.verdict.mayRead || core.presidentName === null || core.isBehind) return
     this.seenAt = now
     const behind = this.reviewBehind()
-    // While no decree passes, it would tell those nothing that the answers to their mirrors have not.
+    // If no decree has passed, `seen` adds nothing for citizens whose checks were just answered (`paced`). Otherwise
+    // all need it.
     if (keeper.number !== this.seenDecree) this.paced.clear()
     for (const [watcher, own] of this.byWatcher) {
       const ids = behind.get(watcher)
@@ -371,19 +379,22 @@ export class Watches {
     this.paced.clear()
   }
 
-  /** A watch hands each `seen` to its program. A citizen before 0.6 does not say whether it has only mirrors. */
+  /**
+   * Whether to send `seen` to a citizen. Watches other than mirrors pass each `seen` to the application, so they always
+   * need it. A citizen before 0.6 does not say whether it has only mirrors.
+   */
   private needsSeen(watcher: Watcher, own: ReadonlyMap<number, Watch>): boolean {
     if (!this.paced.has(watcher)) return true
     if (watcher.version < CHANGES_VERSION) return this.watchers <= CROWD
     return [...own.values()].some(wantsEachChange)
   }
 
-  /** This priest leaves, or opens its ledger again. */
+  /** Ends all watches with an error, because this priest is leaving or reopening its ledger. */
   end(): void {
     this.endAll(new ParliamentError('NO_PRESIDENT', `${this.options.me} leaves`))
   }
 
-  /** This priest has failed, and sends nothing more. */
+  /** Drops all watches without notifying anybody, as after a fatal error. */
   halt(): void {
     for (const watcher of [...this.byWatcher.keys()]) this.watcherGone(watcher)
     this.copies.clear()
@@ -394,7 +405,10 @@ export class Watches {
     this.halt()
   }
 
-  /** Tells those that catch up how far they have got, since few changes may concern them. @returns their ids */
+  /**
+   * Reports progress to lagging watches, which might otherwise hear nothing if few changes match them. @returns their
+   * ids, by citizen
+   */
   private reviewBehind(): Map<Watcher, number[]> {
     const behind = new Map<Watcher, number[]>()
     for (const watch of [...this.catchUp.readers, ...(this.pasts?.readers ?? [])]) {
@@ -465,11 +479,14 @@ export class Watches {
   private prefersState({ kind, topic, after }: Watch): boolean {
     if (after === null || kind === 'lock') return true
     if (kind !== 'mirror') return false
-    // The state is cheaper once the ledger has grown by more than the store takes.
+    // Resending the state is cheaper than replaying once the ledger has grown by more than the store's size.
     return this.options.history.bytesAfter(after) > FAR_BYTES + ('key' in topic ? 0 : this.law.use.usedBytes)
   }
 
-  /** A reading of the history has no use for a state, so an empty one tells it that it cannot go on here. */
+  /**
+   * Ends a `history` or `past` watch that cannot continue here. An empty state signals that, since these kinds never
+   * need a real one.
+   */
   private breakOff({ watcher, id, lacks }: Watch): number {
     const why = {
       ...(lacks !== null && { lacks: true as const }),
@@ -494,7 +511,8 @@ export class Watches {
       this.unwatch(watch.watcher, id)
       return 0
     }
-    // The renewals of the citizen wait behind the first page. It chooses the size of later ones itself.
+    // Limit the first page, since the citizen's lease renewals queue behind it. The citizen chooses the size of later
+    // pages.
     const room = Math.max(WINDOW_BYTES / 8, watch.watcher.window ?? Infinity)
     const body = 'prefix' in topic && answer.bytes.length > room ? this.law.queryWithin(room, question) : answer.bytes
     const isSplit = hasMore(body) && !hasMore(answer.bytes)
