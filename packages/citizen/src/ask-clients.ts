@@ -11,8 +11,8 @@ import { Citizen } from './citizen.js'
 import type { CallOptions } from './options.js'
 
 /**
- * Asks priests for their clients. It needs no majority, and names the priests that tell nothing.
- * @param priests by their names, each with a citizen that reaches no other
+ * Asks priests for their clients. Needs no majority; the result names the priests that reported nothing.
+ * @param priests maps each priest's name to a citizen that connects only to that priest
  * @throws ParliamentError ABORTED
  */
 export async function askClients(

@@ -98,13 +98,13 @@ import type { WatchEvent } from './watches/watch-event.js'
 import { yielding, yieldingItems } from './yielding.js'
 
 /**
- * A client of a parliament, for Node and browsers. Share one among all parts of a program. It needs to reach one
- * priest, and goes to another when that one fails. It repeats a call until the deadline, and a repeated write is still
- * carried out once. No answer shows an earlier state than the answers before it.
+ * A client of a parliament, for Node and browsers. Share one instance across your program. It needs to reach only one
+ * priest, and fails over to another automatically. Calls are retried until their deadline, and a retried write is still
+ * applied only once. No answer shows an older state than an earlier answer did.
  *
- * A call rejects with a `ParliamentError`, whose `code` says what went wrong. Its `outcome` is `none` if the call has
- * changed nothing and never will, and `unknown` if its decree may have passed or may still pass. A wrong argument, a
- * misspelt option, and a condition outside of `cas` and `transact` are `BAD_REQUEST`.
+ * Calls reject with a `ParliamentError`, whose `code` says what went wrong. Its `outcome` is `none` if the call has
+ * changed nothing and never will, and `unknown` if it may have taken effect or still may. An invalid argument, a
+ * misspelt option, or a condition outside of `cas` and `transact` gives `BAD_REQUEST`.
  * @example const citizen = await Citizen.connect(process.env.PARLIAMENT_URL)
  * await citizen.put('colour', 'green')
  * console.log((await citizen.get('colour')).value) // → green
@@ -112,16 +112,16 @@ import { yielding, yieldingItems } from './yielding.js'
  */
 export class Citizen implements Record<StepName, unknown> {
   readonly #parts: Parts
-  /** For new calls of the program. It is replaced by a closed one when an orderly end begins. */
+  /** Handles the program's new calls. Replaced by a closed `Caller` when a graceful shutdown begins. */
   #calls: Caller
   #webLocks: WebLocks | null = null
   #disposed: Promise<void> | null = null
 
   /**
-   * Creates a citizen without connecting: the first call does that. Use {@link Citizen.connect} to find out at once
-   * whether the parliament can be reached.
+   * Creates a citizen that connects on its first call. Use {@link Citizen.connect} to find out immediately whether the
+   * parliament is reachable.
    * @throws ParliamentError `USAGE` for a missing or invalid URL, address or parliament id, a secret that is too short,
-   * or a page that cannot prove a secret; `BAD_REQUEST` for any other invalid or misspelt option
+   * or a web page that cannot authenticate with a secret; `BAD_REQUEST` for any other invalid or misspelt option
    */
   constructor(url: string | { readonly href: string } | undefined, options?: UrlOptions)
   constructor(options: CitizenOptions)
@@ -131,14 +131,15 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Creates a citizen and waits until a priest has let it in.
-   * @param url what `parliament url` prints, or addresses such as `ws://127.0.0.1:4701`, as a string or a `URL`.
-   * A browser ignores the CA certificates in it, and trusts its own.
-   * @param options `signal` ends only the connecting; `deadlineMs` holds for this and for later calls
+   * Creates a citizen and waits until it is connected to a priest.
+   * @param url the output of `parliament url`, or addresses such as `ws://127.0.0.1:4701`, as a string or a `URL`. A
+   * browser ignores the CA certificates in it, and trusts its own.
+   * @param options `signal` aborts only the connecting; `deadlineMs` applies to this call and to later ones
    * @returns a citizen that is ready for calls
-   * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline; at once `WRONG_SECRET`,
-   * `WRONG_PARLIAMENT` if `parliament` is given, and `OVERLOADED` (in a browser `UNREACHABLE`) if the priests have no
-   * room for another client; `USAGE` and `BAD_REQUEST` for a missing or invalid URL and for invalid options
+   * @throws ParliamentError `UNREACHABLE` if no priest answers before the deadline. Without waiting for the deadline:
+   * `WRONG_SECRET`; `WRONG_PARLIAMENT` if the `parliament` option does not match; `OVERLOADED` (in a browser
+   * `UNREACHABLE`) if the priests are at their client limit; `USAGE` or `BAD_REQUEST` for a missing or invalid URL or
+   * invalid options
    * @example const citizen = await Citizen.connect(process.env.PARLIAMENT_URL)
    */
   static connect(
@@ -165,9 +166,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Whether this citizen reaches a working majority. It is false before a priest is reached, after {@link close}, and
-   * once no majority has answered for about 5 s, which grows with `roundTripMs`. An ordinary election does not change
-   * it. From the first use of this or of {@link onTouch}, an idle citizen makes a small read about every 2.5 s.
+   * Whether this citizen can reach a working majority. False before it connects, after {@link close}, and once no
+   * majority has answered for about 5 s (longer with a higher `roundTripMs`). An ordinary election does not change it.
+   * Once you use this or {@link onTouch}, an idle citizen makes a small read about every 2.5 s.
    * @example console.log(citizen.inTouch ? 200 : 503)
    */
   get inTouch(): boolean {
@@ -175,9 +176,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Calls the listener when {@link inTouch} becomes true, and with the reason when an outage begins, also at the start.
-   * Closing the citizen does not call it. What it throws is an unhandled rejection.
-   * @returns removes the listener
+   * Calls `listener` when {@link inTouch} becomes true, and with the reason when an outage begins, including one at
+   * startup. Closing the citizen does not call it. If it throws, that is an unhandled rejection.
+   * @returns a function that removes the listener
    * @example citizen.onTouch((inTouch, reason) => console.log(inTouch ? 'back' : reason?.code))
    */
   onTouch(listener: (inTouch: boolean, reason: ParliamentError | null) => void): () => void {
@@ -185,13 +186,14 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Writes a value in place of the one that the key has. It resolves when a majority of the priests has it on disk.
+   * Sets a key's value, replacing any existing one. Resolves when a majority of the priests has it on disk.
    * @param key 1 to 1,024 bytes of UTF-8
    * @param value at most 1 MiB of UTF-8
-   * @param options `ttlMs` or `lease` make the key expire. Without them it stays, even if it had one of them before.
-   * @throws ParliamentError `OUTCOME_UNKNOWN` if no answer came in time, so that the value may be written, now or
-   * later; `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` if nothing was written; `TOO_LARGE`; `LEASE_ENDED`;
-   * `REFUSED_BY_LAW` if the store is full; `FORBIDDEN`; others as in docs/reference/ERRORS.md
+   * @param options `ttlMs` or `lease` makes the key expire. Without either it becomes permanent, even if it had one
+   * before.
+   * @throws ParliamentError `OUTCOME_UNKNOWN` if no answer came in time, so the value may be written, now or later;
+   * `NO_PRESIDENT`, `NO_MAJORITY` or `UNREACHABLE` if nothing was written; `TOO_LARGE`; `LEASE_ENDED`; `REFUSED_BY_LAW`
+   * if the store is full; `FORBIDDEN`; others as in docs/reference/ERRORS.md
    * @example const { version } = await citizen.put('colour', 'green')
    */
   put(key: string, value: string, options?: PutOptions & KeyTtl): Promise<Put> {
@@ -199,7 +201,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Deletes a key. It is no error if the key does not exist. To delete on a condition, use {@link transact}.
+   * Deletes a key. A missing key is not an error. For a conditional delete, use {@link transact}.
    * @throws ParliamentError as {@link put}
    * @example const { deleted } = await citizen.delete('colour')
    */
@@ -208,26 +210,26 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Writes a `Map` or a list of `[key, value]`, in which each key stands once. All entries are checked first. Each is a
-   * decree of its own, in no certain order, so use {@link transact} if others must see all of them or none.
-   * @param options `deadlineMs` is the time for each write
-   * @throws ParliamentError as {@link put}. If some keys are written by then, the outcome is `unknown`: call it again.
+   * Writes a `Map` or a list of `[key, value]` pairs with distinct keys. All entries are validated first, then written
+   * separately in no particular order. Use {@link transact} if others must see all of them or none.
+   * @param options `deadlineMs` applies to each write
+   * @throws ParliamentError as {@link put}. If some keys were already written, the outcome is `unknown`: call it again.
    * @example const { written } = await citizen.putAll(Object.entries({ 'flags/dark': 'on', 'flags/beta': 'off' }))
    */
   putAll(entries: Iterable<readonly [key: string, value: string]>, options?: PutAllOptions): Promise<PutAll> {
     return this.#parts.end.admit(() => putAll(this.#parts.calls, entries, options))
   }
 
-  /** @internal `putAll` for the keys that do not exist, for `import --if-absent`. */
+  /** @internal Like `putAll`, but skips existing keys. Used by `import --if-absent`. */
   static putAbsent(citizen: Citizen, entries: ReadonlyMap<string, string>, options?: PutAllOptions) {
     return citizen.#parts.end.admit(() => writeAll(citizen.#parts.calls, entries, unchanged(null, false), options))
   }
 
   /**
-   * Deletes all keys that begin with a text. Each decree deletes up to 1,000, so others may see a part of the change.
-   * An empty text is refused, since it mostly comes from a variable that is not set.
-   * @param options `deadlineMs` is the time for each decree
-   * @throws ParliamentError as {@link put}. If some keys are deleted by then, the outcome is `unknown`: call it again.
+   * Deletes all keys that start with `prefix`, in batches of up to 1,000, so others may see a partial deletion. An
+   * empty prefix is rejected, since it usually comes from an unset variable.
+   * @param options `deadlineMs` applies to each batch
+   * @throws ParliamentError as {@link put}. If some keys were already deleted, the outcome is `unknown`: call it again.
    * @example const { deleted } = await citizen.deletePrefix('flags/')
    */
   deletePrefix(prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
@@ -235,11 +237,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Compare and set: writes `to` if a condition holds, in one step that no other call can interrupt.
-   * @param change `to`, perhaps `ttlMs`, and one condition: `if` (the key has this value), `ifVersion` (it has this
-   * version, or with null does not exist) or `ifAbsent: true` (it does not exist)
-   * @param options with `lease` the key is deleted when that lease ends
-   * @returns whether it held, and the value and version after the call. A condition that does not hold is no error.
+   * Compare and set: atomically writes `to` if a condition holds.
+   * @param change `to`, optionally `ttlMs`, and one condition: `if` (the key has this value), `ifVersion` (it has this
+   * version; null means that it does not exist) or `ifAbsent: true` (it does not exist)
+   * @param options with `lease`, the key is deleted when that lease ends
+   * @returns whether the condition held, and the value and version after the call. A failed condition is not an error.
    * @throws ParliamentError as {@link put}
    * @example const { ok, value } = await citizen.cas('leader', { ifAbsent: true, to: 'ada' })
    */
@@ -248,10 +250,10 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Adds to a whole number in one step that no other call can interrupt. A key that does not exist counts as 0. The key
-   * keeps its lease and its time to live. If you call it again after an unknown outcome, it may count twice.
-   * @throws ParliamentError `REFUSED_BY_LAW` if the value is more than digits and a minus sign, as with a line end, or
-   * if the sum would be beyond 2^53 - 1; others as {@link put}
+   * Atomically adds to an integer value and returns the sum. A missing key counts as 0. The key keeps its lease and its
+   * time to live. Calling it again after an unknown outcome may count twice.
+   * @throws ParliamentError `REFUSED_BY_LAW` if the value contains anything but digits and a minus sign, such as a
+   * newline, or if the sum would be beyond 2^53 - 1; others as {@link put}
    * @example const { value } = await citizen.increment('rate/ada', { ttlMs: 1_000 })
    */
   increment(key: string, options?: IncrementOptions): Promise<Incremented> {
@@ -259,7 +261,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Reads a value. By default the answer includes everything that had passed when the call was made.
+   * Reads a key. By default the answer reflects every write that completed before the call.
    * @returns the value and its version, both null if the key does not exist
    * @throws ParliamentError `NO_PRESIDENT`, `NO_MAJORITY`, `UNREACHABLE` or `BEHIND` if no priest could answer before
    * the deadline; `FORBIDDEN`; others as in docs/reference/ERRORS.md. The outcome is always `none`.
@@ -270,13 +272,15 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Reads, changes and writes a key, and begins again if somebody else has written it in between. This citizen's
-   * updates of one key take turns, unless a `change` takes over a second. The key keeps its time to live.
-   * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. It may
-   * be asynchronous. It may be called several times, also with a value that is never committed, so give it no effects.
-   * @param options with `lease` the key is deleted when that lease ends, and is written even if its value is the same.
-   * A write with neither `lease` nor `keepLease` takes the key's lease away.
-   * @throws ParliamentError as {@link put}; `OVERLOADED` if other updates of the key left no room for this one in time
+   * Reads a key, calls `change`, and writes the result, retrying if somebody else wrote the key in between. This
+   * citizen's updates of one key take turns, unless a `change` takes over a second. The key keeps its time to live.
+   * @param change receives the value (null if absent) and returns the new one, or null to delete the key. It may be
+   * asynchronous. It may be called several times, even with a value that is never committed, so it should have no side
+   * effects.
+   * @param options with `lease`, the key is deleted when that lease ends, and is written even if its value is
+   * unchanged. A write with neither `lease` nor `keepLease` removes the key's lease.
+   * @throws ParliamentError as {@link put}; `OVERLOADED` if competing updates of the key kept this one from finishing
+   * in time
    * @example const { value } = await citizen.update('visits', (old) => String(Number(old ?? 0) + 1))
    */
   update(key: string, change: Change, options?: UpdateOptions): Promise<Updated> {
@@ -299,12 +303,13 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Runs a function that reads and writes several keys, as if nobody else wrote in between. Its writes pass in one
-   * decree. If a key that it has read has changed by then, it runs again, so it should have no other effect. Calls that
-   * collide take turns, as those of {@link update} do. It may have 128 reads and writes together.
-   * @returns what `work` returned. All its reads were true at one moment, also if the call rejects with what it throws.
-   * @throws ParliamentError as {@link update}; `LEASE_ENDED` if `lock` is not held any more; `BAD_REQUEST` for too many
-   * keys, or a read that is not awaited. After an unknown outcome it does not begin again.
+   * Runs `work` as an optimistic transaction over several keys, and commits its writes atomically. If a key that it
+   * read has changed by then, `work` runs again, so it should have no other side effects. Conflicting calls take turns,
+   * as with {@link update}. At most 128 reads and writes in total are allowed.
+   * @returns what `work` returned. Its reads were all true at one moment, even if the call rejects with an error that
+   * `work` threw.
+   * @throws ParliamentError as {@link update}; `LEASE_ENDED` if `lock` was lost; `BAD_REQUEST` for too many keys, or a
+   * read that is not awaited. `work` is not rerun after an unknown outcome.
    * @example await citizen.atomically(async (tx) => {
    *   const { value } = await tx.get('draft')
    *   if (value !== null) tx.put('published', value)
@@ -316,9 +321,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Gives the calls for the keys of a prefix with typed values, which are stored as plain JSON.
-   * @param schema checks each value that is written or read. Without one, give the type as a type argument.
-   * @throws ParliamentError `BAD_REQUEST` for a wrong argument
+   * Returns a typed API for the keys under `prefix`, whose values are stored as plain JSON.
+   * @param schema validates each value that is written or read. Without one, give the type as a type argument.
+   * @throws ParliamentError `BAD_REQUEST` for an invalid argument
    * @example const sizes = citizen.json('sizes/')
    * await sizes.put('lamp', { cm: 40 })
    * console.log((await sizes.get('lamp')).value) // → { cm: 40 }
@@ -332,11 +337,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Changes and reads several keys in one decree, so nobody sees a part of it. If all conditions in `if` hold, the
-   * steps in `then` are carried out, otherwise those in `else`. The three lists may have 128 entries together.
+   * Reads and writes several keys atomically. If all conditions in `if` hold, the steps in `then` run, otherwise those
+   * in `else`. The three lists may have 128 entries in total.
    * @param options with `lock`, `else` may only read
-   * @throws ParliamentError `LEASE_ENDED` if a key was to get a lease that has ended, and then nothing has changed;
-   * others as {@link put}
+   * @throws ParliamentError `LEASE_ENDED` if a step attaches a key to a lease that has ended, in which case nothing
+   * changes; others as {@link put}
    * @example const { ok } = await citizen.transact({
    *   if: [{ key: 'stock/lamp', is: '1' }],
    *   then: [{ put: 'stock/lamp', value: '0' }, { put: 'order/17', value: 'lamp' }],
@@ -350,9 +355,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Begins a lease, and renews it until it is ended or this citizen is closed. Keys that are written with it are
-   * deleted when it ends, and so also when this program dies. If its `signal` aborts, begin another and write them
-   * again.
+   * Creates a lease, and renews it until you end it or close this citizen. Keys written with the lease are deleted when
+   * it ends, including when this program dies. If its `signal` aborts, create another lease and write them again.
    * @throws ParliamentError as {@link put}
    * @example const lease = await citizen.lease({ ttlMs: 5_000 })
    * await citizen.put('nodes/a', 'http://10.0.0.1', { lease })
@@ -366,15 +370,16 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Waits for a lock, runs `work`, and gives the lock back in every case. A program cannot take a lock twice: the
-   * second call waits for the first. A program that stands still may lose the lock without knowing it. So send `token`
-   * along with what you write elsewhere, and pass `signal` on to what takes long. docs/programs/LOCKS.md says more.
-   * With a list of up to 100 names, in any order, `work` begins once all are held, and `holdMs` counts from then.
-   * `waitMs` covers the whole.
-   * @param options `deadlineMs` limits each request, and neither the waiting nor the work; `signal` ends the waiting
+   * Waits for a lock, runs `work`, and always releases the lock. Locks are not reentrant: a second call waits for the
+   * first. A paused process may lose the lock without noticing, so send the fencing `token` with writes to other
+   * systems, and pass `signal` to long operations. See docs/programs/LOCKS.md.
+   *
+   * Given a list of up to 100 names, in any order, `work` starts once all are held. `holdMs` counts from then, and
+   * `waitMs` covers the whole wait.
+   * @param options `deadlineMs` limits each request, not the waiting or the work; `signal` aborts the waiting
    * @returns what `work` returned
    * @throws ParliamentError `LOCKED` if others held the lock for `waitMs`; `LEASE_ENDED` if the lock was lost before
-   * `work` had ended, or if the parliament is so slow that three leases in a row were lost before `work` began; others
+   * `work` finished, or if the parliament is so slow that three leases in a row were lost before `work` started; others
    * as {@link put}. It also rejects with what `work` throws.
    * @example await citizen.lock('jobs/nightly', async ({ token, signal }) => {
    *   await fetch(`https://example.org/report?token=${token}`, { method: 'POST', signal })
@@ -391,12 +396,12 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Stands for election, and runs `work` whenever this program leads. After a loss it waits until `work` has ended, and
-   * stands again, through any outage. If `work` returns or throws while it still leads, it resigns and settles
-   * likewise. `lock.signal` aborts then too, so that what `work` has left running stops.
-   * @param options `signal` also aborts `lock.signal`. The lock is then kept until `work` has ended.
-   * @returns what `work` returned; undefined after `signal` or the end of the citizen
-   * @throws ParliamentError only if it cannot heal, such as `FORBIDDEN` or `WRONG_SECRET`
+   * Joins a leader election, and runs `work` whenever this program is the leader. After losing leadership it waits for
+   * `work` to finish and rejoins, outlasting any outage. If `work` returns or throws while still leading, the call
+   * resigns and settles with that result. `lock.signal` aborts then too, to stop anything that `work` left running.
+   * @param options `signal` also aborts `lock.signal`. The lock is then kept until `work` has finished.
+   * @returns what `work` returned; undefined if `signal` aborted or the citizen was closed
+   * @throws ParliamentError only for errors that retrying cannot fix, such as `FORBIDDEN` or `WRONG_SECRET`
    * @example await citizen.lead('scheduler', (lock) => citizen.put('plan', 'ready', { lock }), { value: 'ada' })
    */
   lead<T>(name: string, work: (lock: HeldLock) => T | Promise<T>, options?: LeadOptions): Promise<T | undefined> {
@@ -404,10 +409,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Keeps a key there for as long as this program lives, and writes it again after a lost lease. Only the first write
-   * replaces the value of another program. If another one writes the key later, this one waits until it is absent.
-   * @returns once the key is written, however long an outage lasts
-   * @throws ParliamentError `ABORTED` or `CLOSED` if it is ended before that; others as {@link lead}
+   * Writes a key that exists for as long as this program runs, rewriting it whenever its lease is lost. Only the first
+   * write overwrites another program's value. If another program writes the key later, this one waits until the key is
+   * absent.
+   * @returns the registration, once the key is written, however long an outage lasts
+   * @throws ParliamentError `ABORTED` or `CLOSED` if aborted or closed before that; others as {@link lead}
    * @example const registration = await citizen.register('nodes/a', 'http://10.0.0.1')
    * await registration.end()
    */
@@ -416,17 +422,20 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Handles each change of some keys exactly once, in one instance at a time, until `end`, `signal` or the end of
-   * the citizen. The very first call begins with the changes after the present state; `ready` tells when that is fixed.
-   * @param name of the lock, and of the key that has the cursor. It must lie outside of `what`, as must all writes.
-   * A consumer of other keys needs another name, and is refused while this one runs.
-   * @param handle gets the changes that wait, the oldest first. It reads and writes as in {@link atomically}, and its
-   * writes pass together with the cursor. It runs again after a loss, an abort, an error or a conflict.
-   * @throws ParliamentError `STATE_GONE` for a gap without `onGap`; `BAD_REQUEST` or `TOO_LARGE` if one change needs
-   * more than 125 reads and writes, more than a decree, or three times in a row twice `deadlineMs`; others as
-   * {@link lead}. It also rejects with what `onGap` throws, or `handle` for one change, except for a `ParliamentError`
-   * that may heal. With `retryMs` it repeats that change first. The cursor then stays before it, and `onError` or a
-   * warning says how to skip it.
+   * Processes each change of the keys in `what` exactly once, in one instance of your program at a time, until you call
+   * `end`, `signal` aborts or the citizen closes. A new consumer starts after the current state; `ready` resolves once
+   * that starting point is stored.
+   * @param name names the consumer's lock and the key that stores its cursor. This key, and all that `handle` writes,
+   * must lie outside of `what`. Using the same name for other keys is refused while this consumer runs.
+   * @param handle receives the pending changes, oldest first. It reads and writes as in {@link atomically}, and its
+   * writes commit together with the cursor. It runs again after a lost lock, an abort, an error or a conflict.
+   * @throws ParliamentError `STATE_GONE` if changes were lost and there is no `onGap`; `BAD_REQUEST` or `TOO_LARGE` if
+   * a single change needs more than 125 reads and writes, does not fit in one decree, or takes over twice `deadlineMs`
+   * three times in a row; others as {@link lead}.
+   *
+   * It also rejects with what `onGap` throws, or what `handle` throws for a single change, except for a transient
+   * `ParliamentError`. With `retryMs` that change is retried first. The cursor stays before the failed change, and
+   * `onError` or a warning explains how to skip it.
    * @example const consuming = citizen.consume('counter', { prefix: 'orders/' }, async (changes, tx) => {
    *   tx.put('count', String(Number((await tx.get('count')).value) + changes.length))
    * })
@@ -442,12 +451,13 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Runs `work` under the lock `name`, unless the key `once/NAME` notes it as done. Others wait, and get the same
-   * result. Work that throws or whose program dies is run again, and a holder that loses its lock may run beside the
-   * next. docs/programs/TASKS.md says more.
-   * @param work returns JSON or nothing. Other results, and those that do not fit, reach only the caller that ran it.
-   * @throws ParliamentError `REFUSED_BY_LAW` before the work if the store is full; a {@link ResultNotKept} if
-   * the work is done and its result was not kept; others as {@link lock}
+   * Runs `work` under the lock `name`, unless the key `once/NAME` records it as done. Other callers wait, and get the
+   * same result. If `work` throws or its program dies, it is run again, and a holder that loses its lock may overlap
+   * with the next. See docs/programs/TASKS.md.
+   * @param work returns JSON or nothing. Any other result, or one too large to store, reaches only the caller that ran
+   * it.
+   * @throws ParliamentError `REFUSED_BY_LAW` before running `work` if the store is full; a {@link ResultNotKept} if the
+   * work is done but its result was not stored; others as {@link lock}
    * @example const { ran, result } = await citizen.runOnce('invoices/monday', () => 17, { rememberMs: 86_400_000 })
    */
   runOnce<T>(name: string, work: OnceWork<T>, options?: RunOnceOptions): Promise<RanOnce<T>> {
@@ -455,8 +465,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Takes a lock, and renews it until it is released. {@link lock} is easier where one function does all the work.
-   * @returns the lock; with `waitMs` also null, if others held it for that time
+   * Acquires a lock, and renews it until it is released. {@link lock} is easier if one function does all the work.
+   * @returns the lock, or null if `waitMs` was given and others held the lock for that long
    * @throws ParliamentError as {@link put}
    * @example const held = await citizen.acquire('jobs/nightly', { waitMs: 0 })
    * if (held !== null) await fetch(`https://example.org/report?token=${held.token}`).finally(() => held.release())
@@ -468,8 +478,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * The same locks through the Web Locks API, so code for `navigator.locks` runs unchanged and locks for all machines.
-   * Requests and queries reach the parliament in the order of the calls.
+   * The parliament's locks as a Web Locks API, so code written for `navigator.locks` runs unchanged and locks across
+   * machines. Requests and queries reach the parliament in call order.
    * @example await citizen.locks.request('printer', { ifAvailable: true }, (lock) => console.log(lock?.token))
    */
   get locks(): WebLocks {
@@ -478,9 +488,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Follows who holds a lock, for example who leads: first the present holder, then each new one, and null while there
-   * is none. It also yields null once this citizen has lost its own lock. Any other leader may be stale while
-   * {@link inTouch} is false. To stand for election, call {@link lead}.
+   * Yields the holder of a lock, such as an elected leader: first the current one, then each new one, and null while
+   * there is none. It also yields null once this citizen has lost its own lock. Any other holder may be stale while
+   * {@link inTouch} is false. To join the election, call {@link lead}.
    * @param options `signal` ends the loop without an error
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
@@ -490,7 +500,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Tells who holds a lock and who waits for it.
+   * Returns a lock's holders and waiters.
    * @throws ParliamentError as {@link get}
    * @example const { holders } = await citizen.lockStatus('jobs/nightly')
    */
@@ -499,7 +509,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Goes through the locks that somebody holds or waits for, in the order of their names, all as of one decree.
+   * Yields the locks that have a holder or a waiter, sorted by name, from one consistent snapshot.
    * @throws ParliamentError in the iteration, as {@link list}; `BAD_REQUEST` below feature level 4
    * @example for await (const { name, holders } of citizen.listLocks({ prefix: 'jobs/' })) console.log(name, holders)
    */
@@ -511,11 +521,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Takes a lock from a holder that is gone, and gives it to the next in the queue. A holder that still runs gets no
-   * time to stop: its `signal` aborts only when it hears of the loss, with its next renewal at the latest. To repeat
-   * the call does no harm.
-   * @throws ParliamentError `BAD_REQUEST` if several readers have the token and neither `lease` nor `all` is given, and
-   * below feature level 4; others as {@link put}
+   * Forcibly releases the lock of a holder that is gone, and grants it to the next waiter. A holder that is still
+   * running gets no time to stop: its `signal` aborts only when it learns of the loss, at its next renewal at the
+   * latest. The call is safe to repeat.
+   * @throws ParliamentError `BAD_REQUEST` if several readers share the token and neither `lease` nor `all` is given,
+   * and below feature level 4; others as {@link put}
    * @example const [holder] = (await citizen.lockStatus('jobs/nightly')).holders
    * if (holder !== undefined) await citizen.freeLock('jobs/nightly', { token: holder.token, lease: holder.lease })
    */
@@ -524,9 +534,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Goes through keys in the order of their bytes in UTF-8. All entries show the state as of one decree.
-   * @throws ParliamentError `STATE_GONE` in the loop if the priest that keeps this state fails or has no room for it,
-   * or if the program takes no entry for about a minute: the error says how to go on; others as {@link get}
+   * Yields the entries in a key range, in UTF-8 byte order, from one consistent snapshot.
+   * @throws ParliamentError `STATE_GONE` in the loop if the priest that holds the snapshot fails or has no room for it,
+   * or if you read no entry for about a minute (the error says how to continue); others as {@link get}
    * @example for await (const { key, value } of citizen.list({ prefix: 'nodes/' })) console.log(key, value)
    */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
@@ -537,8 +547,8 @@ export class Citizen implements Record<StepName, unknown> {
 
   /**
    * Reads one page of {@link list}. It may have fewer entries than `limit`: only `next` says whether more follow.
-   * @param options `after` is the `next` of the page before, also of another citizen. All pages show the same state.
-   * @throws ParliamentError `STATE_GONE` if that state is gone, as docs/programs/CLIENT.md says; others as {@link get}
+   * @param options `after` is the previous page's `next`, even from another citizen. All pages show the same snapshot.
+   * @throws ParliamentError `STATE_GONE` if that snapshot is gone (docs/programs/CLIENT.md); others as {@link get}
    * @example const { entries, next } = await citizen.page({ prefix: 'nodes/' }, { limit: 100 })
    */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
@@ -548,13 +558,14 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Follows a key, or all keys with a prefix. First comes the state, as recent as a {@link get} unless it is
-   * `unconfirmed`. Each change follows once and in order, however slowly you read.
-   * The state comes again if no priest that can be reached has the changes in its history, after a
-   * restore, or if a priest had to rebuild its law. Without a majority a watch is only silent, while a {@link mirror}
-   * notices. `break`, `signal` and {@link close} end the loop.
+   * Watches a key, or all keys with a prefix. It first yields their state, as fresh as a {@link get} unless marked
+   * `unconfirmed`, and then each change, once and in order, however slowly you read.
+   *
+   * The state is sent again if no reachable priest has the missed changes in its history, after a restore, or if a
+   * priest had to rebuild its state. Without a majority a watch just goes silent; a {@link mirror} detects that.
+   * `break`, `signal` and {@link close} end the loop.
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest serves the watch before the deadline; `BAD_REQUEST`
-   * if `after` has not passed yet; later `WRONG_PARLIAMENT` or `WRONG_SECRET` if all priests refuse this citizen
+   * if decree `after` has not passed yet; later `WRONG_PARLIAMENT` or `WRONG_SECRET` if all priests refuse this citizen
    * @example for await (const event of citizen.watch({ key: 'colour' })) {
    *   if (event.kind === 'change') console.log(event.changes)
    * }
@@ -564,9 +575,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Yields the past changes of a key or a prefix, the oldest first, with who made them and when. It has each write that
-   * was complete at the call, and comes from the priest that goes furthest back. `reach()` says how far that is.
-   * @throws ParliamentError in the loop: `STATE_GONE` if changes leave the history before they are read
+   * Yields the past changes of a key or a prefix, oldest first, with who made them and when. It includes writes
+   * completed up to the call, and is read from the priest whose history goes back furthest; `reach()` reports how far.
+   * @throws ParliamentError in the loop: `STATE_GONE` if changes drop out of the history before they are read
    * @example for await (const { time, who, value } of citizen.history({ key: 'colour' })) console.log(time, who, value)
    */
   history(what: Watched, options?: HistoryOptions): KeyHistory {
@@ -574,9 +585,10 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Yields a key, or all keys with a prefix, as they were just before a decree of the history, in the order of
-   * {@link list}. Their values may be older than the history. The state is whole only if the loop does not throw.
-   * @throws ParliamentError in the loop: `STATE_GONE` if no priest that can be reached goes back so far
+   * Yields a key, or all keys with a prefix, as they were just before a given decree in the history, ordered as in
+   * {@link list}. This includes values written before the history begins. The result is complete only if the loop does
+   * not throw.
+   * @throws ParliamentError in the loop: `STATE_GONE` if no reachable priest's history goes back that far
    * @example for await (const { value } of citizen.past({ key: 'colour' }, { before: 1 })) console.log(value)
    */
   past(what: Watched, options: PastOptions): AsyncIterableIterator<PastEntry, undefined> {
@@ -584,11 +596,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Returns a read-only map that follows all keys with a prefix, or one key. It always shows the state as of one
-   * decree, and `inTouch` says whether that may be stale. A write of your own may arrive there after its call has
-   * resolved.
-   * @param options `deadlineMs` is the time until it must be ready; `signal` closes it
-   * @throws ParliamentError `BAD_REQUEST` for a wrong argument; all other errors come from `ready` and `done`
+   * Returns a read-only map that stays in sync with one key, or all keys with a prefix. It always shows a consistent
+   * snapshot, which may be stale while its `inTouch` is false. It may not show your own write yet when that write
+   * resolves.
+   * @param options `deadlineMs` limits the time until it is ready; `signal` closes it
+   * @throws ParliamentError `BAD_REQUEST` for an invalid argument; all other errors come from `ready` and `done`
    * @example const config = citizen.mirror({ prefix: 'config/' })
    * await config.ready
    * console.log(config.get('config/log'), config.inTouch)
@@ -598,13 +610,13 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Waits until a key, or the keys with a prefix, satisfy a condition. It follows them with a {@link mirror} of its
-   * own, which it always closes. Once that is ready, the wait outlasts any outage.
-   * @param condition gets the present keys, and again those after each change. It must not be asynchronous. After an
-   * interruption several decrees may come as one change, so it can miss a state that has lasted only briefly.
-   * @param options `signal` ends the wait, as with `AbortSignal.timeout(ms)`; `deadlineMs` limits only the first read
+   * Waits until a key, or the keys with a prefix, satisfy a condition. It uses its own {@link mirror}, which it always
+   * closes. Once the mirror is ready, the wait outlasts any outage.
+   * @param condition is called with the current keys, and again after each change. It must be synchronous. After an
+   * interruption several writes may arrive as one change, so it can miss a short-lived state.
+   * @param options `signal`, such as `AbortSignal.timeout(ms)`, ends the wait; `deadlineMs` limits only the first read
    * @returns the closed mirror, which keeps the state that satisfied the condition
-   * @throws ParliamentError `ABORTED` after `signal`; `CLOSED`; others as `ready` and `done` of a mirror. It also
+   * @throws ParliamentError `ABORTED` if `signal` aborts; `CLOSED`; others as a mirror's `ready` and `done`. It also
    * rejects with what `condition` throws.
    * @example const nodes = await citizen.waitFor({ prefix: 'nodes/' }, (keys) => keys.size >= 3)
    * console.log([...nodes.values()])
@@ -619,22 +631,22 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Tells who holds a lock, now and after each change.
+   * Yields who holds a lock, initially and after each change.
    * @internal
    */
   watchLock(name: string, options?: Pick<WatchOptions, 'signal'>): AsyncIterableIterator<LockEvent, undefined> {
     return this.#parts.watches.watchLock(name, options)
   }
 
-  /** @internal Leases, locks and the limit of the account, for the door for HTTP. */
+  /** @internal Gives the HTTP API access to this citizen's leases, locks and account limit. */
   static handed(citizen: Citizen, writing?: Writing): HandedLeases {
     return handedLeasesOf(citizen.#parts, writing)
   }
 
   /**
-   * Sets how much memory all keys and values may take on each priest, as docs/reference/LIMITS.md explains. Writes
-   * beyond that are `REFUSED_BY_LAW`, and deletes always work. Above half of a priest's heap, Node warns with
-   * `PAXON_MEMORY_LIMIT`.
+   * Limits the memory that all keys and values may take on each priest (docs/reference/LIMITS.md). Writes beyond the
+   * limit fail with `REFUSED_BY_LAW`; deletes always work. A limit above half of a priest's heap causes the Node
+   * warning `PAXON_MEMORY_LIMIT`.
    * @param bytes at least 1 MiB
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link put}
    * @example await citizen.limitMemory(512 * 1024 * 1024)
@@ -644,12 +656,12 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Sets how much memory the keys with a prefix may take, so that they cannot fill the store. A write that would grow
-   * them beyond that is `REFUSED_BY_LAW`; one that does not grow them always works. Up to 64 prefixes can have a limit,
-   * and a key counts for each that covers it.
-   * @param bytes as docs/reference/LIMITS.md counts them; null removes the limit
-   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN` without
-   * the main secret; others as {@link put}
+   * Limits the memory that the keys with a prefix may take, so that they cannot fill the store. A write that would grow
+   * them beyond the limit fails with `REFUSED_BY_LAW`; one that does not grow them always works. Up to 64 prefixes can
+   * have a limit, and a key counts towards each that it matches.
+   * @param bytes counted as in docs/reference/LIMITS.md; null removes the limit
+   * @throws ParliamentError `REFUSED_BY_LAW` for a 65th prefix, `BAD_REQUEST` below feature level 5, `FORBIDDEN`
+   * without the main secret; others as {@link put}
    * @example await citizen.limitPrefix('logins/', 16 * 1024 * 1024)
    */
   limitPrefix(prefix: string, bytes: number | null, options?: CallOptions): Promise<PrefixLimited> {
@@ -657,12 +669,12 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Calls a law that was made with {@link defineLaw}. Give its type, as in `citizen.law<typeof Bank>()`: the client
-   * needs none of its code. Arguments and results are JSON. Before the first call of a command, all priests in reach
-   * are asked whether they have it, which takes up to a second while one is absent.
-   * @param options hold for each call of the result; `level` and `atLeast` only for questions
-   * @throws ParliamentError from the calls: `REFUSED_BY_LAW` if the function throws or the state is full; `BAD_REQUEST`
-   * for an unknown name, or an argument that is no JSON; others as {@link put}
+   * Returns a client for a law made with {@link defineLaw}. Give the law's type, as in `citizen.law<typeof Bank>()`;
+   * none of its code is needed. Arguments and results are JSON. The first call of a command checks that the priests
+   * know it. Below feature level 6 that asks all of them, which takes up to a second while one is down.
+   * @param options apply to every call of the returned client; `level` and `atLeast` only to questions
+   * @throws ParliamentError from those calls: `REFUSED_BY_LAW` if the law's function throws or the state is full;
+   * `BAD_REQUEST` for an unknown name, or an argument that is not JSON; others as {@link put}
    * @example const { commands, questions } = citizen.law({ deadlineMs: 2_000 })
    */
   law<Law extends Pick<DefinedLaw, 'commands' | 'questions'> = DefinedLaw>(options?: InquiryOptions): LawClient<Law> {
@@ -670,7 +682,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Passes a decree for a law of your own (`parliament up --law FILE`), and resolves with what its `apply` returned.
+   * Passes a decree for a custom law (`parliament up --law FILE`), and resolves with what the law's `apply` returned.
    * @param body at most `BODY_BYTES_MAX` bytes; they are copied, so the array may be changed afterwards
    * @throws ParliamentError as {@link put}
    * @example const { answer } = await citizen.propose(new TextEncoder().encode('{"to":"bob","amount":30}'))
@@ -680,9 +692,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Asks a law of your own, and resolves with what its `query` returned. Nothing is changed or written.
+   * Sends a read-only question to a custom law, and resolves with what the law's `query` returned.
    * @param question at most `BODY_BYTES_MAX` bytes; they are copied
-   * @throws ParliamentError `REFUSED_BY_LAW` when the law throws at the question; others as {@link get}
+   * @throws ParliamentError `REFUSED_BY_LAW` if `query` throws; others as {@link get}
    * @example const { answer } = await citizen.inquire(new TextEncoder().encode('{"account":"ada"}'))
    */
   inquire(question: Uint8Array, options?: InquiryOptions): Promise<Inquired> {
@@ -690,8 +702,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Tells the status of the priest that this citizen is connected to: its name, which president it hears, and how far
-   * its law is. It needs no majority, so it also works when other calls fail.
+   * Returns the status of the connected priest: its name, the president it knows of, and the last decree it has
+   * applied. It needs no majority, so it can work when other calls fail.
    * @throws ParliamentError `UNREACHABLE` when no priest answers before the deadline
    * @example const { name, president, applied } = await citizen.status()
    */
@@ -701,7 +713,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Tells the chamber page the status and the last decrees of a priest, or its clients, or its samples.
+   * Returns a priest's status with its recent decrees, its clients or its samples, for the chamber web page.
    * @internal
    */
   static glance(citizen: Citizen, options: CallOptions, more?: ClientsQuestion | 'samples') {
@@ -709,7 +721,8 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Tells who has a seat, who only learns, and what a change of the roll waits for. The president answers.
+   * Returns the membership as the president knows it: which priests vote (have a seat), which are learners, and what a
+   * pending change is waiting for.
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release have seats; others as {@link get}
    * @example const { seats, waitsFor } = await citizen.roll()
    */
@@ -719,11 +732,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Gives seats to some priests and takes them from others, in one change. Start the newcomers before or after this
-   * call. It resolves when the removed priests may be stopped and their disks destroyed. You can safely repeat it.
-   * @throws ParliamentError `OUTCOME_UNKNOWN` at the deadline: the message says what the change waits for, and it stays
-   * wanted; also if an answer was lost while somebody else asked for another change; `ABORTED` if somebody cancels it;
-   * `BAD_REQUEST` for a wrong name, or a roll of no priests or over 31
+   * Adds and removes voting priests in one change. Start the new priests before or after this call. It resolves when
+   * the removed priests may be stopped and their disks destroyed. It is safe to repeat.
+   * @throws ParliamentError `OUTCOME_UNKNOWN` at the deadline (the change stays pending, and the message says what it
+   * waits for), or if an answer was lost while somebody else requested another change; `ABORTED` if somebody cancels
+   * it; `BAD_REQUEST` for an invalid name, or a roll of no priests or over 31
    * @example await citizen.changeRoll({ add: ['delta'], remove: ['beta'] })
    */
   async changeRoll(wish: RollWish, options?: ChangeRollOptions): Promise<RollStatus> {
@@ -732,7 +745,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Takes back a change of the roll that still waits. `cancelled` is false if there was none.
+   * Cancels a pending change of the roll. `cancelled` is false if there was none.
    * @throws ParliamentError as {@link roll}
    * @example const { cancelled } = await citizen.cancelRollChange()
    */
@@ -742,8 +755,10 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Makes this priest the president, as before the present one is upgraded. It stays so until it fails or hands over.
-   * @throws ParliamentError `BAD_REQUEST` if it has no seat; `UNREACHABLE` if it is not ready by the deadline
+   * Makes the named priest president, for example before upgrading the current one. It presides until it fails or hands
+   * over.
+   * @throws ParliamentError `BAD_REQUEST` if it is not a voting member; `UNREACHABLE` if it is not ready by the
+   * deadline
    * @example await citizen.preside('gamma')
    */
   async preside(name: string, options?: CallOptions): Promise<RollStatus> {
@@ -751,21 +766,24 @@ export class Citizen implements Record<StepName, unknown> {
     return await this.#parts.end.admit(() => this.#calls.aboutRoll(options).preside(name))
   }
 
-  /** Gives services access. @example await citizen.accounts.add('billing', { write: ['billing/'], rate: 100 }) */
+  /**
+   * Manages the accounts through which services get access.
+   * @example await citizen.accounts.add('billing', { write: ['billing/'], rate: 100 })
+   */
   get accounts(): Accounts {
     return accountsOf(this.#parts)
   }
 
-  /** @internal For the console. */
+  /** @internal Lets the web console read and change account limits. */
   static accountLimits(citizen: Citizen) {
     return accountLimitsOf(citizen.#parts)
   }
 
   /**
-   * Saves the state as of this moment while decrees go on, and yields the pieces of a file for `parliament restore`. If
-   * the loop throws, the file is not complete.
-   * @param options `deadlineMs` is the time for each piece. By default the first one gets at least 10 minutes, since a
-   * majority has to write the state to its disks.
+   * Takes a snapshot of the current state without blocking writes, and yields the chunks of a file for `parliament
+   * restore`. If the loop throws, the file is incomplete.
+   * @param options `deadlineMs` applies to each chunk. By default the first one gets at least 10 minutes, since a
+   * majority has to write the state to disk.
    * @throws ParliamentError `BAD_REQUEST` while priests of an older release take part; others as {@link get}
    * @example const { writeFile } = await import('node:fs/promises')
    * await writeFile('island.backup', citizen.backup())
@@ -775,11 +793,11 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Holds back all commands of a law of your own, and resolves once a majority has saved its state. Then restart the
-   * priests with an edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers
-   * questions. If it rejects, the law may be paused all the same: call it again, or resume.
-   * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the
-   * main secret; others as {@link backup}
+   * Pauses all commands of a custom law, and resolves once a majority has saved its state. Then restart the priests
+   * with the edited law, and call {@link resumeLaw} (docs/programs/STATE-MACHINE.md). The old law still answers
+   * questions. If this call rejects, the law may be paused anyway: call it again, or resume.
+   * @throws ParliamentError `BAD_REQUEST` for the built-in store or below feature level 6, `FORBIDDEN` without the main
+   * secret; others as {@link backup}
    * @example const { decree } = await citizen.pauseLaw()
    */
   pauseLaw(options?: CallOptions): Promise<{ readonly decree: number }> {
@@ -787,7 +805,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Ends a pause, and puts the law that the priests have now into force. It changes nothing for a law that runs.
+   * Ends a {@link pauseLaw}, and activates the law that the priests have loaded. Does nothing if the law is not paused.
    * @throws ParliamentError `BAD_REQUEST` if only some priests were restarted, their revisions differ or `migrate`
    * fails, and then the law stays paused; others as {@link pauseLaw}
    * @example await citizen.resumeLaw()
@@ -796,19 +814,19 @@ export class Citizen implements Record<StepName, unknown> {
     return this.#parts.end.admit(() => this.#calls.setLawMode('running', options))
   }
 
-  /** @internal For `up`: a pause that the next start ends. */
+  /** @internal Like `pauseLaw`, but the next start ends the pause. Used by `parliament up`. */
   static pauseLawBriefly(citizen: Citizen, options?: CallOptions): Promise<unknown> {
     return citizen.#calls.setLawMode('paused briefly', options)
   }
 
-  /** Replaces the authorities that new connections trust. @throws ParliamentError `USAGE` if `ca` is invalid */
+  /** Replaces the CA certificates that new connections trust. @throws ParliamentError `USAGE` if `ca` is invalid */
   setTls(tls: TlsTrust): void {
     this.#parts.tls.set(tls)
   }
 
   /**
-   * Closes the connections, which otherwise keep a Node process alive, and ends watches and mirrors. Calls in progress
-   * and later ones reject with `CLOSED`. Locks and leases stay for their `ttlMs`, so give them back first.
+   * Closes the connections, which otherwise keep a Node process alive, and ends watches and mirrors. Pending and later
+   * calls reject with `CLOSED`. Locks and leases remain until their `ttlMs` expires, so release them first.
    */
   close(): void {
     this.#parts.leases.close(closedError('none'))
@@ -818,16 +836,16 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Ends the citizen in order, at the end of a block with `await using`. A batch of `consume` gets a quarter of the
-   * time to commit. Then the signals of locks and leases abort, and new calls reject with `CLOSED`. Calls that have
-   * begun are finished, before it gives all locks back, ends all leases, and closes. It does not wait for iterations,
-   * or for the work under a lock. It never rejects, and takes at most 10 s, or `deadlineMs` if that is shorter.
+   * Shuts the citizen down gracefully at the end of an `await using` block. A running `consume` batch gets a quarter of
+   * the time limit to commit. Then the signals of locks and leases abort, and new calls reject with `CLOSED`. Once
+   * pending calls have finished, it releases all locks, ends all leases, and closes. It does not wait for iterations,
+   * or for work under a lock. It never rejects, and takes at most 10 s, or `deadlineMs` if that is shorter.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */
   [Symbol.asyncDispose](): Promise<void> {
     if (this.#disposed !== null) return this.#disposed
-    // A listener of a signal that this aborts may call it again.
+    // Set `#disposed` first: `endInOrder` aborts signals whose listeners may re-enter this method.
     const ended = settleable()
     this.#disposed = ended.promise.then(() => this.close())
     void endInOrder(this.#parts, (closed) => {

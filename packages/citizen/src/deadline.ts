@@ -1,9 +1,10 @@
 import { DEADLINE_MS_MAX } from './defaults-and-limits.js'
 import type { CallOptions } from './options.js'
 
-// A call such as `update` takes several steps within one deadline. Each step is a call that has the rest of the time.
+// A call such as `update` takes several steps within one deadline. Each step is a call whose deadline is the remaining
+// time.
 
-/** A symbol, since it is no option for programs. */
+/** Symbols, since these options are internal. */
 const WHOLE_MS = Symbol('the deadline of the whole call')
 const IS_VITAL = Symbol('the call keeps or frees what the program holds')
 const SPARE_MS = Symbol('how much longer than others the call can wait for a busy priest')
@@ -15,8 +16,8 @@ export interface StepOptions extends CallOptions {
 }
 
 /**
- * The options of a step. If its time runs out, its error names the deadline that the program has given.
- * @param whole those of the whole call, which may itself be a step
+ * Returns the options for one step. If the step times out, its error quotes the whole call's deadline.
+ * @param whole the options of the whole call, which may itself be a step
  */
 export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, leftMs: number): StepOptions => ({
   signal: whole.signal,
@@ -25,10 +26,13 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
   [WHOLE_MS]: whole[WHOLE_MS] ?? whole.deadlineMs,
 })
 
-/** The deadline of the call that these are the options of a step of; undefined for a call of the program. */
+/** Returns the deadline of the call that a step belongs to; undefined if `options` are not a step's. */
 export const wholeMsOf = (options: StepOptions): number | undefined => options[WHOLE_MS]
 
-/** For renewals, releases and the note of `runOnce`, which are not refused for an outage or for other calls. */
+/**
+ * Marks a call as exempt from `failFast` and `CALLS_MAX`. Used for renewals, releases and the record that `runOnce`
+ * writes.
+ */
 export const vital = (options?: CallOptions, spareMs = 0): StepOptions => ({
   ...limitsIn(options),
   failFast: false,
@@ -40,7 +44,7 @@ export const spareMsOf = (options: StepOptions): number | undefined => options[S
 
 export const isVital = (options: StepOptions): boolean => options[IS_VITAL] === true
 
-/** Only what ends a call, without its other options. */
+/** Copies only the options that can end a call. */
 export function limitsIn(options: StepOptions = {}): StepOptions {
   return {
     signal: options.signal,

@@ -1,7 +1,7 @@
 import { type ErrorCode, type Outcome, ParliamentError, quoted } from '@paxon/wire'
 import { CALLS_MAX } from './defaults-and-limits.js'
 
-/** Whether a president was there and the majority too slow: at any other priest it may take as long. */
+/** Whether `code` means that a president exists but its majority was slow, so another priest may be no faster. */
 export const isSlowness = (code: ErrorCode): boolean => code === 'NO_MAJORITY' || code === 'OUTCOME_UNKNOWN'
 
 export const closedError = (outcome: Outcome): ParliamentError =>
@@ -11,8 +11,8 @@ export const abortedError = (signal: AbortSignal, outcome: Outcome): ParliamentE
   new ParliamentError('ABORTED', 'The call was aborted.', outcome, { cause: signal.reason })
 
 /**
- * As the reason of a signal it ends a write that the limit of its account holds up. Unlike an abort it awaits the
- * answer to a try that is under way, so the outcome stays certain.
+ * An abort reason that cancels a write delayed by its account's limit. Unlike a plain abort, it waits for the answer to
+ * an attempt in flight, so the outcome stays certain.
  */
 export class Withdrawal extends ParliamentError {
   readonly hasCallerLeft: boolean
@@ -23,7 +23,7 @@ export class Withdrawal extends ParliamentError {
     this.hasCallerLeft = hasCallerLeft
   }
 
-  /** The error of a call that ends for this reason. */
+  /** Returns the error for a write that was withdrawn with this `outcome`. */
   errorWith(outcome: Outcome): ParliamentError {
     if (outcome === 'none') return this
     const { cause } = this
@@ -35,14 +35,14 @@ export class Withdrawal extends ParliamentError {
 export const overloadedError = (): ParliamentError =>
   new ParliamentError('OVERLOADED', `${CALLS_MAX} calls wait already: call again when some of them are settled.`)
 
-/** @param why what one of the priests has said */
+/** @param why one priest's refusal */
 export const fullError = ({ message }: ParliamentError): ParliamentError =>
   new ParliamentError(
     'OVERLOADED',
     `Every priest is full (${message}). Close clients that are not needed, or try again later.`,
   )
 
-/** A petition was never sent, since its citizen has as many under way as it may have. */
+/** The error for a write that was never sent, because the citizen had too many in flight. */
 export const noRoomError = (): ParliamentError =>
   new ParliamentError('OVERLOADED', 'it waited for earlier calls of this citizen, which took too long')
 
@@ -69,13 +69,13 @@ export const wrongParliamentError = (url: string, theirs: string | null, ours: s
       : `${url} belongs to parliament ${theirs}, not to ${ours}`,
   )
 
-/** Why the signal of a lease aborts, and those of its locks. */
+/** The abort reason for the signals of a lost lease and of its locks. */
 export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
 /**
- * Why the signal of a lock aborts while its lease goes on. Programs know it by the same code as a lease that has run
- * out, but `runOnce` must tell the two apart.
+ * The abort reason of a lock that was lost while its lease is still alive. It has the same code as an expired lease,
+ * but `runOnce` must distinguish the two.
  */
 export class LockTakenError extends ParliamentError {
   constructor() {
@@ -91,7 +91,9 @@ export const ttlTooShortError = (ttlMs: number): ParliamentError =>
 
 type LostLock = { readonly name: string; readonly signal: AbortSignal }
 
-/** The signal has not aborted if only the answer to a release or a write has shown the loss. */
+/**
+ * Describes why a lock was lost. `signal` has not aborted if only the answer to a release or write revealed the loss.
+ */
 export const whyLost = ({ signal }: Pick<LostLock, 'signal'>): string =>
   signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'
 

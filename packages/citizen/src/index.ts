@@ -1,3 +1,39 @@
+/*
+ * Package citizen is the client library, for Node and browsers. Any priest may crash, freeze or be cut off, and a write
+ * whose answer is lost may still have passed. The library hides that: it changes priests, retries each call until its
+ * deadline, and numbers writes within a session, so that a retried write is applied at most once.
+ *
+ * The main type is `Citizen`. Its methods return the others, such as `JsonKeys`, `Mirror`, `HeldLock` and `Lease`. A
+ * caller drives it like this:
+ *
+ * 1. Call `Citizen.connect(url)` once, and share the citizen.
+ * 2. Make calls, concurrently if you like. Each accepts `deadlineMs` and `signal`.
+ * 3. When a call rejects with a `ParliamentError`, look at `outcome`: `none` means that it had no effect, and `unknown`
+ *    that its decree may have passed or may still pass.
+ * 4. Finish with `await using`, which also releases locks and leases, or with `close`, which leaves them to expire.
+ *
+ * The folders, from the lowest layer up:
+ *
+ * - connection/ chooses a priest, reconnects, and detects outages.
+ * - calls/ takes one request to its result: sessions, the send queue, retries.
+ * - keys/ has reads, writes, transactions, and the optimistic retry loops of `update` and `atomically`.
+ * - watches/ has watches, mirrors, and reads of the history.
+ * - locks/ has locks, lease renewal, and `runOnce`.
+ * - lasting/ has `lead`, `register` and `consume`, which keep running through outages.
+ * - json/ has typed keys, validated by a schema.
+ * - plans/ computes and writes bulk changes for `import --sync`, `undo` and the console.
+ * - accounts/ manages accounts and their secrets.
+ *
+ * Read citizen.ts first (the API), then parts.ts (how it is assembled). Then follow a `put` through keys/write.ts,
+ * calls/caller.ts, calls/sending-and-retries.ts and connection/link.ts. Timeouts and limits are in
+ * defaults-and-limits.ts. See also:
+ *
+ * - docs/internals/ARCHITECTURE.md, "A client's link", for when a citizen changes priests.
+ * - docs/internals/PROTOCOL.md, "Writes that are repeated", "Reads" and "Leases", for why calls are safe.
+ * - docs/internals/WATCHES.md for watches and lists.
+ * - docs/internals/HACKING.md, "A new operation", for adding a call.
+ */
+
 export type { KeyChange } from '@paxon/law'
 export {
   type ErrorCode,

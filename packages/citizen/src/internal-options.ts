@@ -1,7 +1,10 @@
-// Options that only other parts of Paxon give. They are symbols, which `paxon` does not export.
+// Options for other parts of Paxon. They are symbols that `paxon` does not export.
 
-/** A list keeps its view until its loop ends, since the command may wait long for its pipe. */
+/**
+ * Makes `list` keep the priest's copy of the state alive by timer until the loop ends, since the CLI may block on a
+ * pipe.
+ */
 export const HELD_VIEW = Symbol('held view')
 
-/** A priest reads this watch for a caller over HTTP. */
+/** Marks a watch that a priest relays to an HTTP caller. */
 export const RELAYED = Symbol('relayed')

@@ -1,6 +1,9 @@
 import type { Clock } from '@paxon/messenger'
 
-/** A time by both clocks: the monotonic one stands still while the machine sleeps, and the time of day can be set back. */
+/**
+ * A reading of both clocks. Neither suffices alone: the monotonic clock stops while the machine sleeps, and the wall
+ * clock can be set back.
+ */
 export interface Moment {
   readonly now: number
   readonly wall: number
@@ -11,7 +14,7 @@ export function momentOf(clock: Clock): Moment {
   return { now, wall: clock.wallNow?.() ?? now }
 }
 
-/** How long ago a moment was, by the clock that says it was longer ago. */
+/** Returns the ms since `moment`, by whichever clock has advanced more. */
 export const msSince = (moment: Moment, clock: Clock): number => msBetween(moment, momentOf(clock))
 
 export const msBetween = (from: Moment, to: Moment): number => Math.max(to.now - from.now, to.wall - from.wall)

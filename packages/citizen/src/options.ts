@@ -32,90 +32,91 @@ export interface PriestHere {
 /** Options of a `Citizen`. Only `at` is required. */
 export interface CitizenOptions {
   /**
-   * The addresses of priests, `ws://host:port` or `wss://host:port`, with a path where a reverse proxy needs one. One
-   * that can be reached is enough; with several the citizen can begin while one of them is absent. A text may hold
-   * several, with commas between them.
+   * The addresses of priests, `ws://host:port` or `wss://host:port`, with a path if a reverse proxy needs one. One
+   * reachable address is enough; with several, the citizen can start while one priest is down. A string may hold
+   * several, separated by commas.
    *
    * A `Priest` in the same program can be given instead. The citizen then uses that priest alone, without a socket.
    */
   readonly at: string | readonly string[] | PriestHere
   /**
-   * How long a call may take in ms, unless the call itself says so. Default 10,000, or more with `roundTripMs`; above 0
-   * and at most 3,600,000 (an hour).
+   * How long a call may take in ms, unless it sets its own `deadlineMs`. Default 10,000, or more with `roundTripMs`;
+   * above 0 and at most 3,600,000 (an hour).
    */
   readonly deadlineMs?: number | undefined
-  /** The `failFast` of each call that does not give its own. Default false. */
+  /** The `failFast` of calls that do not set their own. Default false. */
   readonly failFast?: boolean | undefined
   /**
-   * The longest round trip to expect, to the priests and between them, in ms. Default 300; at most 2,000. The times
-   * that wait for the network grow in proportion, also the defaults of `deadlineMs` and `ttlMs`, and a smaller value
-   * shortens none. Above 300, the `ttlMs` of a lease or lock must be at least 12 times as long.
+   * The longest round trip to expect, to the priests and between them, in ms. Default 300; at most 2,000. Network
+   * timeouts and the defaults of `deadlineMs` and `ttlMs` grow in proportion; a smaller value does not shorten them.
+   * Above 300, the `ttlMs` of a lease or lock must be at least 12 times this value.
    */
   readonly roundTripMs?: number | undefined
   /**
-   * Whether to use the addresses of other priests that a priest names, besides those in `at`. Default true. Set it to
-   * false where the priests' own addresses cannot be reached, as behind a port forwarding.
+   * Whether to also use the addresses that priests advertise, besides those in `at`. Default true. Set it to false if
+   * those addresses cannot be reached, as behind port forwarding.
    */
   readonly learn?: boolean | undefined
   /**
-   * Whether to begin at a random address of `at`, so that clients spread over the priests. Default true. Set it to
-   * false to try them in their order, as when the first is the nearest.
+   * Whether to start at a random address of `at`, so that clients spread over the priests. Default true. Set it to
+   * false to try them in order, for example if the first is the nearest.
    */
   readonly spread?: boolean | undefined
   /**
-   * The id of the parliament, as `parliament status --json` shows it. Priests of any other parliament are not asked; if
-   * only such priests answer, calls fail at once with `WRONG_PARLIAMENT`. Unless given, the citizen belongs to the
-   * parliament that answers first.
+   * The id of the parliament, as `parliament status --json` shows it. Priests of any other parliament are not used; if
+   * only such priests answer, calls fail immediately with `WRONG_PARLIAMENT`. Default: the parliament that answers
+   * first.
    */
   readonly parliament?: string | undefined
   /**
-   * Whether to go on with another parliament that has taken the place of the first one, as after `parliament restore`.
-   * Default false: calls then fail with `WRONG_PARLIAMENT`. It is taken to have done so when no priest of the first one
-   * answers at any address, and one of another does. What it has may be older than what this citizen has seen.
+   * Whether to switch to a parliament that has replaced the original one, as after `parliament restore`. Default false:
+   * calls then fail with `WRONG_PARLIAMENT`. The original counts as replaced when none of its priests answers at any
+   * address, and a priest of another does. The new parliament's data may be older than what this citizen has seen.
    */
   readonly followRestore?: boolean | undefined
   /**
-   * The main secret, which is the content of the priests' `--secret-file`, or the secret of an account or entry. A
-   * line end is ignored. It is never sent, only proved. Leave it out where the priests have none.
+   * The main secret (the content of the priests' `--secret-file`), or the secret of an account or entry. A trailing
+   * newline is ignored. The citizen proves that it knows the secret without sending it. Omit it if the priests have
+   * none.
    */
   readonly secret?: Secret | undefined
   /**
-   * For `wss://`: `{ ca }` is the content of a PEM file with the authorities to trust. Default: those that Node knows.
-   * If all addresses in `at` are `wss://`, the citizen makes no plain connection, whatever priests advertise.
+   * For `wss://`: `{ ca }` is the content of a PEM file with the certificate authorities to trust. Default: Node's. If
+   * all addresses in `at` are `wss://`, the citizen makes no unencrypted connection, whatever priests advertise.
    */
   readonly tls?: TlsTrust | undefined
   /**
-   * What `parliament clients`, the list of locks and the logs of priests call this program, beside its host, process id
-   * and release. It is cut to 80 characters. Default: the names of its package and script, such as `billing/worker.js`,
-   * and in a browser the site. With `false` the citizen says none of the four. With a `clock` it says only
-   * a name that is given.
+   * This program's name in `parliament clients`, the list of locks and the priests' logs, shown with its host, process
+   * id and release. It is truncated to 80 characters. Default: the names of its package and script, such as
+   * `billing/worker.js`, and in a browser the site. With `false` the citizen sends none of the four. With a custom
+   * `clock` it sends no host, process id or default name.
    */
   readonly name?: string | false | undefined
   /** How connections are made. Default: WebSocket. Another network is for tests. */
   readonly network?: Network | undefined
   /** The clock for deadlines and pauses. Default: the system's. Another clock is for tests. */
   readonly clock?: Clock | undefined
-  /** Gives random numbers from [0, 1), for the first address and the length of pauses. Default: `Math.random`. */
+  /** Returns random numbers in [0, 1), to choose the first address and retry delays. Default: `Math.random`. */
   readonly chance?: (() => number) | undefined
-  /** Gives that many random bytes as hex digits, to prove the secret. Default: the platform's `crypto`. */
+  /** Returns `bytes` random bytes as hex digits, for authentication. Default: the platform's `crypto`. */
   readonly randomHex?: ((bytes: number) => string) | undefined
 }
 
-/** Options beside a URL. `secret` and `tls` replace what the URL has. */
+/** Options that accompany a URL. `secret` and `tls` override the URL's. */
 export interface UrlOptions extends Omit<CitizenOptions, 'at'> {
-  /** Other addresses than those of the URL, as behind a port forwarding. If the URL has TLS, so have they. */
+  /** Addresses to use instead of the URL's, as behind port forwarding. If the URL uses TLS, so do these. */
   readonly at?: string | readonly string[] | undefined
 }
 
 /** Options of every call. */
 export interface CallOptions {
-  /** Rejects the call with `ABORTED` when it aborts. That does not take back a decree that is on its way. */
+  /** Rejects the call with `ABORTED` when it aborts. A write that was already sent may still pass. */
   readonly signal?: AbortSignal | undefined
   /** How long this call may take in ms, up to 3,600,000 (an hour). Default: the citizen's `deadlineMs`. */
   readonly deadlineMs?: number | undefined
   /**
-   * While an outage is known, a call that needs a majority and was never sent is refused at once, with the outcome
-   * `none`. It has no effect on watches, mirrors, renewals and releases. Default: the citizen's `failFast`.
+   * If true, then during a known outage a call that needs a majority and was never sent fails immediately, with the
+   * outcome `none`. It has no effect on watches, mirrors, renewals and releases. Default: the citizen's `failFast`.
    */
   readonly failFast?: boolean | undefined
 }
@@ -123,16 +124,16 @@ export interface CallOptions {
 /** Options of `get` and `inquire`. */
 export interface InquiryOptions extends CallOptions {
   /**
-   * How recent the answer must be. Default `linearizable`, or `at-least` if `atLeast` is given. At no level does a
-   * citizen see an earlier state than in an answer before.
-   * - `linearizable`: includes everything that had passed when the call was made. The president asks a majority whether
-   *   it still presides; many inquiries share that.
+   * How recent the answer must be. Default `linearizable`, or `at-least` if `atLeast` is given. At every level, a
+   * citizen never sees an older state than it has seen before.
+   * - `linearizable`: includes everything that had passed when the call was made. The president checks with a majority
+   *   that it still presides; many inquiries share one check.
    * - `decree`: the same guarantee, by a decree that is written into the ledgers. It costs as much as a write.
-   * - `at-least`: includes all decrees up to `atLeast`. Any priest answers by itself, once it has come so far.
-   * - `local`: what the priest has at this moment, which may be old. The fastest one, and it works without a majority.
+   * - `at-least`: includes all decrees up to `atLeast`. Any priest answers by itself, once it has applied them.
+   * - `local`: the priest's current state, which may be stale. This is the fastest, and works without a majority.
    */
   readonly level?: Level | undefined
-  /** The number of a decree, as an earlier call gave it. The answer includes that decree. */
+  /** A decree number that an earlier call returned. The answer includes that decree. */
   readonly atLeast?: number | undefined
 }
 
@@ -156,7 +157,7 @@ export const OF_CITIZEN: OptionNames<CitizenOptions> = {
   randomHex: 'rare',
 }
 
-/** Checks the options whose values are not checked where they are used. @throws ParliamentError BAD_REQUEST */
+/** Validates the options that are not validated where they are used. @throws ParliamentError BAD_REQUEST */
 export function checkCitizenOptions(options: CitizenOptions): void {
   checkOptionsOf('a Citizen', options, OF_CITIZEN)
   checkFailFast(options)
@@ -164,7 +165,7 @@ export function checkCitizenOptions(options: CitizenOptions): void {
     throw badRequest(
       `name is ${nameValue(options.name)}: give a string, or false to tell priests nothing of this program.`,
     )
-  // The text "false", as from an environment variable, would count as true.
+  // The string "false", as from an environment variable, would count as true.
   for (const name of ['learn', 'spread', 'followRestore'] as const) {
     const given: unknown = options[name]
     if (typeof given === 'string' && given !== 'true')
@@ -173,7 +174,8 @@ export function checkCitizenOptions(options: CitizenOptions): void {
 }
 
 /**
- * Makes one object of the two ways to call `new Citizen` and `Citizen.connect`.
+ * Normalizes the arguments of `new Citizen` and `Citizen.connect` (a URL plus options, or options alone) into one
+ * object.
  * @throws ParliamentError USAGE, which shows no part of the URL; BAD_REQUEST
  */
 export function optionsFrom(
@@ -215,15 +217,15 @@ function urlFrom(text: string): ParliamentUrl {
 const isPriestHere = (at: CitizenOptions['at']): at is PriestHere =>
   typeof at === 'object' && at !== null && 'here' in at
 
-/** Puts the address and the network of a priest in the same program in the place of that priest. */
+/** If `at` is a priest in the same program, replaces it with that priest's address and network. */
 export function withPriestHere(options: CitizenOptions): CitizenOptions & { readonly at: string | readonly string[] } {
   const { at, secret, ...rest } = options
-  // It needs no proof of the secret.
+  // `secret` is dropped, since an in-process priest requires no authentication.
   if (isPriestHere(at)) return { ...rest, at: at.here.url, network: at.here.network, learn: false }
   return { ...options, at }
 }
 
-/** Checks the options of a call against its table. @throws ParliamentError BAD_REQUEST */
+/** Validates a call's options against the allowed `names`. @throws ParliamentError BAD_REQUEST */
 export function checkCall(
   call: string,
   options: CallOptions | undefined,
@@ -234,7 +236,7 @@ export function checkCall(
   checkOptionsOf(call, options, names, { ...rules, refusesConditions: true })
   checkSignal(options.signal)
   checkFailFast(options)
-  // A signal has no fields of its own, so it would pass for empty options.
+  // Warn if a bare signal was given as the options. It has no own properties, so it would look like `{}`.
   if ('aborted' in options && 'addEventListener' in options) warnOfIgnored(call, { aborted: true }, names, OF_SIGNAL)
 }
 
@@ -270,7 +272,7 @@ export function parliamentFrom(text: string | undefined): string | null {
   )
 }
 
-/** The level of an inquiry. @throws ParliamentError BAD_REQUEST */
+/** Validates and returns an inquiry's consistency level. @throws ParliamentError BAD_REQUEST */
 export function levelFrom({ level, atLeast }: InquiryOptions = {}): Level {
   if (atLeast !== undefined && !(Number.isSafeInteger(atLeast) && atLeast >= 0))
     throw badRequest(`atLeast is ${nameValue(atLeast)}: it must be the number of a decree.`)

@@ -5,25 +5,28 @@ import type { LeaseRenewer } from './locks/lease-renewer.js'
 import { atMost } from './signals.js'
 import { yielding } from './yielding.js'
 
-/** Calls that have begun get this part of the time. The rest is kept for ending the leases. */
+/** The fraction of the shutdown time that calls in flight get. The rest is reserved for ending the leases. */
 const FOR_CALLS = 3 / 4
-/** Batches of consumers get this part before that. Their functions may still make calls meanwhile. */
+/** The fraction that consumers get first, to finish their batches. Their handlers may still make calls meanwhile. */
 const FOR_BATCHES = 1 / 4
 
 /** A call of `consume`. */
 export interface Consumption {
   readonly isWorking: boolean
-  /** Stops it once its batch has ended, and calls back then. */
+  /** Stops the consumer after its current batch, and then calls `done`. */
   finish(done: () => void): void
 }
 
-/** The end of a citizen by `await using`. It knows the calls of several steps, between which nothing may be pending. */
+/**
+ * The graceful shutdown of a citizen by `await using`. Tracks multi-step calls itself, since such a call may have no
+ * request pending between its steps.
+ */
 export class OrderlyEnd {
   readonly consumers = new Set<Consumption>()
   readonly #begun = new Set<Promise<unknown>>()
   readonly #clock: Clock
   readonly #ending = new AbortController()
-  /** Aborts when the citizen is closed, or its orderly end begins. */
+  /** Aborts when the citizen is closed, or its graceful shutdown begins. */
   readonly signal: AbortSignal = this.#ending.signal
   #isEnding = false
 
@@ -31,7 +34,7 @@ export class OrderlyEnd {
     this.#clock = clock
   }
 
-  /** Makes a call of the program, unless the end has begun. The end then waits for all of its steps. */
+  /** Runs a program's call, or rejects it if shutdown has begun. Shutdown waits for all steps of an admitted call. */
   admit<T>(call: () => Promise<T>): Promise<T> {
     if (this.#isEnding) return yielding(this.#clock, Promise.reject(closedError('none')))
     const result = new Promise<T>((resolve) => resolve(call()))
@@ -42,7 +45,10 @@ export class OrderlyEnd {
     })
   }
 
-  /** Lets the batches of consumers commit, so that a deploy repeats nothing. Without one, `next` begins at once. */
+  /**
+   * Lets consumers commit their current batches, so that a deploy repeats no work, and then calls `next`. If none is
+   * working, calls `next` immediately.
+   */
   async afterBatches(deadlineMs: number, next: (leftMs: number) => Promise<void>): Promise<void> {
     const [clock, consumers] = [this.#clock, [...this.consumers]]
     if (!consumers.some(({ isWorking }) => isWorking)) return await next(deadlineMs)
@@ -52,7 +58,7 @@ export class OrderlyEnd {
     return await next(Math.max(1, deadlineAt - clock.now()))
   }
 
-  /** Finishes the calls while the leases are still renewed, and then ends those. It never rejects. */
+  /** Waits for the calls in flight while the leases are still renewed, and then ends the leases. Never rejects. */
   async run(calls: PendingCalls, leases: LeaseRenewer, deadlineMs: number): Promise<void> {
     const clock = this.#clock
     this.#isEnding = true
@@ -66,7 +72,7 @@ export class OrderlyEnd {
       }
       void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.#hurry))
     })
-    // Writes keep their order, so one that is stuck would hold up the ends of the leases.
+    // Writes are ordered, so a stuck write would block the requests that end the leases.
     calls.failAll()
     await leases.endAll(closedError('none'), Math.max(1, deadlineAt - clock.now()))
     await calls.giveUpAnswers(deadlineAt - clock.now())
@@ -77,6 +83,6 @@ export class OrderlyEnd {
     this.#hurry()
   }
 
-  /** Waits no longer for the calls that have begun. */
+  /** Makes `run` stop waiting for the calls in flight. */
   #hurry = (): void => {}
 }

@@ -32,7 +32,7 @@ import { withSharedTimers } from './shared-timers.js'
 import { latestDecree, OpenWatches } from './watches/watch.js'
 import { WatchFeed } from './watches/watch-feed.js'
 
-/** What a citizen is made of. */
+/** The internal components of a citizen. */
 export interface Parts {
   readonly calls: Caller
   readonly end: OrderlyEnd
@@ -48,7 +48,7 @@ export interface Parts {
   readonly chance: () => number
   readonly watches: OpenWatches
   readonly randomHex: (bytes: number) => string
-  /** That which it proves. Null also at a priest in its own process, which asks for no proof. */
+  /** The secret to authenticate with. Null if there is none, or the priest is in-process and requires none. */
   readonly secret: Secret | null
 }
 
@@ -86,14 +86,20 @@ export function partsFor(given: CitizenOptions): Parts {
   return { calls, end, named, search, clock, tls, leases, locks, ...ofKeys, chance, watches, randomHex, secret }
 }
 
-/** A run in virtual time must be the same on each machine, so a citizen with its own clock says only a given name. */
+/**
+ * Returns how the client describes itself to priests. With a custom clock, host, process id and default name are
+ * omitted, since a run in virtual time must be identical on every machine.
+ */
 function wordsFor({ name, clock }: CitizenOptions): ClientWords | undefined {
   if (name === false || (clock !== undefined && !name)) return undefined
   const program = clock === undefined ? thisProgram() : {}
   return { ...program, name: clientWord(name || program.name) ?? undefined, release: RELEASE }
 }
 
-/** @param refuseWith gets a caller that is closed, for the calls that the program makes from then on */
+/**
+ * Shuts the citizen down gracefully. @param refuseWith receives a closed `Caller`, which rejects the program's further
+ * calls
+ */
 export function endInOrder(parts: Parts, refuseWith: (closed: Caller) => void): Promise<void> {
   const { calls, leases, watches, search, end } = parts
   return end.afterBatches(Math.min(calls.deadlineMs(), calls.times().deadlineMs), (leftMs) => {

@@ -4,16 +4,17 @@ import { type BackupCalls, SAVE_MS } from './backup.js'
 
 export type LawMode = AmendEnvelope['mode']
 
-/** Pauses or resumes a law of the user's own. A pause is done once a majority has saved the state. */
+/** Pauses or resumes a user-defined law. A pause completes once a majority has saved the state. */
 export async function setLawMode({ status, call }: BackupCalls, law: LawMode): Promise<{ readonly decree: number }> {
   const { name, latestLevel = 1 } = await status()
   if (latestLevel < TERMS_LEVEL) throw olderRelease(name)
   const { decree, by, body } = await call((done) => ({ kind: 'save', law, done }))
-  // The call may have gone on to an older priest, which takes it for the start of a backup and answers with no bytes.
+  // The call may have been retried at an older priest, which mistakes it for the start of a backup and returns an empty
+  // body.
   if (body.length === 0) throw olderRelease(by)
   if (law === 'running') return { decree }
   const saved = await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
-  // The priest keeps one of its few places for backups until we read the end, or else for a minute.
+  // Read past the end to free the priest's backup slot. It has few, and would otherwise hold this one for a minute.
   call((done) => ({ kind: 'saved', decree: saved.decree, offset: Number.MAX_SAFE_INTEGER, done })).catch(() => {})
   return { decree }
 }

@@ -1,4 +1,4 @@
-/** The pause after all addresses have failed, and before a call is repeated. It doubles up to the second value. */
+/** The backoff after all addresses have failed, and before a call is retried. It doubles up to `PAUSE_MS_MAX`. */
 export const PAUSE_MS_MIN = 20
 export const PAUSE_MS_MAX = 500
 

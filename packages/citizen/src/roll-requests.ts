@@ -12,33 +12,33 @@ import {
 import type { RollReply, RollRequest } from './calls/call.js'
 import { type CallOptions, OF_EVERY_CALL } from './options.js'
 
-/** Who has a seat, and what a change waits for. */
+/** The membership of the parliament, and the progress of any pending change. A priest with a seat is a voter. */
 export interface RollStatus {
-  /** The last decree that this includes. */
+  /** The last decree that this status includes. */
   readonly decree: number
-  /** The name of the president, which has answered. */
+  /** The name of the president, which gave this answer. */
   readonly president: string
-  /** The priests that vote. `since` is the first decree on which one decided. */
+  /** The voting priests. `since` is the first decree on which the priest could vote. */
   readonly seats: readonly { readonly name: string; readonly since: number }[]
-  /** The names that shall have seats. They differ from those of `seats` while a change waits. */
+  /** The target membership. It differs from `seats` while a change is pending. */
   readonly wanted: readonly string[]
   /** Priests that have lost their seats and must not be stopped yet. */
   readonly leaving: readonly string[]
   /** Priests that are connected and have no seat. */
   readonly learners: readonly string[]
-  /** Priests with a seat, or wanted ones, that could not do their part now. `lag`: how many decrees one lacks. */
+  /** Current or wanted voters that cannot take part at the moment. `lag` is how many decrees one is behind. */
   readonly unready: readonly { readonly name: string; readonly why: string; readonly lag: number }[]
-  /** The names for which two processes speak, the president's own excepted; left out if there are none. */
+  /** Names under which two processes connect to the president, excluding its own name. Absent if there are none. */
   readonly doubled?: readonly string[]
-  /** What a change waits for, in words; null when none is under way. */
+  /** A description of what the pending change waits for; null if no change is pending. */
   readonly waitsFor: string | null
 }
 
-/** The names that shall get seats and those that shall lose them, in one change. */
+/** One membership change: the priests to add and to remove. */
 export interface RollWish {
-  /** The names that shall get seats. */
+  /** The names of the priests to add as voters. */
   readonly add?: readonly string[] | undefined
-  /** The names that shall lose their seats. */
+  /** The names of the priests to remove as voters. */
   readonly remove?: readonly string[] | undefined
 }
 
@@ -50,15 +50,15 @@ export interface ChangeRollOptions extends CallOptions {
 
 export const OF_ROLL_CHANGE: OptionNames<ChangeRollOptions> = { ...OF_EVERY_CALL, onWait: 'rare' }
 export const ROLL_CHANGE_MS = 600_000
-/** How often a call that waits asks again, ms. */
+/** The polling interval of a waiting call, in ms. */
 const POLL_MS = 100
 
 type Answered = RollAnswer & Omit<RollReply, 'body'>
 
-/** Sends one request. @param wholeMs the deadline of the whole call, which an error names */
+/** Sends one request. @param wholeMs the deadline of the whole call, for error messages */
 type Ask = (request: RollRequest, leftMs: number, wholeMs: number) => Promise<RollReply>
 
-/** One call about the roll. It may ask the president many times before its deadline. */
+/** One call that reads or changes the roll. It may poll the president many times before its deadline. */
 export class RollCall {
   readonly #ask: Ask
   readonly #clock: Clock
@@ -76,7 +76,7 @@ export class RollCall {
     return statusOf(await this.#call({ type: 'roll' }))
   }
 
-  /** @param firstMs how long the first question may take: a wrong address must not take the whole deadline */
+  /** @param firstMs the timeout of the first request, so that a wrong address does not use up the whole deadline */
   async change(wish: RollWish, firstMs: number, onWait: ChangeRollOptions['onWait']): Promise<RollStatus> {
     const { add, remove } = namesIn(wish)
     const first = await this.#call({ type: 'roll' }, firstMs)
@@ -105,7 +105,10 @@ export class RollCall {
     }
   }
 
-  /** Decrees the present names even if no change waits, so that an earlier wish with unknown outcome cannot pass. */
+  /**
+   * Cancels a pending change by decreeing the current members. Does so even if none is pending, so that an earlier
+   * request with unknown outcome cannot pass later.
+   */
   async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
     let waitingRoll: string | null = null
     const choose = (now: Answered) => {
@@ -113,7 +116,7 @@ export class RollCall {
       return now.seats.map(({ name }) => name)
     }
     const roll = await this.#want(await this.#call({ type: 'roll' }), choose, (now) => !isWaiting(now))
-    // The change may have been made before it could be taken back.
+    // The change may have completed before it could be cancelled.
     const cancelled = waitingRoll === namesOf(roll)
     return { ...statusOf(roll), cancelled }
   }
@@ -135,9 +138,9 @@ export class RollCall {
   }
 
   /**
-   * Decrees which names are wanted, once the change before is settled. They are chosen anew if others were faster, but
-   * not if an earlier attempt may have passed: that would undo a cancel that came after it.
-   * @param isWanted whether the wanted names are as this call wishes them
+   * Decrees the target membership, once the previous change has settled. If a concurrent change wins, calls `choose`
+   * again and retries, unless our earlier attempt may have passed: a retry would then undo a later cancel.
+   * @param isWanted whether the target membership is what this call asks for
    */
   async #want(
     first: Answered,
@@ -187,7 +190,7 @@ export class RollCall {
   }
 }
 
-/** The deadline has passed between two questions. */
+/** Thrown when the deadline expires between two polls. */
 class Overdue extends Error {}
 
 function staysWanted({ waitsFor }: RollStatus, error: unknown): unknown {
@@ -221,7 +224,8 @@ function checkedName(name: unknown): Name {
 
 function wantedAfter(roll: Answered, add: readonly Name[], remove: readonly Name[]): Name[] {
   const { wanted, former, learners } = roll
-  // After a misspelt name somebody would destroy the disk of a priest that still has its seat.
+  // Reject unknown names. If removing a misspelt name succeeded, the operator might destroy the disk of a priest that
+  // still votes.
   const known = [...wanted, ...learners, ...[...roll.seats, ...former].map(({ name }) => name)]
   const unknown = remove.find((name) => !known.includes(name))
   if (unknown !== undefined) throw badRequest(`${unknown} has never had a seat. The roll is ${namesOf(roll)}.`)

@@ -2,7 +2,7 @@ import { LEASE_TTL_MS_MIN } from '@paxon/law'
 import { stretch, stretched } from '@paxon/wire'
 import * as limits from './defaults-and-limits.js'
 
-/** The times of the client library that wait for the network. `defaults-and-limits.ts` explains each. */
+/** The client's network timeouts before scaling. `defaults-and-limits.ts` explains each. */
 const USUAL = {
   deadlineMs: limits.DEADLINE_MS,
   leaseTtlMs: limits.LEASE_TTL_MS,
@@ -19,15 +19,15 @@ const USUAL = {
   inTouchMs: limits.IN_TOUCH_MS,
 }
 
-/** A dial takes one round trip for TCP, and one for the WebSocket. With TLS it gets twice the time. */
+/** Connecting takes one round trip for TCP, and one for the WebSocket. With TLS the timeout is doubled. */
 const CONNECT_ROUND_TRIPS = 3
 /**
- * Through a priest that forwards it, a request takes three round trips. A lease is renewed after each quarter of its
- * time, and one renewal must be answered before the next one is sent.
+ * A forwarded request takes three round trips. A lease is renewed every quarter of its TTL, and each renewal must be
+ * answered before the next is sent.
  */
 const LEASE_ROUND_TRIPS = 4 * 3
 
-/** The times of a citizen that expects this round trip, all in ms. */
+/** Returns a citizen's timeouts in ms, scaled for the expected round trip. */
 export const timesFor = (roundTripMs: number) => ({
   ...stretched(USUAL, roundTripMs),
   roundTripMs,

@@ -1,18 +1,18 @@
 import type { Clock } from '@paxon/messenger'
 
-/** Timers of at least this length may be late by up to one slot, ms. */
+/** Timers of at least this many ms are coalesced, and may fire up to `SLOT_MS` late. */
 const LONG_MS = 250
 const SLOT_MS = 10
 
 interface Slot {
-  /** By the functions that cancel them. */
+  /** The slot's callbacks, keyed by their cancel functions. */
   readonly calls: Map<() => void, () => void>
   stop: () => void
 }
 
 /**
- * Lets long timers that end at about the same time share one timer of the clock. Each client sets several a second,
- * and they live too long for a cheap collection, so in a process with many clients they cost more than the frames.
+ * Coalesces long timers that expire at about the same time. Each client sets several per second, and they live too long
+ * for cheap garbage collection, so in a process with many clients they would cost more than the network frames.
  */
 export function withSharedTimers(clock: Clock): Clock {
   const slots = new Map<number, Slot>()
@@ -24,7 +24,7 @@ export function withSharedTimers(clock: Clock): Clock {
         call()
       }
     } finally {
-      // One has thrown, and the program may go on all the same.
+      // If a callback threw, still run the remaining ones, since the program may survive the exception.
       if (slot.calls.size > 0) slot.stop = clock.after(0, () => fire(slot))
     }
   }

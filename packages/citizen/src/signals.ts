@@ -14,7 +14,9 @@ export function anyOf(sources: readonly (AbortSignal | undefined)[]): { signal: 
   }
 }
 
-/** Calls back when the signal aborts, or at once if it has. @returns cancels the callback */
+/**
+ * Calls back when the signal aborts, or immediately if it already has. @returns a function that cancels the callback
+ */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
   if (!signal.aborted) return onAbort(signal, callback)
   callback()
@@ -37,8 +39,8 @@ export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Pro
 }
 
 /**
- * Waits for the promises in a list that a function of the program has returned, as with `map(async …)`. If one
- * rejects, so does this, but only when none is running any more.
+ * If a user callback returned an array of promises, as from `map(async …)`, waits for them. If one rejects, so does
+ * this, but only after all have settled.
  */
 export async function allOf(returned: unknown): Promise<void> {
   if (!Array.isArray(returned) || !returned.some(isThenable)) return

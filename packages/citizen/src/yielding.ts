@@ -1,9 +1,9 @@
 import type { Clock } from '@paxon/messenger'
 
 // A loop over promises that settle without I/O never returns to the event loop, so no lease would be renewed and no
-// signal would abort. Such promises therefore wait for a turn of the event loop now and then.
+// signal would abort. These helpers make such promises yield to the event loop occasionally.
 
-/** For a call that may be refused at once, and be repeated by the program. */
+/** Wraps a call that may be rejected without I/O, so that a program's retry loop cannot starve the event loop. */
 export const yielding = <T>({ eventLoop }: Clock, call: Promise<T>): Promise<T> =>
   eventLoop === undefined
     ? call
@@ -12,7 +12,9 @@ export const yielding = <T>({ eventLoop }: Clock, call: Promise<T>): Promise<T> 
         throw error
       })
 
-/** The same in place of `new Promise`. It costs no second promise unless the call is refused. */
+/**
+ * Like `yielding`, as a replacement for `new Promise`. Allocates a second promise only if the call fails synchronously.
+ */
 export function newCall<T>(
   clock: Clock,
   begin: (resolve: (result: T) => void, fail: (error: unknown) => void) => void,
@@ -33,8 +35,9 @@ export function newCall<T>(
 }
 
 /**
- * For each iterator that a program gets. A backlog needs no I/O, and neither does a stream whose messages arrive in one
- * turn, as the records of TLS do. The pause comes before the step, so that no item is given after a signal has aborted.
+ * Makes an iterator yield to the event loop occasionally. Reading a backlog needs no I/O, and neither do messages that
+ * arrive together, as TLS records do. The pause precedes each step, so that no item is delivered after a signal has
+ * aborted.
  */
 export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   { eventLoop }: Clock,
@@ -43,7 +46,8 @@ export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   if (eventLoop === undefined) return items
   const next = items.next.bind(items)
   const laterStep = () => eventLoop.pause()?.then(() => next()) ?? next()
-  // The first step sends the request, which must leave before the program's next call. Its item needs I/O anyway.
+  // The first step does not pause: its request must be sent before the program's next call, and its item needs I/O
+  // anyway.
   let step = async () => {
     step = laterStep
     let isOver = true

@@ -60,11 +60,14 @@ export function accountsOf(parts: Parts): Accounts {
 
 type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
-/** What the console's page needs. It has no secret, since its server proves that, and it asks the priests itself. */
+/**
+ * Account calls for the web console. They need no secret, because the console's server authenticates for the page, and
+ * they skip the survey, because the page queries the priests itself.
+ */
 export const accountLimitsOf = (parts: Parts) => ({
   read: (): Promise<(Account & Pick<Stored, 'changedAt'>)[]> =>
     parts.end.admit(() => new AccountCall(parts, undefined).all()),
-  /** @throws ParliamentError BAD_REQUEST if the limits are not those of `shown` any more */
+  /** @throws ParliamentError BAD_REQUEST if the account's current limits differ from those in `shown` */
   replace: (shown: Account, limits: Limits): Promise<{ readonly decree: number }> =>
     parts.end.admit(() => new AccountCall(parts, undefined).replaceLimits(shown, limits)),
 })
@@ -78,19 +81,19 @@ function mainSecretOf(parts: Parts): Secret {
   return parts.secret
 }
 
-/** The accounts, as the president has told them. */
+/** The account table as of `decree`, read from the president. */
 interface Read {
   readonly decree: number
   readonly table: AccountTable
 }
 
-/** One call about accounts. It may ask the president several times before its deadline. */
+/** One call of the accounts API. It may send the president several requests within one deadline. */
 class AccountCall {
   readonly #parts: Parts
   readonly #options: CallOptions | undefined
   readonly #deadlineMs: number
   #deadlineAt: number
-  /** The addresses of the present priests by their names, as of the last answer. */
+  /** The address of each present priest, by name, as of the last answer. */
   #priests: ReadonlyMap<string, string> = new Map()
 
   constructor(parts: Parts, options: CallOptions | undefined) {
@@ -161,7 +164,7 @@ class AccountCall {
 
   async remove(name: string) {
     const { decree, before } = await this.#change(name, (table) => {
-      // Who removes an account twice must not be led to remove another one with a similar name.
+      // Unlike `termsIn`, suggest no similar name: a user who repeats a removal might then remove the wrong account.
       if (table.named(name) !== undefined) return null
       throw badRequest(`There is no account ${name}, so none was removed: "parliament account list" shows them all.`)
     })
@@ -202,8 +205,8 @@ class AccountCall {
   }
 
   /**
-   * Decrees what `choose` makes of the present accounts. It chooses anew if somebody else was faster, but not if an
-   * earlier attempt may have passed: that could undo what came after it.
+   * Read-modify-write of one account: proposes the terms that `choose` derives from the current table. Retries after a
+   * conflicting change, unless an earlier attempt may have passed, since the retry could then undo a later change.
    */
   async #change<T extends AccountTerms | null>(name: string, choose: (table: AccountTable) => T | Promise<T>) {
     for (;;) {
@@ -236,7 +239,9 @@ class AccountCall {
     return reply
   }
 
-  /** Its time does not count against the deadline, or a priest that is down could use that up. */
+  /**
+   * Surveys the priests. The time taken is added to the deadline, which a priest that is down could otherwise use up.
+   */
   async #survey(clients: ClientsQuestion, atLeast = 0): Promise<Survey> {
     const { search } = this.#parts
     const begunAt = search.clock.now()
@@ -254,7 +259,7 @@ class AccountCall {
     const main = new SecretProofs(mainSecretOf(this.#parts), platformMac)
     const secret = await new Promise<string>((done) => main.secretOfAccount(name, salts.at(-1) ?? '', done))
     const at = [...new Set([...this.#priests].sort().map(([, url]) => url))]
-    // While the priests move to TLS, only some advertise it. A URL has it for all or for none.
+    // During a migration to TLS only some priests advertise `wss:`, but a URL cannot mix TLS and plain addresses.
     const secure = at.filter((url) => url.startsWith('wss:'))
     const ca = secure.length === 0 ? '' : (this.#parts.tls.authorities ?? []).join('')
     return { url: writeUrl({ at: secure.length === 0 ? at : secure, secret, ca }), secret }
@@ -268,7 +273,7 @@ function checked(name: unknown): string {
   )
 }
 
-/** The lists are copied, since the caller may change them while the call goes on. */
+/** Validates the settings and copies their lists, which the caller might mutate during the call. */
 function given(settings: AccountSettings): Partial<AccountRights> {
   if (typeof settings !== 'object' || settings === null || Array.isArray(settings))
     throw badRequest(`The settings of an account are ${nameValue(settings)}: give an object such as { write: ["a/"] }.`)
@@ -286,7 +291,10 @@ function valid<T extends AccountRights>(rights: T): T {
   return rights
 }
 
-/** A misspelt name must not look like a successful removal. @throws ParliamentError BAD_REQUEST */
+/**
+ * Returns an account's terms. @throws ParliamentError BAD_REQUEST for an unknown name, so that a typo cannot look like
+ * success
+ */
 function termsIn(table: AccountTable, name: string): AccountTerms {
   const stored = table.named(name)
   if (stored !== undefined) return termsOf(stored)

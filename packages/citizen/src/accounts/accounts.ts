@@ -1,87 +1,100 @@
 import type { CallOptions } from '../options.js'
 
-/** What an account may do. Prefixes hold for keys and for the names of locks, and `""` stands for all. */
+/** An account's permissions and limits. Prefixes apply to keys and lock names, and `""` matches everything. */
 export interface AccountSettings {
-  /** The prefixes that it may read, besides those that it may write. */
+  /** The prefixes that the account may read, in addition to those in `write`. */
   readonly read?: readonly string[] | undefined
-  /** The prefixes that it may write. */
+  /** The prefixes that the account may write. */
   readonly write?: readonly string[] | undefined
-  /** The most writes in a second, of all its clients together; null for no limit. */
+  /** Maximum writes per second, across all of the account's clients; null for no limit. */
   readonly rate?: number | null | undefined
-  /** The most bytes that these writes may have in a second; null for no limit. */
+  /** Maximum bytes written per second, across all of its clients; null for no limit. */
   readonly bandwidth?: number | null | undefined
 }
 
 /** An account, without its secrets. */
 export interface Account {
-  /** Its name, which `clients` and the history show. */
+  /** The account's name, as shown in client lists and key histories. */
   readonly name: string
-  /** The prefixes that it may read, besides those that it may write. */
+  /** The prefixes that the account may read, in addition to those in `write`. */
   readonly read: readonly string[]
-  /** The prefixes that it may write. */
+  /** The prefixes that the account may write. */
   readonly write: readonly string[]
-  /** The most writes in a second; null for no limit. */
+  /** Maximum writes per second; null for no limit. */
   readonly rate: number | null
-  /** The most bytes of writes in a second; null for no limit. */
+  /** Maximum bytes written per second; null for no limit. */
   readonly bandwidth: number | null
-  /** Whether an older secret still works. */
+  /** Whether a secret rotation is in progress, so that the older secret still works. */
   readonly isRotating: boolean
 }
 
-/** With these a client connects as an account. */
+/** The credentials with which a client connects as an account. */
 export interface AccountAccess {
-  /** It has the secret, the present priests, and the authorities that this citizen trusts. */
+  /**
+   * A connection URL with the secret, the current priests' addresses, and the CA certificates that this citizen trusts.
+   */
   readonly url: string
-  /** For the option `secret`. */
+  /** The account's secret, for a citizen's `secret` option. */
   readonly secret: string
 }
 
-/** What a change of an account has done. */
+/** The result of changing an account. */
 export interface AccountChanged {
-  /** The decree of the change, or a later one. */
+  /** The number of the decree that made the change, or of a later one. */
   readonly decree: number
-  /** As it is now, or as it was before its removal. */
+  /** The account after the change; for `remove`, as it was before. */
   readonly account: Account
-  /** The priests whose rights file has an entry of this name. No change of the account affects that entry's secrets. */
+  /**
+   * The priests whose rights file has an entry with the account's name. Changing the account does not affect that
+   * entry's secrets.
+   */
   readonly entryAt: readonly string[]
-  /** The priests that did not answer. The change holds for them too, but their clients and files are not known. */
+  /**
+   * The priests that did not answer. The change applies to them too, but their clients and rights files are unknown.
+   */
   readonly unanswered: readonly string[]
 }
 
 /** A program that is connected with the secret of an account. */
 export interface AccountClient {
-  /** One line with its name, process and address. */
+  /** A one-line description: the program's name, process and address. */
   readonly label: string
-  /** The priests that it is connected to. */
+  /** The priests that the program is connected to. */
   readonly priests: readonly string[]
-  /** It has the secret that `finishRotation` ends. */
+  /** Whether the program uses the older secret, which `finishRotation` revokes. */
   readonly olderSecret: boolean
-  /** Its secret is derived from a main secret that its priest only accepts, and ends with that. */
+  /**
+   * Whether the program's secret derives from a main secret that its priest accepts but does not use itself. It stops
+   * working when that main secret does.
+   */
   readonly otherMainSecret: boolean
 }
 
 /** The last use of an account's older secret by one program. */
 export interface AccountUse extends Pick<AccountClient, 'label'> {
-  /** The priests at which it has used that secret. */
+  /** The priests at which the program has used the older secret. */
   readonly priests: readonly string[]
-  /** It still has a connection with that secret. */
+  /** Whether the program is still connected with the older secret. */
   readonly isConnected: boolean
-  /** Since its last connection has ended; 0 while it has one. */
+  /** Time since the program's last such connection closed, ms; 0 while connected. */
   readonly agoMs: number
 }
 
 /**
- * An account, with what the priests that have answered know of its use. `list` sets every field; some are optional so
- * that a test double need not have them.
+ * An account, with its usage as reported by the priests that answered. `list` sets every field; some are optional so
+ * that a test double can omit them.
  */
 export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> {
-  /** Those that are connected. */
+  /** The account's connected clients. */
   readonly clients: readonly AccountClient[]
-  /** During a rotation, the latest first. Each priest remembers 16 programs, until it ends. */
+  /**
+   * During a rotation, the uses of the older secret, most recent first. Each priest remembers 16 programs, until it
+   * exits.
+   */
   readonly olderSecretUses?: readonly AccountUse[]
-  /** For so long nobody has used the older secret. Null without a rotation, and if some priest cannot tell. */
+  /** How long the older secret has been unused, ms. Null if there is no rotation, or if some priest cannot tell. */
   readonly olderSecretUnusedMs?: number | null
-  /** The prefixes with a memory limit in which it may write. */
+  /** The memory-limited prefixes that the account may write to. */
   readonly quotas?: readonly {
     readonly prefix: string
     readonly usedBytes: number
@@ -92,37 +105,39 @@ export interface ListedAccount extends Account, Pick<AccountChanged, 'entryAt'> 
 
 /** All accounts, as of one decree. */
 export interface AccountList extends Pick<AccountChanged, 'decree' | 'unanswered'> {
-  /** In the order of their names. */
+  /** The accounts, sorted by name. */
   readonly accounts: readonly ListedAccount[]
 }
 
 /** Options of `finishRotation`. */
 export interface FinishRotationOptions extends CallOptions {
-  /** Ends the older secret even if clients use it. Default false. */
+  /** Revokes the older secret even if clients use it. Default false. */
   readonly force?: boolean | undefined
   /**
-   * Ends it only if every priest answers, and has watched it for so long without a use. A priest begins to watch at the
-   * rotation, and anew at each start. Default: only connected clients count.
+   * Revokes the older secret only if every priest answers and has seen no use of it for this many ms. A priest starts
+   * counting at the rotation, and again at each restart. Default: only connected clients count.
    */
   readonly unusedForMs?: number | undefined
 }
 
 /**
- * Gives services access, slows them down or shuts them out (docs/operations/TEAMS.md). Each call needs a majority,
- * and asks every priest for its clients and entries, which takes up to 2 s while one is absent. It rejects with
- * `FORBIDDEN` without the main secret, with `USAGE` without any secret or at a priest in the same program, with
- * `BAD_REQUEST` below feature level 9, for an unknown name or for settings beyond the limits, and otherwise as `put`
- * does.
+ * Manages accounts, which grant, throttle and revoke the access of services (docs/operations/TEAMS.md). Each call needs
+ * a majority. All but `access` also ask every priest for its clients and rights-file entries, which takes up to 2 s
+ * while one is down.
+ *
+ * Calls reject with `FORBIDDEN` without the main secret; `USAGE` without any secret, or on a priest embedded in the
+ * same program; `BAD_REQUEST` below feature level 9, for an unknown name or for out-of-range settings; and otherwise
+ * like `put`.
  */
 export interface Accounts {
   /**
-   * Adds an account, whose URL works at once. There may be 64.
-   * @throws ParliamentError `BAD_REQUEST` if there is one of that name
+   * Adds an account, whose URL works immediately. A parliament can have up to 64.
+   * @throws ParliamentError `BAD_REQUEST` if the name is taken
    */
   add(name: string, settings: AccountSettings, options?: CallOptions): Promise<AccountChanged & AccountAccess>
   /**
-   * Replaces the settings that are given. Once it resolves, no later call can use a prefix that was taken away.
-   * @returns `isNarrowed` says whether one was, and `lost` names them
+   * Replaces the given settings. Once it resolves, no later call can use a prefix that was revoked.
+   * @returns `isNarrowed` is true if any prefix was revoked, and `lost` lists those prefixes
    */
   set(
     name: string,
@@ -130,27 +145,30 @@ export interface Accounts {
     options?: CallOptions,
   ): Promise<AccountChanged & { readonly isNarrowed: boolean; readonly lost?: Pick<Account, 'read' | 'write'> }>
   /**
-   * Gives an account a second secret. Until the rotation is finished, each call gives the same one.
-   * @returns `wasRotating` says that an earlier call has made this secret
+   * Starts a rotation by giving the account a second secret. Until `finishRotation`, repeated calls return that same
+   * secret.
+   * @returns `wasRotating` is true if an earlier call created the secret
    */
   rotate(
     name: string,
     options?: CallOptions,
   ): Promise<AccountChanged & AccountAccess & { readonly wasRotating: boolean }>
   /**
-   * Ends the older secret. Once it resolves, no later call can use that.
-   * @returns `olderSecretUses` names programs that have used it, and may still have it. With `force` nobody is asked
-   * @throws ParliamentError `BAD_REQUEST` if the account has only one, if a client is connected with the older one, or
-   * if that is not known to have been unused for `unusedForMs`
+   * Revokes the account's older secret. Once it resolves, no later call can use that secret.
+   * @returns `olderSecretUses` lists programs that have used the older secret and may still have it; empty with `force`
+   * @throws ParliamentError `BAD_REQUEST` if the account has only one secret, or if the older one is used by a
+   * connected client or is not known to have been unused for `unusedForMs`
    */
   finishRotation(
     name: string,
     options?: FinishRotationOptions,
   ): Promise<AccountChanged & Pick<ListedAccount, 'olderSecretUses'>>
-  /** Removes an account. Once it resolves, no later call can use its secrets. Its keys stay, and its leases run out. */
+  /**
+   * Removes an account. Once it resolves, no later call can use its secrets. Its keys remain, and its leases expire.
+   */
   remove(name: string, options?: CallOptions): Promise<AccountChanged>
-  /** Tells all accounts, their quotas, and who uses their secrets. */
+  /** Lists all accounts, with their quotas and the clients that use their secrets. */
   list(options?: CallOptions): Promise<AccountList>
-  /** Gives the newest URL and secret of an account again. */
+  /** Returns an account's newest URL and secret. */
   access(name: string, options?: CallOptions): Promise<AccountAccess>
 }

@@ -2,9 +2,9 @@ import { clientLabel, latestUses, programOf, timeText } from '@paxon/wire'
 import type { AccountUse } from './accounts.js'
 import type { Survey } from './survey.js'
 
-// What the answers of the priests say together about the older secret of an account.
+// Combines the priests' reports on the use of an account's older secret during a rotation.
 
-/** The programs that have used it, the latest first. */
+/** Returns the programs that have used the older secret, most recent first. */
 export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
   const all = [...rotations]
     .flatMap(([priest, told]) =>
@@ -21,13 +21,16 @@ export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
   }))
 }
 
-/** A reason why the secret is not known to have been unused for longer than `ms`. Null: not for any time. */
+/** A reason why the older secret can be proved unused for at most `ms`; null if for no time at all. */
 export interface Doubt {
   readonly ms: number | null
   readonly why: string
 }
 
-/** The weightiest first. Each priest gives at least one, so the first says for how long the secret is surely unused. */
+/**
+ * Returns all doubts, smallest `ms` first. Every priest contributes one, so the first tells how long the secret has
+ * certainly been unused.
+ */
 export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   const doubts: Doubt[] = usesOf(account, asked).map(({ label, agoMs }) => ({
     ms: agoMs,

@@ -14,15 +14,15 @@ import { askEach } from '../connection/ask-each.js'
 import type { SearchOptions } from '../connection/priest-search.js'
 import { anyOf } from '../signals.js'
 
-/** What the priests tell of their clients and of their rights files. */
+/** What the priests report about their clients and rights files. */
 export interface Survey {
-  /** Those that are connected. */
+  /** The connected clients. */
   readonly clients: readonly ListedClient[]
   readonly answered: readonly string[]
   readonly unanswered: readonly string[]
-  /** By the names of those that have answered. Undefined for one that is too old to tell. */
+  /** The secret rotations reported by each priest that answered, by name. Undefined if its release reports none. */
   readonly rotations: ReadonlyMap<string, Rotations | undefined>
-  /** As the priest that is furthest ahead knows it. */
+  /** Store statistics from the priest that has applied the most decrees. */
   readonly store: PriestStatus['store']
   /** The priests whose rights file has an entry of this name. */
   entryAt(name: string): string[]
@@ -32,15 +32,18 @@ export interface SurveyQuestion {
   /** The addresses of the present priests, by their names. */
   readonly priests: ReadonlyMap<string, string>
   readonly clients: ClientsQuestion
-  /** A priest whose law does not come to this decree counts as not answering, since it may misjudge secrets. */
+  /** A priest that has not applied this decree counts as unanswered, since its view of the secrets may be stale. */
   readonly atLeast: number
   readonly signal: AbortSignal | undefined
 }
 
-/** A priest gets the time of so many dials. */
+/** Each priest must answer within this many connect timeouts. */
 const PATIENCE = 2
 
-/** Asks each priest by itself. The given addresses are tried too, since those of the priests may be out of reach. */
+/**
+ * Queries each priest directly. The configured addresses are tried too, since the advertised ones may be unreachable
+ * from here.
+ */
 export async function survey(search: SearchOptions, question: SurveyQuestion): Promise<Survey> {
   const { priests, atLeast } = question
   const told = new Map<string, PriestClients>()

@@ -3,12 +3,13 @@ import { ParliamentError } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Call } from './call.js'
 
-// Calls are encoded with attached texts before their priest is known. One that does not take these gets JSON.
+// Calls are encoded before their priest is known, in the "attached" form: JSON followed by its long strings as raw
+// bytes. For a priest that does not support this form, they are converted to plain JSON.
 
-/** Bytes of the program itself that only look like that form. */
+/** User-supplied bodies that merely look like the attached form. */
 const given = new WeakSet<Uint8Array>()
 
-/** These bytes reach every priest unchanged. */
+/** Marks user-supplied bytes, so that `detach` never converts them. */
 export function asGiven(bytes: Uint8Array): Uint8Array {
   if (isAttachedForm(bytes)) given.add(bytes)
   return bytes
@@ -16,7 +17,7 @@ export function asGiven(bytes: Uint8Array): Uint8Array {
 
 const isAttached = (bytes: Uint8Array): boolean => isAttachedForm(bytes) && !given.has(bytes)
 
-/** Turns the body of a call that is at no priest into JSON. @returns the error if that is too large */
+/** Converts the body of a call that is not in flight to plain JSON. @returns an error if the result is too large */
 export function detach(call: Call): ParliamentError | null {
   const { operation } = call
   if (operation.kind === 'inquiry' && isAttached(operation.question))
@@ -31,6 +32,6 @@ export function detach(call: Call): ParliamentError | null {
   )
 }
 
-/** Whether a body is too large for such a priest. A byte takes at most six in JSON. */
+/** Whether a body would be too large as plain JSON, where escaping turns one byte into at most six. */
 export const needsAttaching = (body: Uint8Array): boolean =>
   6 * body.length > BODY_BYTES_MAX && asPlainJson(body).length > BODY_BYTES_MAX

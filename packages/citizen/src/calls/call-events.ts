@@ -2,25 +2,26 @@ import { diagnosticsChannel } from '@paxon/messenger'
 import { type ErrorCode, ParliamentError } from '@paxon/wire'
 
 /**
- * What a citizen publishes in Node on the diagnostics channels `paxon:call:start` and `paxon:call:end`. Both get the
- * same object for one call, and all but `kind` is set at its end. It has no key, value or name of a lock.
+ * The message that a citizen publishes on Node's diagnostics channels `paxon:call:start` and `paxon:call:end`. Both get
+ * the same object for one call; every field but `kind` is filled in when the call ends. It contains no keys, values or
+ * lock names.
  */
 export interface CallEvent {
   readonly kind: 'connect' | 'petition' | 'inquiry' | 'save' | 'saved' | 'roll' | 'status'
-  /** The decree of a write, or as of which a read was answered. */
+  /** The number of a write's decree, or of the decree as of which a read was answered. */
   decree: number | null
   /** The priest that answered. */
   priest: string | null
-  /** How often the call was sent. */
+  /** How many times the call was sent. */
   attempts: number
-  /** Null if it succeeded. */
+  /** The error code; null if the call succeeded. */
   code: ErrorCode | null
 }
 
 const starts = diagnosticsChannel('paxon:call:start')
 const ends = diagnosticsChannel('paxon:call:end')
 
-/** @returns null if nobody listens, and for the calls that the library makes to open a session */
+/** Publishes a call's start. @returns null without subscribers, and for internal calls that open a session */
 export function callStarted(kind: CallEvent['kind'] | 'session'): CallEvent | null {
   if (!(starts.hasSubscribers || ends.hasSubscribers) || kind === 'session') return null
   const event: CallEvent = { kind, decree: null, priest: null, attempts: 0, code: null }
@@ -28,7 +29,7 @@ export function callStarted(kind: CallEvent['kind'] | 'session'): CallEvent | nu
   return event
 }
 
-/** @param error what the caller has got instead of a result, if anything */
+/** Publishes a call's end. @param error the error that the caller received, if any */
 export function callEnded(
   { event, attempts }: { readonly event: CallEvent | null; readonly attempts: number },
   answer: { readonly decree?: number; readonly by: string } | null,

@@ -23,28 +23,34 @@ import type { CallEvent } from './call-events.js'
 
 /** What the parliament answered to a petition or an inquiry. */
 export interface Answer {
-  /** The number of the decree; for an inquiry that of the last decree in the law that answered. */
+  /** The petition's decree number; for an inquiry, the last decree that the answering priest had applied. */
   readonly decree: number
   /** The priest whose law answered. */
   readonly by: string
   readonly body: Uint8Array
 }
 
-/** `isRepeated`: an earlier attempt may have passed too. `priests`: their addresses, as the priest names them. */
+/**
+ * `isRepeated` is true if an earlier attempt may have passed too. `priests` holds the addresses that the connected
+ * priest advertises.
+ */
 export type RollReply = Answer & { readonly isRepeated: boolean; readonly priests: Welcome['priests'] }
 
-/** A request about the roll or the accounts, without what each attempt adds. */
+/** A request about the roll or the accounts, without the fields that are set at each attempt. */
 export type RollRequest =
   | Omit<Extract<CitizenRequest, { type: 'roll' }>, 'id' | 'left'>
   | Omit<Extract<CitizenRequest, { type: 'want' }>, 'id' | 'left'>
   | Omit<Extract<CitizenRequest, { type: 'accounts' }>, 'id' | 'left'>
 
-/** The state that a later page is from: its decree, and the priest that keeps it. */
+/** Identifies the snapshot that a list's later pages are read from: its decree and the priest that holds it. */
 export type StateCopy = NonNullable<Extract<CitizenRequest, { type: 'inquiry' }>['copy']>
 
-/** What a call asks for. `done` takes the answer, and returns the error if the caller gets one instead. */
+/**
+ * What a call requests. `done` receives the answer; if it fails the call instead of resolving it, it returns that
+ * error.
+ */
 export type Operation =
-  /** Resolves when a priest has welcomed this citizen; nothing is sent. */
+  /** Resolves when the handshake with a priest completes; sends no request. */
   | { readonly kind: 'connect'; readonly done: () => void }
   /** Opens a session. The library makes this call itself, before the first petition. */
   | { readonly kind: 'session'; readonly done: (answer: Answer) => void }
@@ -54,21 +60,21 @@ export type Operation =
       readonly done: (answer: Answer) => unknown
       readonly numbered?: Numbered | undefined
     }
-  /** `seen`: the caller gets no answer from a law that is older than this decree. */
+  /** A read. An answer from a state older than decree `seen` is rejected. */
   | {
       readonly kind: 'inquiry'
       readonly question: Uint8Array
       readonly level: Level
       readonly seen: number
-      /** This citizen has seen that decree in an answer. */
+      /** Whether `seen` came from an earlier answer to this citizen, and not just from the caller's `atLeast`. */
       readonly hasSeen: boolean
-      /** For lists: the state is kept for their next pages, or was kept for this one. */
+      /** For lists: `keep` asks the priest to retain this state for later pages; `copy` reads from a retained state. */
       readonly pages?: { readonly keep: true } | { readonly copy: StateCopy } | undefined
       readonly done: (answer: Answer, from: PriestConnection) => unknown
     }
-  /** Has the state saved. The answer names the decree as of which it is. */
+  /** Requests a snapshot. The answer carries the snapshot's decree number. */
   | { readonly kind: 'save'; readonly law?: AmendEnvelope['mode']; readonly done: (answer: Answer) => void }
-  /** A part of what was saved; `offset` null: the beginning of the backup file. */
+  /** Reads a chunk of a snapshot. A null `offset` requests the start of the backup file. */
   | {
       readonly kind: 'saved'
       readonly decree: number
@@ -82,26 +88,26 @@ export type Operation =
       readonly rights?: true
       readonly clients?: ClientsQuestion
       readonly samples?: true
-      /** The priest gets a moment to apply this decree. */
+      /** If the priest has not applied this decree yet, the call is retried briefly. */
       readonly seen?: number
       readonly done: (glance: Glance) => void
     }
 
-/** The status of a priest, with what else it was asked for and can tell. */
+/** A priest's status, with whichever of the requested extras the priest supports. */
 export interface Glance {
   status: PriestStatus
   decrees: [number: number, text: string][] | undefined
   clients: PriestClients | undefined
-  /** Only the console decodes them, so that no other client carries the code for it. */
+  /** Left encoded: only the console decodes samples, so other clients need not bundle the decoder. */
   samples: Uint8Array | undefined
 }
 
-/** Where a call is. Times are ms of the clock. */
+/** Whether a call is queued, waiting for a retry, or in flight. Times are clock readings in ms. */
 type State =
   | { readonly at: 'queue' }
   /** Waits to be sent again, not before `until`. */
   | { readonly at: 'pause'; readonly until: number }
-  /** Was sent. `extendsTimeouts`: while it waits, other calls on this connection get more time too. */
+  /** In flight. If `extendsTimeouts` is set, other calls on this connection get more time while this one waits. */
   | {
       readonly at: 'priest'
       readonly connection: PriestConnection
@@ -110,20 +116,20 @@ type State =
       readonly extendsTimeouts: boolean
     }
 
-/** Identifies a petition, however often it is sent: the law executes each (session, seq) once. */
+/** Identifies a petition across retries: the law applies each (session, seq) once. */
 export interface PetitionId {
   readonly session: OwnSession
   readonly seq: number
 }
 
 /**
- * Called when a petition gets its number, just before it is first sent in that session. It must not throw.
- * @returns its body in that session; null if that stays as it is
+ * Called when a petition gets its sequence number, just before it is first sent in that session. Must not throw.
+ * @returns a replacement body for that session, or null to keep the current one
  */
 export type Numbered = (id: PetitionId) => Uint8Array | null
 
 const MAJORITY = ' A majority of the priests must run and reach each other: "parliament status" shows who is absent.'
-/** What to do after a deadline at which certainly nothing was done. */
+/** Advice, by error code, for the message of a call that timed out and certainly had no effect. */
 const ADVICE: Readonly<Partial<Record<ErrorCode, string>>> = {
   UNREACHABLE: ' See whether the priests run, and whether their addresses are right.',
   NO_PRESIDENT: MAJORITY,
@@ -141,33 +147,42 @@ export class Call {
   readonly deadlineAt: number
   readonly fail: (error: ParliamentError) => void
   state: State = { at: 'queue' }
-  /** The connection on which it was sent last. */
+  /** The connection used for the latest attempt. */
   lastConnection: PriestConnection | null = null
-  /** How often it was sent; for a petition, with its present number. */
+  /** How many times the call was sent; for a petition, under its current sequence number. */
   attempts = 0
-  /** Attempts that failed although the parliament was not slow, as without a president. They double no timeout. */
+  /**
+   * Attempts that failed for a reason other than slowness, such as a missing president. These do not double the
+   * timeout.
+   */
   attemptsNotSlow = 0
   /** Null for anything but a petition, and for a petition that was not sent yet. */
   petitionId: PetitionId | null = null
-  /** It was moved to a new session. That happens only once, or sessions that end at once would make it loop. */
+  /**
+   * Whether the petition was moved to a new session. Allowed only once, or sessions that expire immediately would cause
+   * a loop.
+   */
   hasChangedSession = false
-  /** A priest may have handed an attempt on, and nobody will report what became of it. */
+  /** Whether an earlier attempt has an unknown outcome: a priest may have forwarded it, and no reply will tell. */
   isDoubtful = false
-  /** A petition without a body, which acknowledges itself and all before it. */
+  /** Whether this is the empty petition sent on shutdown, which acknowledges itself and all earlier ones. */
   isFarewell = false
-  /** It is refused during an outage, unless it was sent already. */
+  /** Whether the call fails immediately during a known outage, unless it was already sent. */
   failsFast = false
-  /** Above 0 for checks and renewals, which no program waits for: so much longer they can wait for a busy priest. */
+  /**
+   * How much extra time the call may give a busy priest, ms. Above 0 for liveness checks and lease renewals, which no
+   * user code awaits.
+   */
   spareMs = 0
-  /** It keeps or frees what the program holds, or is a check. It waits for no room among the other reads. */
+  /** Whether this is a renewal, a release or a liveness check. Such calls do not queue behind the program's reads. */
   isVital = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
-  /** Why it is not to be sent again; see {@link ending}. */
+  /** If set, the reason why the call must not be retried; see {@link ending}. */
   withdrawal: Withdrawal | null = null
-  /** What was published of its start; null if nobody listened. */
+  /** The diagnostics event published at the call's start; null without subscribers. */
   event: CallEvent | null = null
-  /** The deadline that the program has given, if this is only a step of its call. */
+  /** The user's overall deadline, ms, if this call is one step of a larger operation. */
   wholeMs: number | undefined = undefined
   /** Stops listening to the caller's AbortSignal. */
   stopListening: (() => void) | null = null
@@ -187,18 +202,21 @@ export class Call {
     this.fail = fail
   }
 
-  /** The outcome if the call ends now: `none` if it is no write, was never sent, or was refused each time. */
+  /** The outcome if the call ended now: `none` if it is not a write, was never sent, or was refused each time. */
   get outcome(): Outcome {
     return this.isWrite && (this.isDoubtful || this.state.at === 'priest') ? 'unknown' : 'none'
   }
 
-  /** The error with which a withdrawn call ends now. A release goes on until the limit has refused it too. */
+  /**
+   * The error with which to fail a withdrawn call now, or null. A release keeps going until the account's limit has
+   * refused it too.
+   */
   get ending(): ParliamentError | null {
     if (this.withdrawal === null || this.state.at === 'priest') return null
     return this.isVital && this.lastError?.reason !== 'account-limit' ? null : this.withdrawal.errorWith(this.outcome)
   }
 
-  /** Whether it asks for a decree that changes something for the caller. */
+  /** Whether the call requests a decree with an effect that the caller can see. */
   get isWrite(): boolean {
     if (this.operation.kind === 'save') return this.operation.law !== undefined
     const { operation } = this
@@ -213,13 +231,13 @@ export class Call {
     return operation.kind !== 'connect' && operation.kind !== 'saved' && operation.kind !== 'status'
   }
 
-  /** From when on the priest that has the call will not answer it any more; infinity while no priest has it. */
+  /** The time after which no answer to the current attempt is expected; infinity if the call is not in flight. */
   get overdueAt(): number {
     if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
     return Math.max(this.state.overdueAt, this.state.connection.overdue.timeoutsExtendedUntil)
   }
 
-  /** Gives a petition the next number of a session. */
+  /** Assigns the session's next sequence number to this petition. */
   numberIn(session: OwnSession): void {
     const { operation } = this
     this.petitionId = { session, seq: session.takeSeq() }
@@ -228,13 +246,13 @@ export class Call {
     if (body !== null) this.operation = { ...operation, body }
   }
 
-  /** The citizen goes on with another parliament, in which the decrees that it has seen mean nothing. */
+  /** Resets `seen` when the citizen switches to another parliament, where the old decree numbers are meaningless. */
   forgetSeen(): void {
     if (this.operation.kind === 'inquiry' && this.operation.hasSeen)
       this.operation = { ...this.operation, seen: 0, hasSeen: false }
   }
 
-  /** When the call needs attention next. */
+  /** Returns the next time at which the call is due for a retry or a timeout. */
   nextCheckAt(now: number): number {
     if (this.state.at === 'priest') return Math.min(this.overdueAt, this.deadlineAt)
     if (this.state.at === 'pause' && this.state.until > now) return Math.min(this.state.until, this.deadlineAt)
@@ -242,8 +260,9 @@ export class Call {
   }
 
   /**
-   * How long the priest may take if the call is sent now, in whole ms; null when it is too late for another attempt.
-   * @param expectedMs the first attempt gets at least this, but half of the deadline is left for another priest
+   * Returns the priest's timeout for an attempt sent now, in whole ms; null if it is too late for another attempt.
+   * @param expectedMs raises the first attempt's timeout, up to half of the deadline, so that time remains for another
+   * priest
    */
   priestTimeoutMs(now: number, times: Times, expectedMs: number): number | null {
     const wholeMs = this.deadlineAt - this.startedAt
@@ -256,11 +275,12 @@ export class Call {
     return this.attempts === 0 ? 1 : null
   }
 
-  /** @param obstacle what keeps the citizen from sending anything, if there is something */
+  /** Builds the error for a missed deadline. @param obstacle whatever currently prevents sending, if anything */
   deadlineError(obstacle: ParliamentError | null): ParliamentError {
     const after = `No answer in ${Math.round(this.wholeMs ?? this.deadlineAt - this.startedAt)} ms`
     const last = this.lastError ?? obstacle
-    // The last try may have ended with a priest's restart, which hides why no connection has worked since.
+    // Also report a persistent connection error: `last` may only show a priest's restart, and hide why reconnecting has
+    // failed since.
     const lasting =
       obstacle !== null &&
       (obstacle.code === 'WRONG_PARLIAMENT' || obstacle.code === 'WRONG_SECRET' || isOfTls(obstacle))
@@ -281,7 +301,8 @@ export class Call {
     }
     const code = codeWithoutDoubt(last)
     const effect = this.isWrite ? ' Nothing was decreed.' : ''
-    // The last error is about opening the session, and its "may still pass" would contradict the outcome `none`.
+    // With outcome `none`, an OUTCOME_UNKNOWN in `last` is about opening the session. Omit its misleading "may still
+    // pass".
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
     const ownMs = Math.round(this.deadlineAt - this.startedAt)
     const advice =
@@ -291,7 +312,7 @@ export class Call {
     return new ParliamentError(code, `${after}${reason}.${effect}${advice}`, 'none', options)
   }
 
-  /** The frame for the priest; null for a call that needs none. */
+  /** Builds the wire request, with `left` ms as the priest's timeout; null if there is nothing to send. */
   request(left: number): CitizenRequest | null {
     const { id, operation } = this
     switch (operation.kind) {
@@ -329,10 +350,10 @@ export class Call {
   }
 }
 
-/** Always reported as itself, whatever the outcome: waiting does not help, and the author of the law must know. */
+/** This code is reported even if the outcome is unknown: retrying does not help, and the law's author must see it. */
 const LAW_STOPPED: ErrorCode = 'LAW_NOT_DETERMINISTIC'
 
-/** The code for a call that certainly came to nothing: one whose own outcome is `unknown` would contradict that. */
+/** Returns the error code for a call that certainly had no effect, replacing codes that imply an unknown outcome. */
 function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
   if (last === null) return 'UNREACHABLE'
   if (last.code === LAW_STOPPED) return last.code
@@ -340,15 +361,18 @@ function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
   return ERROR_CODES[last.code] === 'none' ? last.code : 'UNREACHABLE'
 }
 
-/** Numbers petitions, so that the law executes each once. `acked` tells the law which answers it may forget. */
+/**
+ * A client session. It numbers petitions so that the law applies each once; `acked` tells the law which cached answers
+ * it may discard.
+ */
 export class OwnSession {
-  /** Its id, or the number of the decree that opened it. */
+  /** The session's id, or the number of the decree that opened it. */
   readonly number: number
   #lastSeq = 0
   #acked = 0
-  /** The settled ones above `acked`. */
+  /** Sequence numbers above `acked` that are settled. */
   readonly #settled = new Set<number>()
-  /** Those of them that were given back, for which the law keeps no answer. */
+  /** The subset of `#settled` released by `giveBack`. The law caches no answer for these. */
   readonly #unused = new Set<number>()
 
   constructor(number: number) {
@@ -360,7 +384,7 @@ export class OwnSession {
     return this.#acked
   }
 
-  /** Whether the law would keep the answer of one more petition, and then still those of some releases. */
+  /** Whether the law can cache another petition's answer and still leave RELEASES_ROOM slots for releases. */
   get hasRoom(): boolean {
     return this.#answers < UNACKED_ANSWERS_MAX - RELEASES_ROOM
   }
@@ -369,27 +393,30 @@ export class OwnSession {
     return this.#answers < UNACKED_ANSWERS_MAX
   }
 
-  /** How many answers the law may have to keep. */
+  /** Upper bound on the answers that the law caches for this session. */
   get #answers(): number {
     return this.#lastSeq - this.#acked - this.#unused.size
   }
 
-  /** Each try with this number was refused before it was proposed, and it is never sent again. */
+  /**
+   * Releases a sequence number. Every attempt with it must have been refused before being proposed, and it must never
+   * be sent again.
+   */
   giveBack(seq: number): void {
     this.#unused.add(seq)
     this.settle(seq)
   }
 
-  /** The number of a new petition, from 1. */
+  /** Returns the next sequence number, starting at 1. */
   takeSeq(): number {
     this.#lastSeq += 1
     return this.#lastSeq
   }
 
   /**
-   * The petition was answered or given up, and is never sent again. If it was given up with an unknown outcome, a copy
-   * may still be on its way. Once a later petition brings the law an `acked` at or above its number, the law will not
-   * execute that copy any more. Whether it was executed before stays unknown.
+   * Records that a petition was answered or abandoned, and will never be resent. A copy of an abandoned one may still
+   * be in flight. Once a later petition carries an `acked` at or above `seq`, the law will not apply that copy, but
+   * whether it was applied earlier stays unknown.
    */
   settle(seq: number): void {
     if (seq === this.#acked + 1 && this.#settled.size + this.#unused.size === 0) this.#acked = seq

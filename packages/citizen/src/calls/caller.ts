@@ -21,8 +21,8 @@ import { type CallLimits, PendingCalls } from './sending-and-retries.js'
 type Environment = ConstructorParameters<typeof PendingCalls>[0]
 
 /**
- * Turns each kind of request into a pending call with its deadline, and gives a promise of the answer. What `LawCalls`
- * names is bound, since the parts of a citizen hand it on.
+ * Turns each kind of request into a pending call with a deadline, and returns a promise of its answer. The `LawCalls`
+ * members are arrow functions, since other modules pass them around unbound.
  */
 export class Caller implements LawCalls {
   readonly #environment: Environment
@@ -45,7 +45,7 @@ export class Caller implements LawCalls {
     return this.pending.link.touch
   }
 
-  /** Applies `failFast` to a call whose first step does not. @throws ParliamentError during an outage */
+  /** Enforces `failFast` for an operation whose first request would not. @throws ParliamentError during an outage */
   checkTouch(options?: CallOptions): void {
     const refusal = this.#limits(options).failFast ? this.touch.refusal() : null
     if (refusal !== null) throw refusal
@@ -53,7 +53,10 @@ export class Caller implements LawCalls {
 
   readonly times = (): Times => this.#environment.times
 
-  /** A limit breaks a chain at each write that it refuses, and counts the later ones, which then change nothing. */
+  /**
+   * Whether updates of one key may be pipelined. Not under an account limit: each refused write breaks the chain, and
+   * the later writes count against the limit but have no effect.
+   */
   takesChains(): boolean {
     const isLimited = this.limitSince(this.clock.now() - UNCHAINED_MS) !== null
     return !isLimited && this.pending.link.current?.can('take chained writes') === true
@@ -63,7 +66,7 @@ export class Caller implements LawCalls {
 
   readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
 
-  /** This is no async function, since a second promise would cost as much as the rest of the call. */
+  /** Deliberately not `async`: a second promise would cost as much as the rest of the call. */
   readonly petition = <T>(
     build: () => Uint8Array,
     options: CallOptions | undefined,
@@ -89,7 +92,8 @@ export class Caller implements LawCalls {
       const { decree: lastSeen } = this.#environment.lastSeen
       let seen = Math.max(lastSeen, options?.atLeast ?? 0)
       const hasSeen = seen > 0 && seen === lastSeen
-      // Only one priest keeps the state of a later page, and that state may be older than what the citizen has seen.
+      // A later page is read from a snapshot on one priest, which may be older than `lastSeen`, so require no
+      // freshness.
       if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
       this.pending.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)
@@ -99,12 +103,12 @@ export class Caller implements LawCalls {
     this.inquiry(build, options, read, copy === null ? { keep: true } : { copy })
 
   propose(body: Uint8Array, options?: CallOptions): Promise<Proposed> {
-    // The answer is copied: it is a view of the whole frame, which would stay in memory with it.
+    // Copy the answer: it is a view into the received frame, and would keep that whole frame in memory.
     const read = ({ decree, body: answer }: Answer) => ({ decree, answer: answer.slice() })
     const copy = () => {
       refuseFence('propose', options, 'put the condition "held" into the decree')
       checkCall('propose', options)
-      // These bytes may write any key.
+      // An opaque body may write any key, so record a write to the empty prefix.
       noteWrite('', 'prefix')
       return copyOf(body)
     }
@@ -157,7 +161,7 @@ export class Caller implements LawCalls {
     return newCall(this.clock, (done, fail) => this.pending.add({ kind: 'roll', request, done }, limits, fail))
   }
 
-  /** Its pieces have a link of their own, so that no renewal waits behind them. */
+  /** Streams a backup over a separate connection, so that lease renewals do not queue behind its chunks. */
   async *backup(options?: CallOptions): AsyncGenerator<Uint8Array, void, undefined> {
     const bulk = new PendingCalls(this.#environment)
     this.#backups.add(bulk)
@@ -206,7 +210,7 @@ export class Caller implements LawCalls {
   }
 }
 
-/** Resolves with what `read` finds in the answer, or fails with what it throws. */
+/** Resolves with `read(answer)`, or fails with what `read` throws. Returns that error, or null. */
 function settleWith<T>(
   read: (answer: Answer) => T,
   answer: Answer,
@@ -222,10 +226,10 @@ function settleWith<T>(
   }
 }
 
-/** The bytes are sent later, and again at each retry. The caller may have changed its array by then. */
+/** Copies the caller's array, which might be mutated before it is sent or retried. */
 const copyOf = (bytes: Uint8Array): Uint8Array => asGiven(new Uint8Array(checkedBytes(bytes)))
 
-/** A priest that got wrong bytes would close the connection, and so end other calls too. */
+/** Validates a body locally: a priest would close the connection on an invalid one, disrupting other calls too. */
 function checkedBytes(bytes: Uint8Array): Uint8Array {
   // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
   if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')

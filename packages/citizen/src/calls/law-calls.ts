@@ -29,9 +29,12 @@ import type { CallOptions, InquiryOptions } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { Answer, Numbered } from './call.js'
 
-// How the calls of a citizen become decrees and questions of the key-value law, and its answers become results.
+// Encodes a citizen's calls for the key-value law, and decodes its answers.
 
-/** What the calls in other files use of a citizen. Both reject like every call, also when `build` or `read` throws. */
+/**
+ * The part of a citizen through which other modules make calls. If `build` or `read` throws, `petition` and `inquiry`
+ * reject.
+ */
 export interface LawCalls {
   readonly clock: Clock
   petition<T>(
@@ -41,28 +44,28 @@ export interface LawCalls {
     numbered?: Numbered,
   ): Promise<T>
   inquiry<T>(build: () => Uint8Array, options: InquiryOptions | undefined, read: (answer: Answer) => T): Promise<T>
-  /** The deadline of a call that was given this one, for calls that ask several times. */
+  /** Returns `given`, validated, or the default deadline. For operations that make several requests. */
   deadlineMs(given: number | undefined): number
   times(): Times
-  /** The last refusal by the limit of the account, if that has held up writes after this time of the clock. */
+  /** Returns the latest refusal by the account's limit, if that limit has delayed writes since `time`. */
   limitSince(time: number): ParliamentError | null
-  /** Aborts when the citizen leaves its present parliament for another one, as `followRestore` allows. */
+  /** Aborts when the citizen switches to another parliament, as `followRestore` allows. */
   parliamentSignal(): AbortSignal
 }
 
-/** What a key has. In TypeScript, a check of one of the two for null also holds for the other. */
+/** A key's value and version. In TypeScript, checking either one for null narrows both. */
 export type Stored<Value = string> =
   | {
       readonly value: Value
       /** The number of the decree that wrote the value, for `cas` with `ifVersion`. */
       readonly version: number
-      /** What is left of its time to live, if it has one, ms. It may be a minute too much. */
+      /** The key's remaining time to live in ms, if it has one. It may be overstated by up to a minute. */
       readonly ttlMs?: number
     }
   /** The key does not exist. */
   | { readonly value: null; readonly version: null; readonly ttlMs?: never }
 
-/** The law gives a value and its version together, or neither. */
+/** Converts a `get` answer to `Stored`. The law returns both value and version, or neither. */
 export function storedIn({ value, version, ttlMs }: GetAnswer): Stored {
   if (value === null || version === null) return { value: null, version: null }
   return ttlMs === undefined ? { value, version } : { value, version, ttlMs }
@@ -70,19 +73,19 @@ export function storedIn({ value, version, ttlMs }: GetAnswer): Stored {
 
 /** Checks the time to live of a key. @throws ParliamentError BAD_REQUEST */
 export function keyTtlFrom(name: string, ttlMs: unknown): number {
-  // A part of a millisecond, as from a division, makes the key live a little longer.
+  // Round up, so that a fractional TTL never expires the key early.
   return Math.ceil(checkMs(name, ttlMs, KEY_TTL_MS_MAX))
 }
 
-/** Checks what is added to a counter. @throws ParliamentError BAD_REQUEST */
+/** Validates a counter's increment. @throws ParliamentError BAD_REQUEST */
 export function stepFrom(name: string, by: unknown): number {
   if (typeof by === 'number' && Number.isSafeInteger(by)) return by
   throw badRequest(`${name} is ${nameValue(by)}, and must be a whole number, such as 1 or -5, up to 2^53 - 1.`)
 }
 
 /**
- * Encodes a call for the key-value law. Its functions throw RangeErrors, which become errors of this library.
- * @param texts those of the call, by the names of its arguments
+ * Encodes a call for the key-value law, converting a RangeError from `build` to a ParliamentError.
+ * @param texts the call's string arguments, by name
  * @throws ParliamentError TOO_LARGE, BAD_REQUEST; nothing was sent
  */
 export function encode(build: () => Uint8Array, texts: Readonly<Record<string, string>>): Uint8Array {
@@ -90,7 +93,7 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
   try {
     const body = build()
     if (body.length <= BODY_BYTES_MAX) return body
-    // JSON is a few bytes shorter if nothing in it needs an escape.
+    // Plain JSON may still fit: it is a few bytes shorter if nothing needs escaping.
     const json = asPlainJson(body)
     if (json.length <= BODY_BYTES_MAX) return json
     const why = `The keys and values of one write may take ${BODY_BYTES_MAX} bytes together, and these take ${body.length}.`
@@ -105,8 +108,8 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
 }
 
 /**
- * A value may have half of a character of two code units, as JSON can write it. In the name of a key or lock it is
- * refused: the name would have no UTF-8, so the command line could not write it, and would print different ones alike.
+ * Checks that `text` is a string. Values may contain lone surrogates, which JSON can represent. Keys and lock names may
+ * not: they would have no UTF-8 form, so the CLI could not accept them and would print different names identically.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {
@@ -114,15 +117,15 @@ export function checkText(name: string, text: unknown, isOfKeys = false): assert
     const advice = (name === 'value' || name === 'to') && !isThenable(text) ? ' For other values use json().' : ''
     throw badRequest(`${name} is ${nameValue(text)}: it must be a string.${advice}`)
   }
-  // Browsers from before 2023 do not have the method.
+  // Browsers from before 2023 do not have `isWellFormed`.
   if ((text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === false && (isOfKeys || isKeyName(name)))
     throw badRequest(`${name} has half of a character (a lone surrogate): cut texts between whole characters.`)
 }
 
 /**
- * Checks an object that says which keys are meant. Nothing else may be in it: without a misspelt `prefix` it would mean
- * all keys, or one key where several were meant.
- * @param what names the object in the message: `the range of keys`
+ * Validates an object that selects keys. Unknown fields are rejected, because ignoring a misspelt `prefix` would select
+ * all keys, or one key instead of several.
+ * @param what names the object in error messages, e.g. `the range of keys`
  * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */
 export function checkKeys(what: string, given: object, names: readonly string[]): void {
@@ -137,19 +140,19 @@ export function checkKeys(what: string, given: object, names: readonly string[])
   }
 }
 
-/** Whether an argument of this name, or such a field of a transaction, is the name of a key or a lock. */
+/** Whether the argument or transaction field called `name` holds a key or a lock name. */
 const isKeyName = (name: string): boolean => KEY_NAMES.has(name.slice(name.lastIndexOf('.') + 1))
 const KEY_NAMES = new Set(['key', 'name', 'held', ...STEP_NAMES])
 
 const exceeds = (text: string, bytesMax: number): boolean => utf8(text).length > bytesMax
 
-/** The value looks right to a person if the cause is invisible, so the advice names it. */
+/** Lists the easily overlooked reasons why a value that looks like a number is not a valid counter. */
 const COUNTER_ADVICE =
   ' If it looks like one, it has a line end, as from echo or a file, or a space, a byte order mark, quotation marks, a plus or a leading zero: write it again without that.'
 
 /**
  * Decodes an answer of the key-value law.
- * @param outcome that of the call if its answer cannot be read
+ * @param outcome the outcome to report if the answer cannot be decoded
  * @throws ParliamentError REFUSED_BY_LAW; BAD_REQUEST when the parliament has another law, or an older release of it
  */
 export function decode<T extends LawAnswer>(
@@ -162,7 +165,7 @@ export function decode<T extends LawAnswer>(
   return answer as Exclude<T, Refusal>
 }
 
-/** The memory limits for which the law has refused writes. */
+/** Maps the error of a refused write to the memory limit that caused it, if any. */
 export const limitsOfErrors = new WeakMap<ParliamentError, NamedLimit | null>()
 
 function errorOfRefusal(refusal: string): ParliamentError {

@@ -21,7 +21,7 @@ import type { OrderlyEnd } from '../orderly-end.js'
 import type { Answer } from './call.js'
 import type { Caller } from './caller.js'
 
-/** The functions of a law as a citizen calls them: without the state, and asynchronous. */
+/** A law's functions as a client calls them: asynchronous, and without the state parameter. */
 export type RemoteFunctions<Functions> = {
   readonly [Name in keyof Functions]: Functions[Name] extends (state: never, ...args: infer Args) => infer Result
     ? (...args: Args) => Promise<Result>
@@ -30,20 +30,22 @@ export type RemoteFunctions<Functions> = {
 
 /** What {@link Citizen.law} returns. */
 export interface LawClient<Law extends { readonly commands: object; readonly questions: object }> {
-  /** Each call passes a decree, and is carried out once. */
+  /** The law's commands. Each call passes a decree and is applied once. */
   readonly commands: RemoteFunctions<Law['commands']>
-  /** They change nothing. */
+  /** The law's read-only queries. */
   readonly questions: RemoteFunctions<Law['questions']>
 }
 
-/** Calls the commands and questions of a law of `defineLaw` by name. */
+/** Calls, by name, the commands and questions of a law made with `defineLaw`. */
 export class NamedCalls {
   readonly #calls: Caller
   readonly #end: OrderlyEnd
   readonly #search: SearchOptions
-  /** The names that have passed their check. A law may gain names, so those that have failed are checked again. */
+  /** Names that the law is known to have. Failed checks are not cached, since an upgraded law may gain names. */
   readonly #checked = { command: new Set<string>(), question: new Set<string>() }
-  /** Resolves when all calls that wait for a check are sent. Later calls wait for it, and so keep their order. */
+  /**
+   * Resolves once all calls that await a name check have been sent. Later calls wait for it, to preserve call order.
+   */
   #line: Promise<void> | null = null
   #askingAll: Promise<readonly (NamesAt | null)[]> | null = null
 
@@ -86,7 +88,8 @@ export class NamedCalls {
     const { clock } = this.#search
     const whole = { ...limitsIn(options), deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
     const endsAt = clock.now() + whole.deadlineMs
-    // A checked call asks too, so that its own deadline and signal end its wait while no priest answers.
+    // A call whose name is already checked still races a query, so that its own deadline and signal can end the wait if
+    // no priest answers.
     const check = isChecked ? Promise.race([before, namesAt(this.#calls, whole)]) : this.#check(kind, name, whole)
     const sent = Promise.all([check, before]).then(() => ({ result: send(stepOf(whole, endsAt - clock.now())) }))
     const line: Promise<void> = Promise.allSettled([before, sent]).then(() => {
@@ -97,8 +100,9 @@ export class NamedCalls {
   }
 
   /**
-   * Below feature level 6 a law has no terms, and a priest stops at a command that it lacks. So there each priest that
-   * answers must have the name, which during a deploy only some may.
+   * Checks that the law has `name`. Below feature level 6 the set of commands is not replicated (`hasTerms` is false),
+   * and a priest halts on one it does not know. So every reachable priest must then have the name; during a deploy only
+   * some may.
    */
   async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
     const { [kind]: names, by, hasTerms } = await namesAt(this.#calls, whole)
@@ -145,9 +149,9 @@ function namesIn({ by, body }: Pick<Answer, 'by' | 'body'>): NamesAt | null {
     : null
 }
 
-/** It is made at once, since the caller may change its arguments while the name is checked. */
+/** Encodes the call. Done before the name check, during which the caller might mutate the arguments. */
 function bodyOf(kind: CallKind, name: string, args: unknown[]): Uint8Array {
-  // JSON has no `undefined`, and at the end of the arguments it means the same as none.
+  // Drop trailing `undefined` arguments: JSON cannot represent them, and omitting them is equivalent.
   while (args.length > 0 && args.at(-1) === undefined) args.pop()
   if (args.length > ARGUMENTS_MAX)
     throw new ParliamentError('TOO_LARGE', `${name} has over ${ARGUMENTS_MAX} arguments: give them as one list.`)

@@ -3,47 +3,47 @@ import type { ParliamentError } from '@paxon/wire'
 import { Withdrawal } from '../errors.js'
 import type { Call } from './call.js'
 
-/** So many writes may always be at a priest, whatever the limit has let pass. */
+/** Lower bound on `window`, the number of writes allowed in flight. */
 const PACED_WRITES_MIN = 8
 
-/** What other parts, and the door for HTTP, may use of it. */
+/** The part of `LimitPace` that other modules and the HTTP API may use. */
 export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since' | 'withdrawal'>> & Pick<LimitPace, 'onRefused'>
 
 /**
- * What a client knows of the limit of its account. The limit lets writes pass in rounds: the oldest one is repeated
- * until it passes, and others follow until one is refused. If all that wait followed each time, their refusals would
- * cost the priests more than the writes do without a limit.
+ * Paces a client's writes while its account's rate limit is refusing them. It works in rounds: the oldest write is
+ * retried until it passes, then others follow until one is refused. Resending all waiting writes in each round would
+ * cost the priests more in refusals than the writes would cost without a limit.
  */
 export class LimitPace {
-  /** The latest refusal, for as long as writes wait because of it. */
+  /** The latest refusal while writes are waiting for the limit; otherwise null. */
   refusal: ParliamentError | null = null
-  /** Hears of each try that the limit refuses, also of a read or of the opening of a session. */
+  /** Called for each attempt that the limit refuses, including reads and session requests. */
   onRefused: ((refusal: ParliamentError) => void) | null = null
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
   /**
-   * The turns of writes whose callers have left. They go to the newest writes, since the callers of the oldest are
-   * about to leave too. No write waits longer for that than it would have behind those that are gone.
+   * Queue turns vacated by writes whose callers have gone. The newest writes get them, since the oldest ones' callers
+   * are about to give up too. No write waits longer than it would have behind the abandoned ones.
    */
   freeTurns = 0
   #latest: ParliamentError | null = null
-  /** When writes stopped waiting for the limit, ms of the clock. */
+  /** The clock time at which writes last stopped waiting for the limit. */
   #endedAt = Number.NEGATIVE_INFINITY
   #passed = 0
   #passedBefore = 0
 
-  /** How many writes may be at a priest. It doubles with each round trip in which all of them pass. */
+  /** How many writes may be in flight. Doubles with each round trip in which all of them pass. */
   get window(): number {
     if (this.refusal === null) return Number.POSITIVE_INFINITY
     return Math.max(PACED_WRITES_MIN, 2 * this.#passedBefore) + this.#passed
   }
 
-  /** The latest refusal, if writes have waited for the limit at this time or later. */
+  /** Returns the latest refusal, if writes have waited for the limit since `time`. */
   since(time: number): ParliamentError | null {
     return this.refusal ?? (this.#endedAt > time ? this.#latest : null)
   }
 
-  /** The reason with which to abort a write that is not to be sent again after this refusal. */
+  /** Returns the abort reason for a write that must not be retried after this refusal. */
   withdrawal(refusal: ParliamentError, hasCallerLeft = false): ParliamentError {
     return new Withdrawal(refusal, hasCallerLeft)
   }
@@ -54,16 +54,19 @@ export class LimitPace {
     this.refusal = this.#latest = refusal
   }
 
-  /** @param beginsRound all others have waited for this write */
+  /** Counts a write that passed. @param beginsRound whether all other writes were waiting for this one */
   pass(beginsRound: boolean): void {
     if (beginsRound) [this.#passedBefore, this.#passed] = [this.#passed, 0]
     this.#passed += 1
   }
 
-  /** @param othersWait whether any write is still to be sent */
+  /**
+   * Forgets a settled call, and stops pacing if nothing waits for the limit. @param othersWait whether any write is
+   * still unsent
+   */
   settle(call: Call, othersWait: boolean, now: number): void {
     this.refused.delete(call)
-    // After a whole session of writes without a refusal, those that wait do so for another reason.
+    // Once UNACKED_ANSWERS_MAX writes have passed without a refusal, any that still wait are not waiting for the limit.
     if (this.refused.size > 0 || (othersWait && this.#passed < UNACKED_ANSWERS_MAX)) return
     this.refusal = null
     this.freeTurns = 0

@@ -38,13 +38,13 @@ import { SendQueue } from './send-queue.js'
 
 type Reply<T extends CitizenReply['type']> = Extract<CitizenReply, { type: T }>
 
-/** What ends a call, if no answer does. */
+/** The conditions under which a call ends without an answer. */
 export interface CallLimits {
   readonly signal?: AbortSignal | undefined
   readonly deadlineMs: number
-  /** The deadline that the program has given, if this is only a step of its call. */
+  /** The user's overall deadline, ms, if this call is one step of a larger operation. */
   readonly wholeMs?: number | undefined
-  /** It is taken however many calls wait. The leases and locks of a citizen bound the number of these. */
+  /** Exempts the call from CALLS_MAX. The number of such calls is bounded by the citizen's leases and locks. */
   readonly isVital?: boolean
   readonly spareMs?: number | undefined
   readonly failFast?: boolean | undefined
@@ -54,21 +54,25 @@ export interface CallLimits {
 export interface Watching {
   readonly isWanted: boolean
   connected(connection: PriestConnection): void
-  /** @returns whether the reply was for one watch */
+  /** @returns whether the reply was addressed to a watch */
   received(connection: PriestConnection, reply: CitizenReply): boolean
   rejected(why: ParliamentError): void
-  /** Confirms those that have reached the decree of this answer. @returns when a check is needed, ms of the clock */
+  /**
+   * Confirms the watches that have reached `latest.decree`. @returns the clock time at which they next need a liveness
+   * check
+   */
   dueAt(latest: Confirmation | null, everyMs: number): number
   /**
-   * @param isOwn the priest's own law has answered the check, after all changes up to its decree
+   * Reports an answered liveness check.
+   * @param isOwn whether the connected priest itself answered, after sending all changes up to that decree
    * @returns false if such an answer is still needed
    */
   checked(connection: PriestConnection, check: Confirmation, isOwn: boolean): boolean
 }
 
 /**
- * All calls that are not settled. It sends each one, sends it again when an attempt came to nothing, and settles it
- * with its answer or at its deadline. Calls that are made in one turn of the event loop share a frame.
+ * Tracks all unsettled calls: sends them, retries failed attempts, and settles each with its answer or at its deadline.
+ * Calls made in the same event loop iteration share a frame.
  */
 export class PendingCalls implements LinkOwner {
   readonly link: Link
@@ -76,13 +80,13 @@ export class PendingCalls implements LinkOwner {
   readonly #options: SearchOptions
   readonly #alarm: SharedTimer
   /**
-   * `#alarm` sets this second timer to the present time, and the sockets are read before it fires. Deadlines are judged
-   * by that time, since a busy program may not have read what has arrived after it.
+   * A second timer, which `#alarm` sets to the current time, so that the sockets are read before it fires. Deadlines
+   * are compared with that time, since a busy program may not have read replies that arrived later.
    */
   readonly #checkAlarm: SharedTimer
   readonly #queue: SendQueue
   readonly #byId = new NumberMap<Call>()
-  /** The call that waits for the first welcome. */
+  /** The `connect` call, while it waits for the first handshake. */
   #connectCall: Call | null = null
   /** The call that opens the next session. */
   #sessionCall: Call | null = null
@@ -129,7 +133,7 @@ export class PendingCalls implements LinkOwner {
     return this.link.current !== null
   }
 
-  /** Adds a call. Either its operation's `done` or `fail` is called, once. */
+  /** Adds a call. Exactly one of `operation.done` and `fail` is called, once. */
   add(operation: Operation, limits: CallLimits, fail: (error: ParliamentError) => void): void {
     const { signal, deadlineMs, wholeMs } = limits
     const event = callStarted(operation.kind)
@@ -152,7 +156,10 @@ export class PendingCalls implements LinkOwner {
     if (signal?.aborted && this.#byId.has(call.id)) this.#aborted(call, signal)
   }
 
-  /** A call that was sent goes on until its deadline, since it may still get a certain outcome. */
+  /**
+   * Fails an unsent `failFast` call during an outage. One already sent runs until its deadline, since it may still get
+   * a definite outcome.
+   */
   #failFast(call: Call): void {
     const refusal = call.failsFast && call.lastConnection === null ? this.link.touch.refusal() : null
     if (refusal !== null) this.#fail(call, refusal)
@@ -162,7 +169,10 @@ export class PendingCalls implements LinkOwner {
     return this.#queue.limit
   }
 
-  /** It is no call of the program, so it is neither published nor counted against a limit. */
+  /**
+   * Starts a liveness check: an empty linearizable read. Being internal, it is neither published to diagnostics nor
+   * counted against a limit.
+   */
   check(ended: (error: ParliamentError | null) => void): () => ParliamentError {
     const { clock, times, lastSeen } = this.#options
     const ask = (level: Level, seen: number, done: (answer: Answer, from: PriestConnection) => void) => {
@@ -182,7 +192,7 @@ export class PendingCalls implements LinkOwner {
       if (call.state.at === 'priest') this.link.touch.paced(clock.now() - call.state.sentAt, decodeMirrorPace(body))
       const check = { id: call.id, asOf: call.started, decree }
       if (this.watching?.checked(from, check, by === from.name) !== false) return ended(null)
-      // A priest before 0.4 passes the president's answer on, although it may itself be far behind.
+      // A priest before 0.4 relays the president's answer even if it lags far behind itself, so ask for its own.
       ask('at-least', decree, (_answer, own) => {
         this.watching?.checked(own, check, own === from)
         ended(null)
@@ -191,7 +201,10 @@ export class PendingCalls implements LinkOwner {
     return () => call.deadlineError(this.link.lastError)
   }
 
-  /** Lets the law drop the answers of the session. They also expire, so this is tried only briefly, and never fails. */
+  /**
+   * Acknowledges all of the session's answers, so that the law can discard them. They expire anyway, so this is brief,
+   * best effort, and never rejects.
+   */
   giveUpAnswers(leftMs: number): Promise<void> {
     return new Promise((resolve) => {
       const done = () => resolve()
@@ -210,7 +223,7 @@ export class PendingCalls implements LinkOwner {
     return this.#byId.size >= CALLS_MAX && !isVital ? overloadedError() : null
   }
 
-  /** Calls back once no call is pending but those of the library itself. */
+  /** Calls `callback` once only the library's internal calls are pending. */
   whenSettled(callback: () => void): void {
     this.#onSettled = callback
     this.#sendSoon()
@@ -239,7 +252,10 @@ export class PendingCalls implements LinkOwner {
       if (call.state.at === 'priest' && call.state.connection === connection) this.#retryUnanswered(call, why)
   }
 
-  /** Once a priest has let the citizen in, calls only give up at their deadlines. */
+  /**
+   * Handles a lasting refusal by the priests. Calls fail immediately only if this citizen has never connected;
+   * otherwise they retry until their deadlines.
+   */
   rejected(why: ParliamentError, wasWelcome: boolean): void {
     const { code, message } = why
     this.watching?.rejected(why)
@@ -247,7 +263,10 @@ export class PendingCalls implements LinkOwner {
     for (const call of this.#byId.values()) this.#fail(call, new ParliamentError(code, message, call.outcome))
   }
 
-  /** Sent petitions fail, since a restored parliament may have them from the backup, and would execute them again. */
+  /**
+   * Switches to another parliament. Petitions already sent fail, since a restored parliament may have them from the
+   * backup and would apply a retry again.
+   */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null
     for (const call of this.#byId.values())
@@ -279,7 +298,7 @@ export class PendingCalls implements LinkOwner {
     return call
   }
 
-  /** Sends in a microtask, so that all calls of this turn share a frame. A timer would cost a millisecond. */
+  /** Sends in a microtask, so that calls made together share a frame. A timer would cost a millisecond. */
   #sendSoon(): void {
     if (this.#isSendingDue) return
     this.#isSendingDue = true
@@ -306,7 +325,7 @@ export class PendingCalls implements LinkOwner {
     }
     const now = this.#options.clock.now()
     this.#alarm.setBy(connection.overdue.replyDueAt)
-    // This priest is late and gets nothing more; the alarm drops the connection.
+    // Send nothing more to a priest whose reply is overdue; the alarm will drop the connection.
     if (connection.overdue.replyDueAt <= now) return
     if (this.#queue.session === null && this.#sessionCall === null && this.#queue.petitionCount > 0)
       this.#openSession(now)
@@ -318,7 +337,10 @@ export class PendingCalls implements LinkOwner {
     }
   }
 
-  /** A priest of an older release would close the connection at a request that it does not know. */
+  /**
+   * Fails the roll and account calls that this priest is too old for; it would close the connection on an unknown
+   * request.
+   */
   #refuseRollCalls(connection: PriestConnection): void {
     for (const call of this.#queue.rollCalls) {
       const isOfAccounts = call.operation.kind === 'roll' && call.operation.request.type === 'accounts'
@@ -328,7 +350,7 @@ export class PendingCalls implements LinkOwner {
     }
   }
 
-  /** Its deadline is the latest of the petitions that wait for it. */
+  /** Requests a new session, with the latest deadline among the petitions waiting for it. */
   #openSession(now: number): void {
     let deadlineAt = now
     for (const petition of this.#queue.petitions) deadlineAt = Math.max(deadlineAt, petition.deadlineAt)
@@ -341,10 +363,11 @@ export class PendingCalls implements LinkOwner {
     }
     this.#sessionCall = this.#register(operation, deadlineAt - now, (error) => {
       this.#sessionCall = null
-      // After any other error the petitions that have time left open a session again.
+      // A final error fails the waiting petitions too. After any other, `#send` requests a session again for those with
+      // time left.
       if (endsCall(error.code)) for (const petition of this.#queue.petitions) this.#fail(petition, error)
     })
-    // It is queued as a retry, so that it overtakes inquiries that wait for room.
+    // Queue it as a retry, so that it overtakes the queued inquiries.
     this.#queue.retry(this.#sessionCall, now)
   }
 
@@ -354,7 +377,7 @@ export class PendingCalls implements LinkOwner {
     const call = this.#byId.get(id)
     if (call === undefined) return
     const { operation, state } = call
-    // The answer to a repeated call may be that to its first attempt.
+    // Measure latency only on first attempts: after a retry, the answer may belong to an earlier attempt.
     if (state.at === 'priest' && call.attempts === 1)
       connection.answerMs = Math.min(connection.answerMs, this.#options.clock.now() - state.sentAt)
     if (operation.kind === 'inquiry' && operation.pages !== undefined && by === connection.name)
@@ -366,7 +389,8 @@ export class PendingCalls implements LinkOwner {
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
     }
     if (operation.kind === 'connect' || operation.kind === 'status') return
-    // `seen` is from when the call was made, since concurrent calls may be answered in any order.
+    // Reject a stale read. `seen` was fixed when the call was made, since concurrent calls may be answered in any
+    // order.
     if (operation.kind === 'inquiry' && decree < operation.seen) {
       this.#retryLater(call, behindError(by, decree, operation.seen))
       this.link.refused(connection, 'BEHIND', { needsMajority: call.needsMajority })
@@ -397,7 +421,7 @@ export class PendingCalls implements LinkOwner {
     callEnded(call, { by: status.name })
   }
 
-  /** Whether the call was made so recently that a follower may still lack the decree of the answer before it. */
+  /** Whether the call is so recent that a follower may not have applied the previous answer's decree yet. */
   #isNew({ startedAt, deadlineAt }: Call): boolean {
     const waitedMs = this.#options.clock.now() - startedAt
     return waitedMs < Math.min(this.#options.times.probeMs, (deadlineAt - startedAt) / 10)
@@ -406,7 +430,8 @@ export class PendingCalls implements LinkOwner {
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
     const call = this.#byId.get(id)
     const state = call?.state.at === 'priest' && call.state.connection === connection ? call.state : null
-    // A president to which the call was forwarded gives up a little before the time is over. That is not early.
+    // For a forwarded call, the president gives up slightly before the timeout. The factor 0.8 keeps that from counting
+    // as early.
     const { clock, times } = this.#options
     const isEarly =
       state !== null &&
@@ -416,10 +441,10 @@ export class PendingCalls implements LinkOwner {
     const seen = { needsMajority: call?.needsMajority ?? true, failedEarly: isEarly && call?.attempts === 1, isNew }
     const isLeaving = this.link.refused(connection, code, seen)
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
-    // The call has ended, or the error is about an earlier attempt. That attempt has made the call doubtful already.
+    // Ignore an error for a settled call, or for an earlier attempt, which has already set `isDoubtful`.
     if (call === undefined || call.state !== state) return
     const error = errorOfPriest(code, message, outcome)
-    // A priest before 0.6.0 replies with an error even though it has dropped the answers.
+    // Never retry the farewell: a priest before 0.6.0 replies with an error even though it has discarded the answers.
     if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
@@ -432,9 +457,9 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * A priest that hears no president is being left. Calls that it may keep for longer than a new call would wait are
-   * sent to the next priest at once; otherwise they would take up the room in the session that later petitions need. A
-   * petition that is not doubtful yet stays, since sending it again would make it so.
+   * When leaving a priest that has no president, requeues the calls that it could hold for longer than a new call would
+   * wait. Otherwise they would occupy session slots that later petitions need. A write that is not yet `isDoubtful`
+   * stays, since resending it would make its outcome uncertain.
    */
   #takeAlong(connection: PriestConnection, refusedId: number): void {
     const now = this.#options.clock.now()
@@ -452,8 +477,9 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * @returns whether the petition goes on in the next session. That is safe only if it was sent once: the law did not
-   * know the session, so it did not execute the petition.
+   * Handles SESSION_ENDED. Moving a petition to a new session is safe only if it was sent once: the law rejected that
+   * attempt, but might have applied an earlier one.
+   * @returns whether the petition was moved
    */
   #sessionEnded(call: Call): boolean {
     if (call.petitionId?.session === this.#queue.session) this.#queue.session = null
@@ -464,12 +490,16 @@ export class PendingCalls implements LinkOwner {
   }
 
   #failFinally(call: Call, { code, message, reason }: ParliamentError): void {
-    // The law refuses all attempts alike. Any other error says nothing about the earlier ones.
+    // The law refuses all attempts alike, so REFUSED_BY_LAW is definite. After other errors an earlier attempt may have
+    // passed.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none', { reason }))
   }
 
-  /** Sends a call again at once. The priest will not answer it, and may have handed it on. */
+  /**
+   * Retries a call immediately. Its priest will not answer, but may have forwarded it, so that attempt's outcome is
+   * unknown.
+   */
   #retryUnanswered(call: Call, why: ParliamentError): void {
     call.isDoubtful = true
     call.lastError = why
@@ -477,7 +507,7 @@ export class PendingCalls implements LinkOwner {
     this.#sendSoon()
   }
 
-  /** Sends a call again after a pause. */
+  /** Retries a call after a backoff. */
   #retryLater(call: Call, why: ParliamentError): void {
     call.lastError = why
     const { clock, chance } = this.#options
@@ -492,7 +522,7 @@ export class PendingCalls implements LinkOwner {
     if (ending !== null) this.#fail(call, ending)
   }
 
-  /** Removes a call; its caller must then get the result. */
+  /** Removes a call from all bookkeeping. The caller must then deliver its result. */
   #settle(call: Call): void {
     this.#byId.delete(call.id)
     this.#queue.remove(call, this.#options.clock)
@@ -515,14 +545,15 @@ export class PendingCalls implements LinkOwner {
     }
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))
     if (!isTimeout(signal)) return fail()
-    // A timer of the clock fires after the sockets were read, so an answer that has arrived wins over the timeout.
+    // Defer the failure to a timer, which fires after the sockets are read, so an answer that has already arrived beats
+    // the timeout.
     call.stopListening?.()
     call.stopListening = this.#options.clock.after(0, fail)
   }
 
   /**
-   * Ends calls that are past their deadline, sends overdue ones again, and sets the alarm for the others.
-   * @param now everything that had arrived by this time (ms of the clock) has been read
+   * Fails calls that are past their deadline, retries overdue ones, and sets the alarm for the others.
+   * @param now everything that had arrived by this clock time has been read
    */
   #check(now: number): void {
     this.link.current?.hasProgress()
@@ -537,13 +568,14 @@ export class PendingCalls implements LinkOwner {
 
   #expire(call: Call): void {
     const error = call.deadlineError(this.#obstacleFor(call))
-    // An unknown outcome may only mean a slow write, unless there is no connection or no president.
+    // An unknown outcome may just be a slow write, so let the link's or the last attempt's error decide whether this is
+    // an outage.
     const why = error.outcome === 'none' ? error : (this.link.lastError ?? call.lastError)
     if (call.needsMajority && why !== null) this.link.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
     this.#fail(call, error)
   }
 
-  /** What keeps a call from being sent, if something does. */
+  /** Returns the error that explains why a call cannot be sent, or null. */
   #obstacleFor({ operation, attempts, startedAt }: Call): ParliamentError | null {
     const obstacle = this.link.lastError
     if (operation.kind !== 'petition') return obstacle
@@ -554,12 +586,12 @@ export class PendingCalls implements LinkOwner {
 
   #overdue(call: Call, connection: PriestConnection, now: number): void {
     this.link.overdue(connection, now)
-    // If the link has dropped the connection, `lost` has queued the call again.
+    // If `link.overdue` dropped the connection, `lost` has already requeued the call.
     if (call.state.at === 'priest') this.#retryUnanswered(call, lateError(connection.url))
   }
 }
 
-/** Whether the signal is one of `AbortSignal.timeout`, and that time is over. */
+/** Whether the signal was aborted by `AbortSignal.timeout`. */
 const isTimeout = ({ reason }: AbortSignal): boolean => reason?.name === 'TimeoutError'
 
 interface AbortListener {
@@ -570,10 +602,10 @@ interface AbortListener {
 const abortListeners = new WeakMap<AbortSignal, AbortListener>()
 
 /**
- * Calls back when the signal aborts. All calls with one signal share one listener, since Node warns of a leak when a
- * signal has more than ten.
- * @param signal one that has not aborted yet
- * @returns cancels the callback; the listener is removed with the last one
+ * Calls `callback` when the signal aborts. All callbacks for one signal share one listener, since Node warns of a leak
+ * when a signal has more than ten.
+ * @param signal must not have aborted yet
+ * @returns a function that cancels the callback; cancelling the last one removes the listener
  */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   const { callbacks, listener } = abortListeners.get(signal) ?? listenTo(signal)

@@ -3,14 +3,14 @@ import { hideCredentials, listOf, nameValue, ParliamentError } from '@paxon/wire
 import { LEARNT_MAX } from '../defaults-and-limits.js'
 
 /**
- * Checks a list of priests' addresses, `ws://host:port` or `wss://host:port`, as a flag or an environment variable
- * gives it. Each text may hold several, with commas between them.
- * @returns the addresses in the same order and in one spelling, without repeats
- * @throws ParliamentError `USAGE`; the message names the address that is invalid and says what to write instead
+ * Parses priests' addresses, `ws://host:port` or `wss://host:port`, as given in a flag or an environment variable. Each
+ * string may hold several, separated by commas.
+ * @returns the addresses in their original order, normalized and without duplicates
+ * @throws ParliamentError `USAGE`; the message names the invalid address and says what to write instead
  * @example addressesFrom('ws://alpha:4701/, ws://beta:4701') // → ['ws://alpha:4701', 'ws://beta:4701']
  */
 export function addressesFrom(list: string | readonly string[]): readonly string[] {
-  // In a program without types this may be anything, such as a variable that is not set.
+  // Plain JavaScript callers may pass anything, such as an unset variable.
   const given: unknown = list ?? []
   const texts = (Array.isArray(given) ? given : [given]).flatMap((text: unknown) => {
     if (typeof text !== 'string')
@@ -45,7 +45,8 @@ function addressFrom(text: string): string {
     throw wrong(
       `The address "${shown}" has something after its host and port: write it as ${url.protocol}//${url.host}${own}.`,
     )
-  // `URL` drops the scheme's own port, which a proxy has. Without TLS or a path the port was rather forgotten.
+  // `URL` drops a default port (80, 443), which proxies use. Restore it if the address has TLS, a path or an explicit
+  // port; otherwise the port was probably forgotten.
   const isProxy = url.protocol === 'wss:' || path !== '' || /^\w+:\/\/[^/\\]*:\d/.test(text)
   const port = url.port === '' && isProxy ? SCHEME_PORTS[url.protocol] : url.port
   if (port === undefined || port === '' || port === '0')
@@ -55,19 +56,21 @@ function addressFrom(text: string): string {
 
 const SCHEME_PORTS: Readonly<Record<string, string>> = { 'ws:': '80', 'wss:': '443' }
 
-/** A dial adds this to an address, so errors and logs show it. */
+/** The endpoint path appended when connecting. Errors and logs show it, so users may copy it into an address. */
 const ENDPOINT = /\/(?:citizen|peer|god)$/
 
 const wrong = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
 /**
- * The addresses at which priests may be reached: the given ones, and those that priests have named. A given address is
- * never replaced by a learnt one. Calls and watches share the book, since either may have had no connection for long.
+ * The known addresses of priests: those given by the user, and those learnt from priests, which never replace given
+ * ones. Calls and watches share one book, since either may have been disconnected for a long time.
  */
 export class AddressBook {
   readonly #given: readonly string[]
   #learnt: readonly string[] = []
-  /** Those of them that the last priest with a president has named. No other priest's word displaces them. */
+  /**
+   * The learnt addresses from the last priest that knew a president. A priest without a president cannot displace them.
+   */
   #confirmed: readonly string[] = []
   /** The parliament whose priest named the learnt addresses. */
   #parliament: string | null = null
@@ -77,10 +80,10 @@ export class AddressBook {
   }
 
   /**
-   * Replaces the learnt addresses by those that a priest names. Invalid ones are left out without an error: they are
-   * the priest's mistake and not the user's.
-   * @param isUpToDate whether the priest hears a president. Otherwise it may name only priests that are long gone, so
-   * the addresses that were learnt before stay too.
+   * Replaces the learnt addresses with those that a priest advertises. Invalid ones are skipped silently, since they
+   * are not the user's mistake.
+   * @param isUpToDate whether the priest knows a president. If not, its list may be long out of date, so the previously
+   * learnt addresses are kept too.
    */
   learn(addresses: readonly string[], parliament: string, isUpToDate: boolean): void {
     const learnt = addresses
@@ -95,15 +98,15 @@ export class AddressBook {
   }
 
   /**
-   * The parliament that the priest at this address must belong to; null for any. It holds for learnt addresses, which
-   * may lead to another parliament from where the citizen is. A given address is never bound to one: after the user has
-   * founded a new parliament there, a priest that is left of the old one could otherwise keep the citizen from it.
+   * Returns the parliament that the priest at `address` must belong to; null for any. Learnt addresses are pinned,
+   * since from the client's network they may lead to another parliament. Given addresses are not: if the user founds a
+   * new parliament there, a leftover priest of the old one could otherwise keep the citizen from reaching it.
    */
   parliamentOf(address: string): string | null {
     return this.#given.includes(address) ? null : this.#parliament
   }
 
-  /** An address that a priest has named, as this citizen dials it. */
+  /** Converts an advertised address to the form in which this citizen dials it. */
   dialledAs(address: string): string {
     return learntAddress(this.#given, address)
   }
@@ -117,9 +120,9 @@ export class AddressBook {
   }
 
   /**
-   * First the given addresses in their order, then the learnt ones.
-   * @param first from [0, 1): which of the given ones comes first, and which second, so that the clients of a priest
-   * that fails do not all go to the same one
+   * Returns all addresses, the given ones before the learnt ones.
+   * @param first a number in [0, 1) that selects the first and second given address, so that a failed priest's clients
+   * do not all move to the same one
    */
   all(first = 0): readonly string[] {
     const [head, ...others] = rotated(this.#given, first)

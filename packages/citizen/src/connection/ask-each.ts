@@ -7,11 +7,14 @@ interface Question {
   readonly request: CitizenRequest
   readonly ms: number
   readonly signal?: AbortSignal | undefined
-  /** A priest is asked again until this accepts its reply, or null for none. By default it needs one without error. */
+  /**
+   * Each priest is asked again until this returns true for its reply (null if there was none). By default any non-error
+   * reply is final.
+   */
   readonly isFinal?: (reply: CitizenReply | null) => boolean
 }
 
-/** Asks the priests of a client's parliament beside its link. @returns the final replies that have come in time */
+/** Sends a request to each URL on a separate, temporary connection. @returns the final replies that arrived in time */
 export async function askEach(
   search: SearchOptions,
   urls: readonly string[],

@@ -5,36 +5,36 @@ import type { Overdue } from './overdue.js'
 /** What a probe needs of its connection. */
 export interface Probed {
   readonly overdue: Overdue
-  /** The quickest answer on this connection, ms. That to a probe should need no longer. */
+  /** The lowest latency seen on this connection, ms. A probe's reply should take no longer. */
   readonly answerMs: number
-  /** How much longer than usual the calls that wait can bear a silence, ms. */
+  /** How much extra silence the pending calls can tolerate, ms. */
   readonly slackMs: number
-  /** Whether a part of a large frame has arrived since the last call. */
+  /** Whether part of a large frame has arrived since this method was last called. */
   hasProgress(): boolean
   askForStatus(): void
 }
 
 export interface ProbeOwner {
-  /** The priest has not answered. It is said again at intervals, until something arrives. */
+  /** Called when the priest fails to answer a probe, and then periodically until something arrives. */
   silent(): void
-  /** It has answered, or sent something else, after it was said to be silent. */
+  /** Called when any frame arrives after `silent` was reported. */
   spoke(): void
 }
 
 /**
- * Tells a priest that is frozen or cut off from one that waits for a slow parliament. After some silence it asks for
- * the status, which a priest answers by itself and at once. Only if that is not answered either, the priest counts as
- * silent.
+ * Distinguishes a frozen or unreachable priest from one that is waiting for a slow parliament. After some silence it
+ * requests the status, which a priest answers locally and immediately. The priest counts as silent only if that goes
+ * unanswered too.
  */
 export class Probe {
-  /** From when it was said to be silent until something arrives. */
+  /** True from an unanswered probe until the next frame arrives. */
   isSilent = false
   readonly #connection: Probed
   readonly #clock: Clock
   readonly #patience: Patience
   readonly #owner: ProbeOwner
   readonly #alarm: SharedTimer
-  /** What had arrived by the time of the alarm is read first, in case the program was busy. */
+  /** A second timer, which lets the sockets be read before a timeout is declared, in case this process was busy. */
   readonly #checkAlarm: SharedTimer
   #askedAt: number | null = null
   #aliveAt = Number.NEGATIVE_INFINITY
@@ -48,12 +48,12 @@ export class Probe {
     this.#checkAlarm = new SharedTimer(clock, (readTo) => this.#check(readTo, true))
   }
 
-  /** Something is awaited from this time on. */
+  /** Starts timing the priest's silence from `now`, since a reply is expected. */
   expect(now: number): void {
     this.#alarm.setBy(now + this.#patience.msAt(now))
   }
 
-  /** A frame has arrived. */
+  /** Records that a frame has arrived. */
   heard(now: number): void {
     this.#aliveAt = now
     this.#askedAt = null
@@ -68,7 +68,10 @@ export class Probe {
     this.#checkAlarm.stop()
   }
 
-  /** @param isSecond whether the second timer has fired, which is only needed when something is due */
+  /**
+   * Sends a probe or reports silence, if either is due. @param isSecond whether `#checkAlarm` fired, as it must before
+   * either happens
+   */
   #check(readTo: number, isSecond: boolean): void {
     const connection = this.#connection
     const { silentSince } = connection.overdue
@@ -94,8 +97,8 @@ export class Probe {
 }
 
 /**
- * How long a priest may be silent. It doubles after each false alarm: otherwise all clients of an overloaded president
- * would send everything twice, and keep it overloaded. It halves again after each calm time.
+ * The adaptive timeout for a priest's silence. It doubles after each false alarm: otherwise all clients of an
+ * overloaded president would send everything twice, and keep it overloaded. It halves after each CALM_MS without one.
  */
 export class Patience {
   readonly #usualMs: number

@@ -1,20 +1,20 @@
 import type { ParliamentError } from '@paxon/wire'
 
 /**
- * Remembers the parliament and the newest decree of all answers, so that the citizen never shows an earlier state than
- * before (section 3.3.4 of the paper).
+ * Tracks the parliament's id and the highest decree number in any answer, so that reads never go back in time (section
+ * 3.3.4 of the paper).
  */
 export class LastSeen {
   #parliament: string | null
   #decree = 0
   readonly #listeners = new Set<(why: ParliamentError) => void>()
 
-  /** @param parliament the only one whose priests may be asked; null: that of the priest that answers first */
+  /** @param parliament the id of the only parliament to accept; null to adopt the first one that answers */
   constructor(parliament: string | null) {
     this.#parliament = parliament
   }
 
-  /** The one that the user named, else that of the first answer; null before. */
+  /** The parliament id that the user gave, or else that of the first answer; null until then. */
   get parliament(): string | null {
     return this.#parliament
   }
@@ -24,25 +24,31 @@ export class LastSeen {
     return this.#decree
   }
 
-  /** Before the first answer every priest may be asked, even one that names no parliament (null). */
+  /**
+   * Whether a priest of `parliament` may be used. While no parliament is known any may, even one that reports none
+   * (null).
+   */
   admits(parliament: string | null): boolean {
     return this.#parliament === null || parliament === this.#parliament
   }
 
-  /** @param parliament one that `admits` accepts */
+  /** Records an answer. @param parliament must satisfy `admits` */
   update(parliament: string, decree: number): void {
     this.#parliament ??= parliament
     if (decree > this.#decree) this.#decree = decree
   }
 
-  /** Another parliament has taken the place of this one: goes on with the one that answers first. */
+  /** Resets after the parliament was replaced, so that the next one to answer is adopted. */
   forget(why: ParliamentError): void {
     this.#parliament = null
     this.#decree = 0
     for (const listener of this.#listeners) listener(why)
   }
 
-  /** Calls and watches both have to give up what they know of the old parliament, whichever has found the new one. */
+  /**
+   * Registers a listener for `forget`. Calls and watches must both discard their old state, whichever of them found the
+   * new parliament.
+   */
   onForgotten(listener: (why: ParliamentError) => void): () => void {
     this.#listeners.add(listener)
     return () => void this.#listeners.delete(listener)

@@ -9,21 +9,24 @@ import { PriestSearch, type SearchOptions } from './priest-search.js'
 import { Touch, type TouchOwner } from './touch.js'
 
 export interface LinkOwner extends TouchOwner {
-  /** There may be a connection now, or one that takes frames again, or it is time to look for one again. */
+  /** Called when sending may be possible again: a connection opened or drained, or it is time to reconnect. */
   ready(): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
-  /** The connection has ended, or its priest is silent. The priest may have handed on what was sent to it. */
+  /** Called when a connection has closed or its priest is silent. Requests sent on it may have been forwarded. */
   lost(connection: PriestConnection, why: ParliamentError): void
-  /** What the priests have said will not change soon. @param wasWelcome whether one has ever let this citizen in */
+  /**
+   * Called when the priests refuse this citizen for a lasting reason. @param wasWelcome whether any handshake ever
+   * succeeded
+   */
   rejected(why: ParliamentError, wasWelcome: boolean): void
-  /** Another parliament has taken the place of this citizen's, and is to be followed. */
+  /** Called when another parliament has replaced this citizen's, and the citizen is to switch to it. */
   replaced(why: ParliamentError): void
 }
 
 /**
- * Calls are sent to `current`, and `next` has not sent its welcome yet. To leave a priest is to move to a better one:
- * the calls at the `previous` one are still answered there, even if `current` ends first. To drop a priest is to end
- * its connection at once, whether or not there is another.
+ * The link's state. Calls are sent to `current`; `next` is still in its handshake. "Leaving" a priest is a graceful
+ * move to a better one: calls in flight at `previous` are still answered there, even if `current` closes first.
+ * "Dropping" a priest closes its connection immediately, whether or not there is another.
  */
 type State =
   | { readonly is: 'no priest'; readonly previous: Previous | null }
@@ -47,39 +50,38 @@ interface Looking {
   readonly current: PriestConnection
   readonly next: PriestConnection
   readonly reason: Reason
-  /** The addresses that were dialled because of this trouble. */
+  /** The addresses already dialled in this search for a replacement. */
   readonly tried: readonly string[]
 }
 
-/** Until `keptUntil` its calls are not given up, neither for its silence nor for another switch. */
+/** The connection being left. Until `keptUntil`, neither its silence nor another switch closes it. */
 type Previous = { readonly connection: PriestConnection; readonly keptUntil: number }
 
 /**
- * Why `next` was dialled. `nearer` and `needless` are no trouble: if the dial fails, no other one follows.
- * `needless`: the trouble has ended meanwhile. The dial goes on, since a priest logs a handshake that is broken off.
+ * Why `next` was dialled. `nearer` is an optimization, and `needless` means that the problem has gone away meanwhile;
+ * if such a dial fails, no other follows. A needless dial is still completed, since priests log aborted handshakes.
  */
 type Reason = 'unable' | 'silent' | 'no president' | 'nearer' | 'needless'
 const isTrouble = (reason: Reason): boolean => reason !== 'nearer' && reason !== 'needless'
 
-/** What is known of a call that a priest has not served. */
+/** Details of a call that a priest failed to serve. */
 export interface RefusedCall {
   readonly needsMajority: boolean
-  /** Its first attempt has ended well before its time was over. */
+  /** Whether the first attempt failed well before its timeout. */
   readonly failedEarly?: boolean
-  /** It was made a moment ago. */
+  /** Whether the call was made only a moment ago. */
   readonly isNew?: boolean
 }
 
 const SWITCHED = 'moved to another priest'
 
 /**
- * Keeps the one connection of a citizen, and alone decides when to leave its priest. Calls and watches only report.
- *
- * - It drops a priest from which nothing arrives in the time of an attempt: `overdue` and `readTo`.
+ * Manages a citizen's connection, and alone decides when to change priests. Calls and watches only report events to it.
+ * - It drops a priest that sends nothing within an attempt's timeout: `overdue` and `readTo`.
  * - It looks for another if the priest cannot serve (`refused`, `watchRefused`) or ignores a probe (`#silent`).
- * - It looks for a nearer one if the citizen becomes busy or calm: `#moveIfDue`.
+ * - It moves to the president when the citizen becomes busy, and back when the load subsides: `#moveIfDue`.
  *
- * After looking, it leaves only if the other priest `#isBetter`. ARCHITECTURE has a table of all transitions.
+ * After looking, it switches only if the other priest `#isBetter`. ARCHITECTURE has a table of all transitions.
  */
 export class Link implements PriestConnectionOwner {
   readonly touch: Touch
@@ -90,10 +92,13 @@ export class Link implements PriestConnectionOwner {
   readonly #moves: Moves
   readonly #stopListening: () => void
   #state: State = { is: 'no priest', previous: null }
-  /** A silent priest was left since the last answer. If the next one is silent too, all are probably overloaded. */
+  /**
+   * Whether the link has switched from a silent priest since the last answer. If the next is silent too, all are
+   * probably overloaded, so it stays.
+   */
   #hasLeftSilent = false
   #nextSwitchAt = Number.NEGATIVE_INFINITY
-  /** The parliament of the last answer. */
+  /** The id of the parliament that gave the last answer. */
   #keptTo: string | null = null
 
   constructor(options: SearchOptions, owner: LinkOwner) {
@@ -106,7 +111,7 @@ export class Link implements PriestConnectionOwner {
     this.#stopListening = options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
 
-  /** Where to send, or null. After the first answer it leads to the parliament that gave that answer. */
+  /** The connection to send on, or null. After the first answer, it leads to the parliament that gave that answer. */
   get current(): PriestConnection | null {
     return 'current' in this.#state ? this.#state.current : null
   }
@@ -125,22 +130,22 @@ export class Link implements PriestConnectionOwner {
     return this.current === null ? this.#search.lastError : null
   }
 
-  /** Whether the current priest could not help and another one is being looked for. */
+  /** Whether the link is looking for another priest because the current one could not serve. */
   get isSwitching(): boolean {
     return this.#state.is === 'looking' && isTrouble(this.#state.reason)
   }
 
-  /** Whether writes wait, since they would overtake those at a priest that is being left in good order. */
+  /** Whether new writes must wait, because they could overtake writes still in flight at the previous priest. */
   get isHandingOver(): boolean {
     return this.#state.is === 'leaving' && this.#state.holdsWrites && this.#state.previous.connection.hasWrites
   }
 
-  /** Where the other priests may be. */
+  /** The addresses at which the other priests may be reached. */
   get elsewhere(): string[] {
     return this.#search.elsewhere(this.current)
   }
 
-  /** Searches for a priest, unless there is one or the search has begun. */
+  /** Starts searching for a priest, unless the link is connected or already searching. */
   connect(): void {
     if (this.#state.is !== 'no priest' || this.#search.isPausing) return
     const url = this.#search.next()
@@ -148,7 +153,7 @@ export class Link implements PriestConnectionOwner {
       this.#state = { is: 'searching', previous: this.#previous, next: this.#dial(url), reason: 'unable' }
       return
     }
-    // All addresses have failed. After the pause, a call that still waits begins a new round.
+    // All addresses have failed. After a pause, any call that is still pending starts a new round.
     const why = this.#search.pause(() => this.#owner.ready())
     if (why !== null) this.#owner.rejected(why, this.#search.wasWelcome)
   }
@@ -160,9 +165,9 @@ export class Link implements PriestConnectionOwner {
     for (const connection of this.#connections.reverse()) connection.close(CLOSE.GOING, 'the citizen leaves')
   }
 
-  // What calls and watches report.
+  // Events reported by calls and watches.
 
-  /** The connection works. The first answer decides which parliament this citizen belongs to. */
+  /** Records an answer on `connection`. The first answer pins this citizen to its parliament. */
   answered(connection: PriestConnection, decree: number): void {
     const { parliament } = connection
     if (parliament === null) return
@@ -178,8 +183,8 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * A majority has answered through this priest.
-   * @param calls as how many it counts; 0 for what the library asks by itself, which a follower may answer
+   * Records that a majority has answered through this priest.
+   * @param calls the answer's weight in the load count; 0 for the library's own requests, which a follower may answer
    */
   served(connection: PriestConnection, by: string, calls: number, now: number): void {
     if (connection !== this.current) return
@@ -189,8 +194,9 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Bulk makes a citizen busy before it is sent: forwarded, it would hold up all renewals on a narrow link twice.
-   * @returns until when it should wait for the president's welcome
+   * Starts moving to the president before large writes are sent: if forwarded, they would cross a slow link twice and
+   * delay all lease renewals.
+   * @returns the time until which the writes should wait for that handshake
    */
   bulkAhead(connection: PriestConnection, now: number): number {
     this.#moveIfDue(BUSY_CALLS, now)
@@ -199,37 +205,43 @@ export class Link implements PriestConnectionOwner {
     return isHopeful ? this.#moves.nextAt + connection.welcomeMs : now
   }
 
-  /** A call got an error, or too old an answer. @returns whether the link now looks for another priest */
+  /**
+   * Reports that a call got an error or a stale answer. @returns whether the link started looking for another priest
+   */
   refused(connection: PriestConnection, code: ErrorCode, call: RefusedCall): boolean {
     // Another priest helps only if the cause is local to this one. Other errors would be the same everywhere.
     if (whereToRetry(code) !== 'elsewhere') return false
-    // The priest has lost its president, and will probably hear of the next one as soon as any other.
+    // An early failure means that this follower lost its president. It will probably learn of the next as soon as any
+    // other priest.
     if (code === 'OUTCOME_UNKNOWN' && call.failedEarly && !connection.presides) return false
-    // A follower passes an answer on a moment before it has that decree itself.
+    // A brief lag is normal: a follower relays an answer a moment before it has that decree itself.
     if (code === 'BEHIND' && call.isNew) return false
     return this.#switchFrom(connection, code, call.needsMajority)
   }
 
-  /** Each priest serves its watches by itself, so another may help even if this one is overloaded. */
+  /** Reports a refused watch. Watches are served locally, so another priest may help even after OVERLOADED. */
   watchRefused(connection: PriestConnection, code: ErrorCode): void {
     this.#switchFrom(connection, code, false)
   }
 
-  /** An attempt got no reply. If anything else has arrived lately, only this reply was lost. */
+  /**
+   * Handles an attempt that got no reply. Keeps the connection if anything else arrived recently, since then only this
+   * reply was lost.
+   */
   overdue(connection: PriestConnection, now: number): void {
     if (!this.#isInUse(connection)) return this.#broken(connection, 'calls wait only at connections in use')
     if (now - connection.heardAt > this.#options.times.graceMs) this.#drop(connection)
   }
 
   /**
-   * Drops the priest if a reply is overdue, even one to a call that has ended.
+   * Drops the priest if a reply is overdue, even for a call that is already settled.
    * @param now the sockets have been read up to this time, so the reply is not just waiting in this process
    */
   readTo(now: number): void {
     if (this.current !== null && this.current.overdue.replyDueAt <= now) this.#drop(this.current)
   }
 
-  // What connections report.
+  // Events reported by connections.
 
   welcomed(next: PriestConnection): void {
     const state = this.#state
@@ -276,11 +288,13 @@ export class Link implements PriestConnectionOwner {
     } else if (connection === this.current) {
       this.#rest(null, this.#previous)
       if (state.is === 'looking') {
-        // Behind a balancer the dial to the president may never be answered, and the calls would wait for it.
+        // Behind a load balancer the president may not be directly reachable, so cancel that dial instead of making
+        // calls wait for it.
         if (!isTrouble(state.reason) && this.#search.isFront(connection.url)) state.next.terminate()
         else this.#state = { is: 'searching', previous: null, next: state.next, reason: state.reason }
       }
-      // It may have been dialled out of turn as the president. That counts as its turn, so others come first.
+      // Count this address as tried, even if it was dialled out of order as the president, so that the others are tried
+      // first.
       this.#search.leave(connection)
       this.#search.failed(connection, why)
     } else if (connection === this.#previous?.connection) this.#forgetPrevious()
@@ -289,8 +303,9 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Its calls go to the next priest as soon as there is one. The connection stays for a while, so that a false alarm is
-   * noticed. Until then the citizen does not move to the president, which the others may still take this one to be.
+   * Handles an unanswered probe: the priest's calls move to the next priest as soon as there is one. The connection
+   * stays open for a while to detect a false alarm. Meanwhile the citizen does not move to the president, since the
+   * others may still name this priest as president.
    */
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
@@ -301,7 +316,10 @@ export class Link implements PriestConnectionOwner {
     else this.#drop(connection)
   }
 
-  /** A silent priest has sent something after all. If it does so soon, the alarm was false. */
+  /**
+   * Handles a frame from a priest that was declared silent. If it arrives soon, that was a false alarm, so the silence
+   * timeout doubles.
+   */
   #spoke(connection: PriestConnection): void {
     const now = this.#options.clock.now()
     if (connection === this.current || now < (this.#previous?.keptUntil ?? now)) this.#patience.double(now)
@@ -309,15 +327,18 @@ export class Link implements PriestConnectionOwner {
     if (connection.isIdle) this.idle(connection)
   }
 
-  // The transitions.
+  // State transitions.
 
-  /** From `settled` or `leaving` to `looking`, unless the last switch was only just now. @returns whether it dials */
+  /**
+   * Moves from `settled` or `leaving` to `looking`, unless the last switch was too recent. @returns whether it dialled
+   */
   #switchFrom(current: PriestConnection, why: ErrorCode, needsMajority: boolean): boolean {
     const [state, now] = [this.#state, this.#options.clock.now()]
     if (current !== this.current || state.is === 'looking' || now < this.#nextSwitchAt) return false
     if (state.is === 'leaving') {
       const { connection, keptUntil } = state.previous
-      // A slow parliament is as slow at the next priest, where the calls that have waited here would begin again.
+      // Let the calls at the previous priest finish: a slow parliament is equally slow elsewhere, and their wait would
+      // start over.
       if (now < keptUntil || (isSlowness(why) && now < connection.majorityCallsUntil)) return false
       connection.close(CLOSE.GOING, SWITCHED)
       this.ended(connection, lateError(connection.url))
@@ -325,13 +346,14 @@ export class Link implements PriestConnectionOwner {
     this.#nextSwitchAt = now + this.#options.times.switchEveryMs
     const lacksPresident = needsMajority && (isSlowness(why) || why === 'NO_PRESIDENT')
     const url = this.#search.firstInsteadOf(current, lacksPresident)
-    // A president without a majority is probably the one that is cut off, while the others may still be electing.
+    // With 'unable', any other priest will do: a president without a majority is probably the one cut off, while the
+    // others may still be electing.
     const reason = current.isSilent ? 'silent' : lacksPresident && !current.presides ? 'no president' : 'unable'
     this.#state = { is: 'looking', current, next: this.#dial(url), reason, tried: [url] }
     return true
   }
 
-  /** From `settled` to `looking`, although the priest serves well. */
+  /** Moves from `settled` to `looking` if the load calls for another priest, although the current one works. */
   #moveIfDue(calls: number, now: number): void {
     const load = this.#moves.count(calls, now)
     if (this.#state.is !== 'settled' || !this.#options.learn) return
@@ -348,18 +370,18 @@ export class Link implements PriestConnectionOwner {
   }
 
   #isBetter({ current, next, reason }: Looking): boolean {
-    // Only the connection may be dead, so even a new one to the same priest is better.
+    // The connection alone may be dead, so even a new one to the same priest is better.
     if (current.isSilent) return true
     if (next.name === current.name || reason === 'needless') return false
     if (reason === 'nearer' && !this.#moves.isCalm(this.#options.clock.now())) return next.presides
     return reason === 'unable' || next.president !== null
   }
 
-  /** From `looking` to `leaving`. */
+  /** Switches to `next`: from `looking` to `leaving`. */
   #leave({ current: old, next, reason }: Looking): void {
     const { clock, times } = this.#options
-    // The welcome may name the president that was just left or passed over, and a busy citizen would move there. So
-    // the citizen keeps what it knew, until an answer names the president.
+    // The handshake may name the president that we just left or skipped, and a busy citizen would move there. So keep
+    // the old connection's view of who presides until an answer names the president.
     if (isTrouble(reason) && !next.presides) next.president = old.presides ? null : old.president
     const previous = {
       connection: old,
@@ -370,13 +392,14 @@ export class Link implements PriestConnectionOwner {
     else if (old.isIdle) this.idle(old)
   }
 
-  /** From `looking` to `settled`, unless another address may still help. */
+  /** Rejects `next` and returns to `settled`, unless another address is worth trying. */
   #stay(looking: Looking): void {
     const { current, next, reason, tried } = looking
     this.#rest(current, null)
     next.close(CLOSE.GOING, 'stays with its priest')
     if (reason === 'nearer') this.#moves.missed = { url: next.url, at: this.#options.clock.now() }
-    // Neither `current` nor those that were tried have a president. The others can have one only as a majority.
+    // Neither `current` nor the priests tried so far have a president. The rest can have one only if they form a
+    // majority.
     const areOthersMajority = 2 * (1 + tried.length) < Object.keys(next.welcome.priests).length
     if (isTrouble(reason) && (next.name === current.name || areOthersMajority)) this.#lookFurther(looking)
     this.#owner.ready()
@@ -387,7 +410,7 @@ export class Link implements PriestConnectionOwner {
     if (url !== null) this.#state = { ...looking, next: this.#dial(url), tried: [...looking.tried, url] }
   }
 
-  /** To the state that has these connections and no dial. */
+  /** Enters the state that has these connections and no dial in progress. */
   #rest(current: PriestConnection | null, previous: Previous | null): void {
     if (current === null) this.#state = { is: 'no priest', previous }
     else this.#state = previous ? { is: 'leaving', current, previous, holdsWrites: false } : { is: 'settled', current }
@@ -407,7 +430,10 @@ export class Link implements PriestConnectionOwner {
     this.ended(connection, why)
   }
 
-  /** A second link may have found the other parliament, while a priest of the old one hangs on a connection here. */
+  /**
+   * Drops all connections once the parliament is replaced. Another link may have found the new one while this link is
+   * still connected to the old.
+   */
   #replaced(why: ParliamentError): void {
     this.#keptTo = this.#moves.homeUrl = null
     this.touch.forget()
@@ -419,7 +445,10 @@ export class Link implements PriestConnectionOwner {
     return connection === this.current || connection === this.#previous?.connection
   }
 
-  /** An assertion has failed. To throw would end the user's program, so the link begins anew, as after an outage. */
+  /**
+   * Handles a violated invariant. Throwing would crash the user's program, so the link warns and reconnects, as after
+   * an outage.
+   */
   #broken(stray: PriestConnection, rule: string): void {
     const message = `The client reconnects, since a rule was broken in the state "${this.#state.is}": ${rule}. Please report this bug.`
     const all = new Set([stray, ...this.#connections])

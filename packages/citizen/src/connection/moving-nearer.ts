@@ -2,27 +2,34 @@ import { BUSY_CALLS, CALM_MS } from '../defaults-and-limits.js'
 import type { Times } from '../scaled-timeouts.js'
 import type { PriestConnection } from './priest-connection.js'
 
-/** How a client stands whose priest serves it well. */
+/** The inputs of {@link whereToMove}, for a client whose current priest works. */
 export interface Position {
-  /** `busy`: its calls are worth a handshake. `calm`: they have not been for a minute. */
+  /** `busy`: the client makes enough calls to justify a new handshake. `calm`: it has not been busy for a minute. */
   readonly load: 'busy' | 'was busy' | 'calm'
   readonly url: string
   /** Null if the president is not known, or has no address of its own. */
   readonly presidentUrl: string | null
-  /** The address that the client has left for the president. */
+  /** The address that the client used before it moved to the president. */
   readonly homeUrl: string | null
-  /** Where a move has failed lately. */
+  /** The target of a recently failed move. */
   readonly missedUrl: string | null
   readonly hasJustMoved: boolean
-  /** It reads the pages of a state that its priest keeps. Any other would have to forward them. */
+  /**
+   * Whether the client is paging through a snapshot held by its priest. Any other priest would have to forward those
+   * reads.
+   */
   readonly readsPages: boolean
-  /** Its priest is marked as a last resort, and the client has been there for longer than a single command takes. */
+  /**
+   * Whether the priest is marked `lastResort`, and the client has been connected for longer than a single command
+   * takes.
+   */
   readonly isAtLastResort: boolean
 }
 
 /**
- * A busy client moves to the president, which saves each call a round trip. A calm one returns, or all clients would
- * end up there. Any client leaves a last resort that does not preside, since each call goes the long way twice.
+ * Chooses a better priest. A busy client moves to the president, which saves each call a round trip. A calm one moves
+ * back, or all clients would end up there. Any client leaves a `lastResort` priest that does not preside, since each
+ * call would travel the long distance twice.
  * @returns the address to dial; null to stay
  */
 export function whereToMove(position: Position): string | null {
@@ -33,10 +40,10 @@ export function whereToMove(position: Position): string | null {
   return to === url || to === missedUrl ? null : to
 }
 
-/** Remembers what {@link whereToMove} needs to know of the past. Times are ms of the clock. */
+/** Keeps the history that {@link whereToMove} needs. Times are clock readings in ms. */
 export class Moves {
   homeUrl: string | null = null
-  /** The last move that has failed, until the client gets to that address. */
+  /** The last failed move; cleared once the client connects to that address. */
   missed: { readonly url: string; readonly at: number } | null = null
   nextAt = Number.NEGATIVE_INFINITY
   readonly #times: Times
@@ -59,7 +66,7 @@ export class Moves {
     return 'busy'
   }
 
-  /** Notes a move, if one is due. @returns the address to dial for it */
+  /** Records a move, if one is due. @returns the address to dial, or null */
   begin(from: PriestConnection, load: Position['load'], presidentUrl: string | null, now: number): string | null {
     const { homeUrl, missed } = this
     const missedUrl = missed !== null && now < missed.at + this.#times.presidentRetryMs ? missed.url : null

@@ -1,18 +1,21 @@
-/** What a client waits for on one connection. Times are ms of the clock. */
+/** What a client is waiting for on one connection. Times are clock readings in ms. */
 export interface Waiting {
-  /** Calls that wait for an answer. */
+  /** The number of calls awaiting an answer. */
   callCount: number
-  /** When the last frame arrived. The answers to a probe do not count: they only show that the process runs. */
+  /** When the last frame arrived. Probe replies do not count: they only show that the process is running. */
   heardAt: number
-  /** When the first frame was sent that nothing has arrived after; null for none. */
+  /** When the first request since the last received frame was sent; null if there is none. */
   sentAt: number | null
-  /** The earliest due time of the calls since `heardAt`, also of ended ones, since the priest answers those as well. */
+  /**
+   * The earliest reply due time of the calls sent since `heardAt`. Settled calls count too, since the priest still
+   * answers them.
+   */
   replyDueAt: number
-  /** Until then a large frame may be on its way to the priest. */
+  /** Until this time a large frame may be in transit to the priest. */
   sendingUntil: number
-  /** Until then a large answer to one of the waiting calls may be arriving. */
+  /** Until this time a large answer to a pending call may be arriving. */
   extendedByCallsUntil: number
-  /** Until then a large frame may be arriving, even if no call waits for it any more. */
+  /** Until this time a large frame may be arriving, even if its call has settled. */
   extendedUntil: number
 }
 
@@ -27,18 +30,20 @@ export const NOTHING_ASKED: Readonly<Waiting> = {
 }
 
 export interface Overdue {
-  /** From then on its silence counts towards a probe; null while it owes nothing. */
+  /** The time from which the priest's silence counts towards a probe; null if no reply is expected. */
   readonly silentSince: number | null
-  /** Until then no call is overdue; minus infinity if no large answer is expected. */
+  /** No call is overdue before this time; minus infinity if no large answer is expected. */
   readonly timeoutsExtendedUntil: number
-  /** The connection is dropped unless a frame arrives by then; infinity if no call was sent since the last one. */
+  /**
+   * The connection is dropped unless a frame arrives by this time; infinity if no call was sent since the last frame.
+   */
   readonly replyDueAt: number
 }
 
 /**
- * When is a priest overdue? Nothing is heard of a large answer before it is complete, so that postpones everything. A
- * large request postpones only the probe, which would wait behind it.
- * @param isSilent it has not answered a probe, and so owes an answer even if all calls have left
+ * Computes when a priest counts as overdue. A large answer is invisible until it is complete, so it postpones every
+ * timeout. A large request postpones only the probe, which would queue behind it.
+ * @param isSilent whether a probe is unanswered, so that a reply is expected even without pending calls
  */
 export function whenOverdue(waiting: Readonly<Waiting>, isSilent: boolean): Overdue {
   const { callCount, heardAt, sentAt, replyDueAt, sendingUntil, extendedByCallsUntil, extendedUntil } = waiting

@@ -28,27 +28,27 @@ import { type Patience, Probe, type Probed, type ProbeOwner } from './frozen-pri
 import type { LastSeen } from './last-seen.js'
 import { NOTHING_ASKED, type Overdue, type Waiting, whenOverdue } from './overdue.js'
 
-/** Why a connection has ended. `OVERLOADED`: the priest has as many clients as it may have. */
+/** Why a connection has ended. `OVERLOADED` means that the priest is at its client limit. */
 type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET'
 
-/** These are called when something arrives, and from inside `callEnded` and `endIfForeign`. */
+/** A connection's callbacks. They run on network events, and synchronously inside `callEnded` and `endIfForeign`. */
 export interface PriestConnectionOwner {
   welcomed(connection: PriestConnection, welcome: Welcome): void
-  /** The addresses or seats of the priests have changed. */
+  /** Called when the priest reports that the priests' addresses or seats have changed. */
   welcomedAgain?(connection: PriestConnection): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
-  /** The connection takes frames again. */
+  /** Called when the connection is writable again. */
   drained?(connection: PriestConnection): void
-  /** The last call at this priest has ended. */
+  /** Called when the last call in flight on this connection has ended. */
   idle?(connection: PriestConnection): void
   /** Called at most once, and not when the owner itself closed the connection. */
   ended(connection: PriestConnection, why: ParliamentError): void
 }
 
-/** The id of the requests of a {@link Probe}. No call or watch gets as far. */
+/** The request id that a {@link Probe} uses. The ids of calls and watches never get this high. */
 const PROBE_ID = Number.MAX_SAFE_INTEGER
 
-/** For TCP, TLS, the WebSocket, the proofs of the secret, and the hello. */
+/** Round trips until the welcome: TCP, TLS, the WebSocket upgrade, authentication, and the hello. */
 const WELCOME_ROUND_TRIPS = 6
 
 export type Introduction = Pick<Extract<CitizenRequest, { type: 'hello' }>, 'client' | 'leases'>
@@ -57,32 +57,35 @@ export interface Environment {
   readonly network: Network
   readonly clock: Clock
   readonly lastSeen: LastSeen
-  /** What each hello says of this client. */
+  /** Returns the client's description of itself for each handshake. */
   readonly introduce?: () => Introduction
 }
 
 /**
- * One connection to one priest: it is made, the priest sends its welcome, then it carries requests and replies. It also
- * notes what it waits for, from which {@link whenOverdue} tells that a priest hangs. Times are ms of the clock.
+ * One connection to one priest: it connects, completes the handshake, and then carries requests and replies. It also
+ * tracks the expected replies, from which {@link whenOverdue} detects a hung priest. Times are clock readings in ms.
  */
 export class PriestConnection implements Probed {
   readonly url: string
-  /** How long it took from dialling to the welcome, which includes any time for which the program was busy. */
+  /** The time from dialling to the welcome, including any time that this process was busy. */
   dialMs = 0
-  /** The quickest answer so far. It only falls, so no slow start has a lasting effect. */
+  /** The lowest latency so far. Being a minimum, it is not skewed by a slow start. */
   answerMs = 0
-  /** The priest has answered something since the citizen last tried to leave it. */
+  /** Whether the priest has answered anything since the citizen last tried to leave it. */
   hasHelped = false
   name = ''
-  /** What the priest has last said of itself and the others. The version is 0 before its welcome. */
+  /** The priest's latest welcome, which describes it and its peers. `version` is 0 before the handshake. */
   welcome: Pick<Welcome, 'version' | 'priests' | 'president' | 'attached' | 'level' | 'lastResort'> = {
     version: 0,
     priests: {},
     president: null,
   }
-  /** Who presided when that was last heard through this priest. */
+  /** The president, as last reported through this priest. */
   president: string | null = null
-  /** Until then more pages may be read of a state that this priest keeps. Any other would have to forward them. */
+  /**
+   * Until this time the client may read more pages of a snapshot held by this priest. Any other priest would have to
+   * forward those reads.
+   */
   pagesUntil = Number.NEGATIVE_INFINITY
   readonly #dialledAt: number
   readonly #clock: Clock
@@ -92,10 +95,13 @@ export class PriestConnection implements Probed {
   #connection: Connection | null = null
   #parliament: string | null
   #writeCount = 0
-  /** How much later the priest is probed: the least slack of the calls here, until the reply to that call is due. */
+  /**
+   * Extra delay before the priest is probed: the smallest slack among the calls in flight. It holds until that call's
+   * reply is due (`#slackUntil`).
+   */
   #slackMs = 0
   #slackUntil = Number.NEGATIVE_INFINITY
-  /** How many of the calls here extend the timeouts of the others. */
+  /** How many calls in flight are extending the timeouts of the others. */
   #extendingCalls = 0
   #majorityCallsUntil = Number.NEGATIVE_INFINITY
   #probe: Probe | null = null
@@ -103,10 +109,10 @@ export class PriestConnection implements Probed {
   #isWelcome = false
   #isWritable = true
   #isOver = false
-  /** Stops connecting, or waiting for the welcome. */
+  /** Cancels the dial, or the wait for the welcome. */
   #stopConnecting: () => void
 
-  /** @param limits how long it may take to connect, and then to be welcomed */
+  /** @param limits the timeouts for connecting and then for the handshake, and the DNS record to try first */
   constructor(
     url: string,
     parliament: string | null,
@@ -120,7 +126,7 @@ export class PriestConnection implements Probed {
     this.#parliament = parliament
     this.#lastSeen = lastSeen
     this.#owner = owner
-    // Each connection looks the host name up again.
+    // Each dial resolves the host name again.
     this.#stopConnecting = network.dial(
       { url, record, door: 'citizen', timeoutMs: connectMs, maxFrameBytes: PEER_FRAME_BYTES_MAX },
       (connection, failure) => {
@@ -130,15 +136,16 @@ export class PriestConnection implements Probed {
     )
   }
 
-  /** The parliament that the hello asked for, else the first one that the priest names; null before. */
+  /** The parliament id requested in the hello, or else the first that the priest reports; null until then. */
   get parliament(): string | null {
     return this.#parliament
   }
 
   /**
-   * Ends the connection unless its priest is of the citizen's parliament, which another link may have found meanwhile.
-   * @param named by what has just arrived; null if that names none
-   * @returns why it has ended, or null
+   * Closes the connection if its priest does not belong to the citizen's parliament, which another link may have
+   * determined meanwhile.
+   * @param named the parliament id in the message just received, if any
+   * @returns the reason for closing, or null
    */
   endIfForeign(named: string | null = null): ParliamentError | null {
     this.#parliament ??= named
@@ -151,7 +158,10 @@ export class PriestConnection implements Probed {
     return why
   }
 
-  /** Whether the priest's release has this ability. Some show only in the first reply to a request that needs them. */
+  /**
+   * Whether the priest's release has this ability. Some can be detected only from the first reply to a request that
+   * uses them.
+   */
   can(ability: Ability, firstReply?: CitizenReply): boolean {
     return ABILITIES[ability](this.welcome, firstReply)
   }
@@ -160,7 +170,7 @@ export class PriestConnection implements Probed {
     return this.president === this.name
   }
 
-  /** How long another connection like this one would take until its welcome. */
+  /** The estimated time to open another connection like this one, including the handshake. */
   get welcomeMs(): number {
     return Math.min(this.dialMs, WELCOME_ROUND_TRIPS * this.answerMs)
   }
@@ -174,7 +184,6 @@ export class PriestConnection implements Probed {
     else if (!isFirst) this.pagesUntil = Number.NEGATIVE_INFINITY
   }
 
-  /** Whether no call here waits for an answer. */
   get isIdle(): boolean {
     return this.#waiting.callCount === 0
   }
@@ -183,7 +192,10 @@ export class PriestConnection implements Probed {
     return this.#writeCount > 0
   }
 
-  /** The priest is probed if it stays silent. @param replyDueAt until then no greater slack replaces this one */
+  /**
+   * Arms the probe, since a reply is expected. @param replyDueAt until this time a larger slack cannot replace
+   * `slackMs`
+   */
   expectReply(slackMs: number, now = this.#clock.now(), replyDueAt = now): void {
     if (
       slackMs <= this.#slackMs ||
@@ -197,7 +209,9 @@ export class PriestConnection implements Probed {
     this.#probe?.expect(now + slackMs)
   }
 
-  /** @param replyDueAt when the priest must have sent something, even if this is the only call */
+  /**
+   * Records a call in flight. @param replyDueAt when the priest must have sent something, even if this is the only call
+   */
   callSent(now: number, replyDueAt: number, slackMs: number, isWrite: boolean): void {
     this.expectReply(slackMs, now, replyDueAt)
     if (isWrite) this.#writeCount += 1
@@ -205,7 +219,7 @@ export class PriestConnection implements Probed {
     this.#waiting.replyDueAt = Math.min(this.#waiting.replyDueAt, replyDueAt)
   }
 
-  /** @param extendsTimeouts whether it was announced with {@link extendTimeoutsForCall} */
+  /** @param extendsTimeouts whether {@link extendTimeoutsForCall} was called for this call */
   callEnded(extendsTimeouts: boolean, isWrite: boolean): void {
     if (isWrite) this.#writeCount -= 1
     if (extendsTimeouts) this.#extendingCalls -= 1
@@ -216,7 +230,10 @@ export class PriestConnection implements Probed {
     this.#owner.idle?.(this)
   }
 
-  /** Until then a slow parliament may still answer a call here. At another priest its wait would begin again. */
+  /**
+   * Until this time a slow parliament may still answer a call on this connection. At another priest its wait would
+   * start over.
+   */
   get majorityCallsUntil(): number {
     return this.#majorityCallsUntil
   }
@@ -229,15 +246,15 @@ export class PriestConnection implements Probed {
     return whenOverdue(this.#waiting, this.isSilent)
   }
 
-  /** For a call that may get a large answer: it holds until that call ends. */
+  /** Extends all timeouts for a call that may get a large answer, for as long as that call is in flight. */
   extendTimeoutsForCall(until: number): void {
     this.#extendingCalls += 1
     this.#waiting.extendedByCallsUntil = Math.max(this.#waiting.extendedByCallsUntil, until)
   }
 
   /**
-   * For a call that is repeated on this connection. It holds after the call has ended: the answer to the first attempt
-   * may end the call, and the answer to the second one then still fills the connection.
+   * Extends all timeouts, as for a retry on the same connection. The extension outlives the call: the first attempt's
+   * answer may settle it while the second's still occupies the connection.
    */
   extendTimeouts(until: number): void {
     this.#waiting.extendedUntil = Math.max(this.#waiting.extendedUntil, until)
@@ -255,7 +272,7 @@ export class PriestConnection implements Probed {
     return this.#isWritable
   }
 
-  /** Sends one frame. Only after the welcome. */
+  /** Sends the requests as one frame. Call only after the handshake. */
   send(requests: readonly CitizenRequest[]): void {
     const frame = encodeRequests(requests, this.welcome.version)
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
@@ -264,7 +281,7 @@ export class PriestConnection implements Probed {
     if (this.#connection?.send(frame) === false) this.#isWritable = false
   }
 
-  /** From now on the priest is asked for its status when it is silent. Only after the welcome. */
+  /** Enables probing: a silent priest is asked for its status. Call only after the handshake. */
   probe(patience: Patience, owner: ProbeOwner): void {
     this.#probe = new Probe(this, this.#clock, patience, owner)
   }
@@ -274,7 +291,10 @@ export class PriestConnection implements Probed {
     return this.#probe?.isSilent === true
   }
 
-  /** While a large frame arrives, the answers behind it are not overdue. */
+  /**
+   * Reports whether part of a frame has arrived since the last check. If so, extends the timeouts of the answers queued
+   * behind it.
+   */
   hasProgress(): boolean {
     const before = this.#receivedBytes
     this.#receivedBytes = this.#connection?.receivedBytes ?? 0
@@ -287,13 +307,13 @@ export class PriestConnection implements Probed {
     this.#connection?.send(encodeRequests([{ type: 'status', id: PROBE_ID }]))
   }
 
-  /** Closes the connection with a code and a reason. The owner is not called any more. */
+  /** Closes the connection gracefully. The owner gets no further callbacks. */
   close(code: number, reason: string): void {
     this.#stop()
     this.#connection?.close(code, reason)
   }
 
-  /** Cuts the connection to a priest that seems not to listen. The owner is not called any more. */
+  /** Aborts the connection to an unresponsive priest. The owner gets no further callbacks. */
   terminate(): void {
     this.#stop()
     this.#connection?.terminate()
@@ -385,7 +405,7 @@ export class PriestConnection implements Probed {
     )
   }
 
-  /** Closes the connection because of what the priest sent, or did not send. */
+  /** Closes the connection after a protocol error or a handshake timeout. */
   #fail(code: number, why: string): void {
     if (this.#isOver) return
     this.#connection?.close(code, why)
@@ -402,11 +422,14 @@ export class PriestConnection implements Probed {
   }
 }
 
-/** Priests of every release advise a flag of the command line, which a program does not have. */
+/** Rewrites a priest's advice to use a command-line flag, which a program does not have, into the library's option. */
 const withOption = (message: string): string =>
   message.replace(FROZEN_TEXTS['secret-flag'], 'give the option `secret` if the priests have one, and only then')
 
-/** A port where there is no door for citizens is god's, as a rule, or that of a web server. */
+/**
+ * Returns the message for a failed dial. HTTP 200 or 404 means that the port has no citizen endpoint, so it is probably
+ * god's or a web server's.
+ */
 function textOf(failure: DialFailure | null): string | undefined {
   const isOther = failure?.status === 200 || failure?.status === 404
   return isOther ? `${failure.message}: this port belongs to god or another program, not to a priest` : failure?.message

@@ -7,52 +7,49 @@ import type { Times } from '../scaled-timeouts.js'
 import type { AddressBook } from './addresses.js'
 import { type Environment, PriestConnection, type PriestConnectionOwner } from './priest-connection.js'
 
-/** What the calls and the watches of a citizen share. */
+/** Connection settings shared by a citizen's calls and watches. */
 export interface SearchOptions extends Environment {
   readonly times: Times
-  /** A random number from [0, 1). */
+  /** Returns a random number in [0, 1). */
   readonly chance: () => number
-  /** From [0, 1): at which of the given addresses each round begins, and at which record of a name the first one. */
+  /** A number in [0, 1) that picks the configured address that starts each round, and the first DNS record to try. */
   readonly first: number
   readonly book: AddressBook
-  /** Whether addresses that priests name are used besides the given ones. */
+  /** Whether to use addresses learnt from priests besides the configured ones. */
   readonly learn: boolean
-  /** Whether to go on with another parliament where only that one answers. */
+  /** Whether to adopt a different parliament when the citizen's own is gone, as after a restore from a backup. */
   readonly followRestore: boolean
-  /** Why a priest is of no use for this link. */
+  /** Returns why this link must not use `priest`, or null. */
   readonly objectionTo?: (priest: PriestConnection) => ParliamentError | null
 }
 
 /**
- * The search for a priest of the citizen's parliament. It goes in rounds, in which every address has one turn.
- * After each round there is a pause, and its errors say whether going on is useless.
+ * Searches for a priest of the citizen's parliament. The search runs in rounds that try each address once. After each
+ * round it pauses, and decides from the round's errors whether to give up.
  */
 export class PriestSearch {
   readonly #options: SearchOptions
   readonly #owner: PriestConnectionOwner
-  /** How often each given address was dialled. The next dial begins with the next record of its name. */
+  /** A dial counter per configured address, so that each dial starts at the next DNS record. */
   readonly #dials = new Map<string, number>()
   readonly #tried = new Set<string>()
-  /** Why the addresses of this round have failed. Null once a priest has let the citizen in during this round. */
+  /** This round's errors, by address. Null once a handshake has succeeded in this round. */
   #errors: Map<string, ParliamentError> | null = new Map()
-  /** Rounds since a priest last helped. */
+  /** Rounds since a priest last answered a request. */
   #failedRounds = 0
-  /** The last connection that was welcomed, and how long the one before it took. */
+  /** The last connection that completed its handshake, and the dial time of the one before. */
   #found: { readonly connection: PriestConnection; readonly earlierMs: number } | null = null
   #roundsSinceFound = 0
   #wasWelcome = false
   #lastError: ParliamentError | null = null
-  /** A priest has refused the citizen in each round since then, and none has let it in. */
+  /** The latest refusal, and since when every round has had one and no successful handshake. */
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
-  /**
-   * The last address at which TLS has failed or the secret was not known, until it fails in another way or a priest
-   * lets the citizen in.
-   */
+  /** The last TLS or unknown-secret failure. Cleared when that address fails differently or any handshake succeeds. */
   #obstacle: { readonly url: string; readonly why: ParliamentError } | null = null
   /**
-   * The given address that has worked last, if no priest has it as its own, as with a load balancer. The learnt ones
-   * are then often out of reach, and each costs a timeout. So this one gets a turn before each of them, once a
-   * connection through it is left after it had helped, or one of them has failed.
+   * The configured address that worked last, if no priest claims it: probably a load balancer. Learnt addresses are
+   * then often unreachable, and each costs a timeout. So this address is tried before the next learnt one whenever a
+   * learnt one has failed, or a working connection through this address was left.
    */
   #front: string | null = null
   #isFrontDue = false
@@ -63,12 +60,12 @@ export class PriestSearch {
     this.#owner = owner
   }
 
-  /** Why no priest was found. A refusal says more than an address at which nobody answers. */
+  /** Why no priest was found. A refusal is preferred, being more informative than an unreachable address. */
   get lastError(): ParliamentError | null {
     return this.#refusal?.why ?? this.#obstacle?.why ?? this.#lastError
   }
 
-  /** Whether a priest has ever let the citizen in. */
+  /** Whether a handshake has ever succeeded. */
   get wasWelcome(): boolean {
     return this.#wasWelcome
   }
@@ -77,7 +74,7 @@ export class PriestSearch {
     return this.#stopPause !== null
   }
 
-  /** Takes the next address of this round; null when all have had their turn. */
+  /** Takes the next address of this round. Returns null when all have been tried. */
   next(): string | null {
     const url = this.#options.book.all(this.#options.first).find((each) => !this.#tried.has(each))
     if (url === undefined) return null
@@ -92,7 +89,7 @@ export class PriestSearch {
     return url === this.#front
   }
 
-  /** The address has had its turn in this round. */
+  /** Marks the address of `connection` as tried in this round. */
   leave(connection: PriestConnection): void {
     this.#tried.add(connection.url)
     this.#isFrontDue ||= connection.url === this.#front && connection.hasHelped
@@ -100,9 +97,9 @@ export class PriestSearch {
   }
 
   /**
-   * Where to go first from a priest that cannot help.
-   * @param lacksPresident then the president has probably failed, and trying it would take a timeout. If it is next,
-   * another priest comes before it. That happens once, since it may also be the only one that can help
+   * Returns the first address to try when the priest at `from` cannot serve.
+   * @param lacksPresident whether the president has probably failed, so that dialling it would cost a timeout. If it is
+   * next, another priest is tried first. This happens once, since the president may be the only priest that can serve.
    */
   firstInsteadOf(from: PriestConnection, lacksPresident: boolean): string {
     this.leave(from)
@@ -113,7 +110,10 @@ export class PriestSearch {
     return other === null || other === from.url ? url : other
   }
 
-  /** Each other address has one turn, and then the present one, which may be a balancer or have several records. */
+  /**
+   * Returns the next address to try in place of `from`: each other address once, and finally `from.url` itself, which
+   * may be a load balancer or have several DNS records.
+   */
   nextInsteadOf(from: PriestConnection, tried: readonly string[]): string | null {
     const url = this.next()
     if (url !== null) return url
@@ -122,7 +122,10 @@ export class PriestSearch {
     return this.next() ?? (tried.includes(from.url) ? null : from.url)
   }
 
-  /** All other addresses. A shared one leads to any priest by chance, so it gets two turns for each of the others. */
+  /**
+   * Returns the addresses at which other priests may be found. If priests share `from.url`, it leads to a random one,
+   * so it is listed twice per other priest.
+   */
   elsewhere(from: PriestConnection | null): string[] {
     const { book } = this.#options
     const others = book.all().filter((each) => each !== from?.url)
@@ -135,7 +138,7 @@ export class PriestSearch {
     return this.#dial(url, this.#options.book.parliamentOf(url), this.#connectMs + Math.floor(slackMs / 2))
   }
 
-  /** The address of the president, unless this connection leads there or may lead there. */
+  /** Returns the president's address, or null if it is unknown or `from` may already lead there. */
   presidentUrl(from: PriestConnection): string | null {
     const { book } = this.#options
     const named = from.president === null || from.presides ? undefined : from.welcome.priests[from.president]
@@ -144,12 +147,12 @@ export class PriestSearch {
     return url === undefined || url === from.url || !book.knows(url) ? null : url
   }
 
-  /** The citizen has a priest that could serve it, so this connection may take as long as any. */
+  /** Dials with the maximum timeout, since the citizen has a working priest meanwhile. */
   dialPresident(url: string, parliament: string | null): PriestConnection {
     return this.#dial(url, parliament, this.#options.times.connectMsMax)
   }
 
-  /** The priest that was dialled last has let the citizen in. */
+  /** Records a successful handshake. */
   found(connection: PriestConnection): void {
     this.#found = { connection, earlierMs: this.#found?.connection.dialMs ?? 0 }
     this.#roundsSinceFound = 0
@@ -157,11 +160,12 @@ export class PriestSearch {
     this.#errors = this.#refusal = this.#obstacle = null
   }
 
-  /** Takes over the addresses that a priest names, in its first welcome or a later one, once its parliament is known. */
+  /** Learns the addresses listed in a priest's welcome, once the priest's parliament is known. */
   learnFrom({ url, parliament, welcome: { priests, president } }: PriestConnection): void {
     const { learn, book } = this.#options
     if (!learn || parliament === null) return
-    // The book keeps only the first ones, and a priest of an older release may name many that are gone.
+    // The address book keeps only `LEARNT_MAX` addresses, and an older release may list many former priests, so put the
+    // president first.
     const first = president === null ? undefined : priests[president]
     const all = Object.values(priests)
     this.#front = book.isGiven(url) && !all.some((named) => book.dialledAs(named) === url) ? url : null
@@ -169,12 +173,12 @@ export class PriestSearch {
     book.learn(all.length > LEARNT_MAX && first !== undefined ? [first, ...all] : all, parliament, president !== null)
   }
 
-  /** A priest has done what it was asked for, so the next pause is short again. */
+  /** Resets the backoff after a priest has answered a request. */
   helped(): void {
     this.#failedRounds = 0
   }
 
-  /** A connection could not be made, or has ended. */
+  /** Records that a dial has failed or a connection has closed. */
   failed({ url }: PriestConnection, why: ParliamentError): void {
     this.#isFrontDue ||= !this.#options.book.isGiven(url)
     this.#lastError = why
@@ -184,9 +188,9 @@ export class PriestSearch {
   }
 
   /**
-   * Ends a round in which no address is left.
-   * @param resume is called after the pause, when a new round may begin
-   * @returns why it is useless to go on; null if it may help
+   * Ends a round in which all addresses were tried, and starts the backoff.
+   * @param resume called when the next round may begin
+   * @returns the reason to give up; null to keep trying
    */
   pause(resume: () => void): ParliamentError | null {
     const { clock, chance } = this.#options
@@ -205,8 +209,8 @@ export class PriestSearch {
   }
 
   /**
-   * How long a connection may take: twice the usual time, and doubled after each round. One slow dial is not the usual
-   * time unless the answers are slow too, but two are, as with a slow name server.
+   * The connect timeout: twice the usual dial time, doubled after each round. A single slow dial counts as usual only
+   * if replies are slow too. Two in a row always count, as with a slow DNS server.
    */
   get #connectMs(): number {
     const { connectMsMin, connectMsMax } = this.#options.times
@@ -221,7 +225,10 @@ export class PriestSearch {
     this.#errors = new Map()
   }
 
-  /** Only given addresses count, since a learnt one may lead to an unrelated parliament from this network. */
+  /**
+   * If `followRestore` is set and a configured address belongs to another parliament, forgets the old parliament and
+   * returns true. Learnt addresses do not count, since from this network they may lead to an unrelated one.
+   */
   #followsRestore(errors: ReadonlyMap<string, ParliamentError>): boolean {
     const { followRestore, book, lastSeen } = this.#options
     if (!followRestore) return false
@@ -235,8 +242,9 @@ export class PriestSearch {
   }
 
   /**
-   * A refusal counts at once if all priests agree, or if none has ever let the citizen in. Where some addresses are
-   * dead it counts after a while, since the citizen's own priests may be starting there.
+   * Returns the error that should end the search, or null. A refusal is final immediately if all addresses agree, or if
+   * no handshake has ever succeeded. Otherwise it must persist for `refusedMs`, since the citizen's own priests may be
+   * restarting at the dead addresses.
    */
   #reasonToGiveUp(errors: readonly ParliamentError[]): ParliamentError | null {
     const { clock, lastSeen, times } = this.#options
@@ -251,16 +259,19 @@ export class PriestSearch {
       if (saidByAll(why.code) === null && now - since < times.refusedMs) return null
       return why.code === 'WRONG_PARLIAMENT' ? new ParliamentError(why.code, `${why.message}.${AFTER_RESET}`) : why
     }
-    // A citizen that was let in before goes on trying, since somebody may be replacing the certificates.
+    // TLS errors are final only if the citizen has never connected; otherwise somebody may be replacing the
+    // certificates.
     if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
     const full = this.#failedRounds < FULL_ROUNDS ? null : saidByAll('OVERLOADED')
     return full === null ? saidByAll('BAD_REQUEST') : fullError(full)
   }
 
-  /** @param parliament the one that the priest must belong to; null for any, until the first answer has come */
+  /**
+   * @param parliament the parliament that the priest must belong to; null accepts any, until the citizen's first answer
+   */
   #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
     const { times } = this.#options
-    // A priest that has answered the dial is there, and may only be busy.
+    // Allow longer for the welcome: a priest that has accepted the connection is alive, and may just be busy.
     const welcomeMs = Math.max(connectMs, Math.min(times.welcomeMsMax, times.connectMsMin * 2 ** this.#failedRounds))
     const record = this.#dials.get(url) ?? Math.floor(this.#options.first * 2 ** 16)
     if (this.#options.book.isGiven(url)) this.#dials.set(url, record + 1)

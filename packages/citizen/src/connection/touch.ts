@@ -5,7 +5,7 @@ import type { Times } from '../scaled-timeouts.js'
 
 export type TouchListener = (inTouch: boolean, reason: ParliamentError | null) => void
 
-/** The answer of a majority to the call `id`: nothing after `decree` had passed when that call was made. */
+/** A majority's answer to call `id`: no decree after `decree` had passed when the call was made. */
 export interface Confirmation {
   readonly id: number
   readonly asOf: Moment
@@ -15,25 +15,26 @@ export interface Confirmation {
 export interface TouchOwner {
   isConnected(): boolean
   hasCalls(): boolean
-  /** When the watches need a check, ms of the clock; infinity without watches. */
+  /** Returns when the watches next need a check, in clock ms; infinity without watches. */
   watchesDueAt(latest: Confirmation | null, everyMs: number): number
   /**
-   * Makes a read that needs a majority, and is repeated at other priests like any call.
-   * @returns tells why it has no answer so far
+   * Sends a linearizable read, which is retried at other priests like any call.
+   * @returns a function that reports why there is no answer yet
    */
   check(ended: (error: ParliamentError | null) => void): () => ParliamentError
   outageBegan(): void
 }
 
 /**
- * Knows when a majority has last answered. The program's own calls show that. After half of `inTouchMs` without such an
- * answer a check is made, which leaves time for an election or for another priest. Nothing is timed or sent unless the
- * program watches, has asked for the state, or makes calls with `failFast`.
+ * Tracks when a majority last answered, to detect outages. Answers to the program's own calls count. After half of
+ * `inTouchMs` without one, it sends a check (a linearizable read), which leaves time for an election or a change of
+ * priest. It sets no timer and sends nothing unless the program watches, uses `inTouch` or `onTouch`, or calls with
+ * `failFast`.
  */
 export class Touch {
-  /** How much longer than others a call may wait for its priest, if it has the time. */
+  /** Extra ms that a call with time to spare may wait for a slow priest. */
   slackMs = 0
-  /** The priest serves so many watchers that it has asked for a pace. */
+  /** Whether the priest has so many watchers that it has asked for less frequent checks. */
   isInCrowd = false
   readonly #clock: Clock
   readonly #times: Times
@@ -41,17 +42,17 @@ export class Touch {
   readonly #alarm: SharedTimer
   readonly #listeners = new Set<TouchListener>()
   #state: 'unknown' | 'in touch' | 'away' | 'closed' = 'unknown'
-  /** Why the parliament is away, and when that was last found. */
+  /** The cause of the current outage, and when it was last observed. */
   #outage: { readonly why: ParliamentError; readonly at: Moment } | null = null
-  /** The program has asked for the state, so that is kept up to date also without calls. */
+  /** Whether the program has used `inTouch` or `onTouch`, so that `#state` must stay current even without calls. */
   #isObserved = false
   /** `awaited`: no majority has answered since the last call with `failFast` was made. */
   #failFast: 'unused' | 'awaited' | 'answered' = 'unused'
   #latest: Confirmation | null = null
-  /** When a majority last answered, or else when the alarm was started. Null while that rests. */
+  /** When a majority last answered, or else when `#alarm` was started. Null while `#alarm` is idle. */
   #quietSince: number | null = null
   #everyMs: number
-  /** The check that is under way. It shows no outage before `until`. */
+  /** The check in flight. Its lack of an answer is not an outage before `until`. */
   #check: { readonly why: () => ParliamentError; until: number } | null = null
   #nextCheckAt = Number.NEGATIVE_INFINITY
 
@@ -76,7 +77,7 @@ export class Touch {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** The error for a call with `failFast` that was never sent; null unless an outage is known. */
+  /** Returns the error that rejects a `failFast` call unsent during a known outage; otherwise null. */
   refusal(): ParliamentError | null {
     this.#failFast = 'awaited'
     const cause = this.#knownOutage()
@@ -86,7 +87,7 @@ export class Touch {
     return new ParliamentError(cause.code, message, 'none', { cause })
   }
 
-  /** A majority has answered. @param confirmation null if the answer names no decree */
+  /** Records that a majority has answered. @param confirmation null if the answer has no decree number */
   answered(confirmation: Confirmation | null, now: number): void {
     if (confirmation !== null && confirmation.id > (this.#latest?.id ?? 0)) this.#latest = confirmation
     if (this.#quietSince !== null) this.#quietSince = now
@@ -96,8 +97,9 @@ export class Touch {
   }
 
   /**
-   * Where answers are slow, checks begin earlier and get longer. A priest with a crowd asks for a pace, and gets all of
-   * the time that is left: the probes and handshakes of thousands would keep it from recovering.
+   * Adapts to the last check's duration: if it was slow, checks start earlier and wait longer. An overloaded priest
+   * requests the interval `paceMs` and gets the maximum slack, since probes and handshakes from thousands of clients
+   * would keep it from recovering.
    */
   paced(tookMs: number, paceMs: number | null): void {
     const { inTouchMs, firstTimeoutMs } = this.#times
@@ -107,19 +109,19 @@ export class Touch {
     this.#everyMs = Math.min(inTouchMs - mostMs, Math.max(firstTimeoutMs, paceMs ?? inTouchMs / 2 - tookMs))
   }
 
-  /** A call that needs a majority has reached its deadline after so many ms. */
+  /** Records that a call which needs a majority has timed out after `waitedMs`. */
   missed(id: number, waitedMs: number, why: ParliamentError): void {
     const isAway = why.code === 'UNREACHABLE' || why.code === 'NO_PRESIDENT' || why.code === 'NO_MAJORITY'
     if (isAway && this.#quietSince === null && id > (this.#latest?.id ?? 0) && waitedMs >= this.#times.inTouchMs)
       this.#outage = { why, at: momentOf(this.#clock) }
   }
 
-  /** The decrees of another parliament count from now on. */
+  /** Forgets the latest confirmation when the citizen switches parliaments. */
   forget(): void {
     this.#latest = null
   }
 
-  /** Looks within this time whether a check is due. */
+  /** Schedules a tick within `ms`, which sends a check if one is due. */
   wake(ms: number): void {
     if (this.#state === 'closed') return
     const now = this.#clock.now()
@@ -135,7 +137,10 @@ export class Touch {
     this.#alarm.stop()
   }
 
-  /** A program that was frozen has not looked for the end of the outage, and neither has one whose alarm rests. */
+  /**
+   * Returns the cause of the outage if it was observed recently. An older one may have ended unnoticed while the
+   * process was frozen or `#alarm` was idle.
+   */
   #knownOutage(): ParliamentError | null {
     const ms = this.#quietSince === null ? this.#times.firstTimeoutMs : this.#times.inTouchMs
     return this.#outage !== null && msSince(this.#outage.at, this.#clock) < ms ? this.#outage.why : null
@@ -149,6 +154,7 @@ export class Touch {
     this.wake(0)
   }
 
+  /** Sends a check if one is due, and declares an outage if it stays unanswered. @param setTo when `#alarm` was due */
   #tick(setTo: number): void {
     const now = this.#clock.now()
     const { inTouchMs, firstTimeoutMs, probeMs } = this.#times
@@ -162,18 +168,22 @@ export class Touch {
       this.#quietSince = null
       return
     }
-    // Timers stand still while the machine sleeps, and a check is due soon after that.
+    // Cap the delay: timers stop while the machine sleeps, and a check is due soon after it wakes.
     if (this.#check === null && now < dueAt) return this.#alarm.setBy(Math.min(dueAt, now + firstTimeoutMs))
     const until = now + inTouchMs - this.#everyMs
     this.#check ??= { why: this.#owner.check((error) => this.#checked(error)), until }
-    // An alarm that is late shows that this program stood still, and nothing about the parliament.
+    // A late timer means that this process was paused, not that the parliament is down, so extend the check.
     if (now - setTo > firstTimeoutMs) this.#check.until = until
     const awayAt = Math.max(quietSince + inTouchMs, this.#check.until)
     this.#alarm.setBy(Math.min(now + firstTimeoutMs, now < awayAt ? awayAt : Number.POSITIVE_INFINITY))
     if (now >= awayAt && (this.#state !== 'away' || now - setTo < probeMs)) this.#failed(this.#check.why())
   }
 
-  /** @param error null after an answer, and at the deadline, of which the alarm has judged already */
+  /**
+   * Handles the end of a check.
+   * @param error null if the check was answered, and also if it timed out, since `#tick` has already declared that
+   * outage
+   */
   #checked(error: ParliamentError | null): void {
     if (this.#state === 'closed') return
     const now = this.#clock.now()
@@ -184,7 +194,8 @@ export class Touch {
   }
 
   #failed(why: ParliamentError): void {
-    // A law of one's own may refuse the question, and a parliament that is overloaded is not away.
+    // Neither error is an outage: a custom law may refuse the check's question, and an overloaded parliament is still
+    // reachable.
     if (why.code === 'REFUSED_BY_LAW' || (why.code === 'OVERLOADED' && this.#owner.isConnected()))
       return this.answered(null, this.#clock.now())
     if (this.#knownOutage() === null) soon(() => this.#owner.outageBegan())
@@ -200,5 +211,7 @@ export class Touch {
   }
 }
 
-/** Later, so that nobody can change the calls while they are gone through, or break that off by throwing. */
+/**
+ * Runs `call` in a microtask, so that it cannot modify the pending calls during an iteration, or abort one by throwing.
+ */
 const soon = (call: () => void): void => inBackground(() => void Promise.resolve().then(call))

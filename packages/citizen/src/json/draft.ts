@@ -3,16 +3,19 @@ import { groupBy, type Origin, shapeBelow } from './origins.js'
 
 export type Path = readonly (string | number)[]
 
-/** A part that the function has handed back as it got it, and that is stored in another form. */
+/**
+ * A part of the value that `update`'s function returned unchanged, and whose stored form differs from the schema's
+ * output.
+ */
 export interface Untouched {
   readonly path: Path
   readonly shape: string
   readonly print: string
-  /** Without it, the part can only be checked, and not be restored. */
+  /** Without an origin, the part can be checked but not restored. */
   readonly origin?: Origin | undefined
 }
 
-/** How to write a draft. Each set has shapes. */
+/** How to write a draft. Both sets hold shapes (paths without array indexes). */
 export interface Choice {
   /** The stored fields to carry over. */
   readonly carried: ReadonlySet<string>
@@ -22,15 +25,18 @@ export interface Choice {
 
 type Writer = (choice: Choice) => unknown
 
-/** What the function of `update` has returned, with each part traced to the stored part that it comes from. */
+/** The result of `update`'s function, with each part traced to the stored part that it came from. */
 export class Draft {
   readonly write: Writer
   readonly untouched: Untouched[] = []
-  /** The shapes of stored fields that neither the function's argument nor its result has under that name. */
+  /** The shapes of stored fields that appear in neither the function's argument nor its result. */
   readonly missing = new Set<string>()
-  /** The same for fields that cannot be carried over, since the object at this path may or may not be theirs. */
+  /**
+   * Like `missing`, for fields that cannot be carried over, because it is unclear whether a returned object is a copy
+   * of their owner. Maps each field's shape to that object's path.
+   */
   readonly homeless = new Map<string, Path>()
-  /** A list that was changed, of which the function has not seen all items. */
+  /** The path of a changed array from which the schema hid some stored items. */
   partialList: Path | null = null
   readonly #byIdentity = new Map<unknown, Origin>()
   /** All objects in the result. */
@@ -39,7 +45,7 @@ export class Draft {
   readonly #expected = new Set<string>()
   readonly #traced = new Set<Origin>()
   readonly #parents = new Set<unknown>()
-  /** The objects without a known origin. Each may be new, or a changed copy, most likely of one of `near`. */
+  /** Returned objects with no known origin. Each is either new or a modified copy, most likely of one of `near`. */
   readonly #strangers: { value: unknown; path: Path; near: readonly Origin[] }[] = []
 
   constructor(root: Origin, result: unknown) {
@@ -51,16 +57,17 @@ export class Draft {
     this.#suspectCopies(root)
   }
 
-  /** An object is known by its identity, and otherwise by its name in a known object. */
+  /** Finds the origin of `value`, by identity or else by its field name in a traced parent, and returns its writer. */
   #trace(value: unknown, atPlace: Origin | undefined, path: Path, near: readonly Origin[] = NONE): Writer {
-    // `exactJson` refuses these later, with its own words.
+    // Too deep or cyclic: `exactJson` rejects that later with its own message.
     if (path.length > DEPTH_MAX || this.#parents.has(value)) return () => value
     let origin = atPlace?.seen === value ? atPlace : (this.#byIdentity.get(value) ?? atPlace)
     const isSame = origin !== undefined && fingerprint(value) === origin.seenPrint
     let suspects = near
     if (origin !== undefined) {
       const hasMoved = origin.seen !== value && isFields(origin.seen) && this.#returned.has(origin.seen)
-      // A guess can be checked only for a whole item, and not for a part that was taken out of it.
+      // An origin that was guessed from its array position can be verified later for a whole item, but not for a part
+      // that the function moved out of an item.
       const isTakenOut = origin !== atPlace && origin.peers === null
       if (isSame ? origin.isGuessed && isTakenOut : hasMoved || origin.isGuessed)
         [origin, suspects] = [undefined, [origin]]
@@ -105,7 +112,7 @@ export class Draft {
     const writers = namesOf(value).map((name): [string, Writer] => {
       const [field, atPlace] = [value[name], origin?.fields.get(name)]
       const print = isFields(field) && replaced.size > 1 ? fingerprint(field) : ''
-      // It equals what another name had, so copies may have changed places.
+      // The field equals the old value of another field, so copies may have been swapped.
       const isSwapped = atPlace !== undefined && print !== atPlace.seenPrint && replaced.has(print)
       return [name, this.#trace(field, isSwapped ? undefined : atPlace, [...path, name], isSwapped ? [atPlace] : NONE)]
     })
@@ -117,14 +124,15 @@ export class Draft {
     return (choice) => ({ ...value, ...Object.fromEntries(writers.map(([name, write]) => [name, write(choice)])) })
   }
 
-  /** An item is known by its identity or by its whole content, and never by its index. */
+  /** Traces an array's items by identity or by their whole content, never by index. */
   #traceItems(list: unknown[], origin: Origin | undefined, path: Path, isSame: boolean): Writer {
     if (origin?.hidesItems) this.partialList = path
     const free = (origin?.items ?? []).filter(({ seen }) => !this.#returned.has(seen))
     const seen = groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
     const stored = new Set(free.map(({ storedPrint }) => storedPrint))
     const prints = list.map((item) => fingerprint(item))
-    // With [1, 1000] stored and [1000, 1000000] seen, only the other items say which of the two a 1000 is.
+    // If the schema turned [1, 1000] into [1000, 1000000], only the other items show whether a returned 1000 is input
+    // or output.
     const hasInput = prints.some((print) => stored.has(print) && !seen.has(print))
     const hasOutput = isSame || prints.some((print) => seen.has(print) && !stored.has(print))
     for (const [print, twins] of seen)
@@ -147,7 +155,10 @@ export class Draft {
       )
   }
 
-  /** An object may also be a copy of one that is gone from another place, if it has all of its fields. */
+  /**
+   * Handles returned objects that may be copies: of a `near` origin, or of an object that vanished elsewhere and whose
+   * fields they all have.
+   */
   #suspectCopies(root: Origin): void {
     for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
       this.#suspect(strangers, near)
@@ -160,12 +171,13 @@ export class Draft {
     }
   }
 
-  /** Notes what would change if these objects were copies of those origins, and were written as they are. */
+  /** Records what would be lost or altered if `strangers` were copies of `origins` and were written as they are. */
   #suspect(strangers: readonly { value: unknown; path: Path }[], origins: readonly Origin[]): void {
     if (strangers.length === 0 || origins.length === 0) return
     const [seen, stored] = [new Set<string>(), new Set<string>()]
     const unseen = new Map<string, string>()
-    // Of guessed items, the stored values are known only for all peers together.
+    // Where output items were paired with stored items by guess, the stored values are certain only if `origins` has
+    // the whole group of `peers`.
     const byPeers = groupBy(origins, ({ peers }) => peers)
     const isKnown = ({ isGuessed, peers }: Origin) => !isGuessed || byPeers.get(peers)?.length === peers?.length
     for (const origin of origins)
@@ -188,13 +200,13 @@ export class Draft {
       }
       for (const [shape, within] of unseen) if (!written.has(within)) this.homeless.set(shape, stranger.path)
     }
-    // A field that has only stored values was converted back by the function.
+    // If all of a field's values equal stored ones, the function has converted it back to the input form.
     for (const parts of groupBy(repeated, ({ shape }) => shape).values())
       if (!parts.every(({ isInputToo }) => isInputToo)) for (const { value, path } of parts) this.#expect(value, path)
   }
 }
 
-/** A value and all that is in it. */
+/** Lists a value and all its nested parts. */
 export function partsOf(whole: unknown): { value: unknown; path: Path; shape: string }[] {
   const parts: ReturnType<typeof partsOf> = []
   const parents: unknown[] = []

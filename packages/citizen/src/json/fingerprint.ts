@@ -1,6 +1,6 @@
 export type Fields = Record<string, unknown>
 
-/** Whether it is a plain object, also of another realm. */
+/** Whether `value` is a plain object, from any realm. */
 export function isFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)
@@ -12,14 +12,14 @@ export const fieldOf = (value: unknown, name: string): unknown =>
 
 export const namesOf = (value: unknown): string[] => (isFields(value) ? Object.keys(value) : [])
 
-/** No value that can be written is nested more deeply. */
+/** The maximum nesting depth of a writable value. */
 export const DEPTH_MAX = 256
 
 let opaqueCount = 0
 
 /**
- * A string that is equal for equal outputs of a schema, which may hold a `Date`, a `Map` or any other instance. What
- * shows nothing of its state equals nothing, so that a change of it is never overlooked.
+ * Returns a string that is equal for equal schema outputs, which may contain a `Date`, a `Map` or any other instance.
+ * An object that exposes no state gets a unique string, so that a change to it is never overlooked.
  */
 export function fingerprint(value: unknown, parents: unknown[] = []): string {
   if (typeof value === 'string') return `${value.length}"${value}`
@@ -50,7 +50,10 @@ function stateOf(instance: object): unknown {
   return 'size' in instance && Symbol.iterator in instance ? [...(instance as Iterable<unknown>)] : String(instance)
 }
 
-/** Whether `other` equals `first` wherever `again` does. Two reads of one value differ in random ids and in times. */
+/**
+ * Whether `other` equals `first` wherever `again` does. `first` and `again` are two decodings of one value, which may
+ * differ in generated ids and timestamps.
+ */
 export function agrees(first: unknown, other: unknown, again: unknown): boolean {
   if (fingerprint(first) === fingerprint(again)) return fingerprint(first) === fingerprint(other)
   if (Array.isArray(first) && Array.isArray(again))
@@ -59,7 +62,7 @@ export function agrees(first: unknown, other: unknown, again: unknown): boolean 
       other.length === first.length &&
       first.every((item, i) => agrees(item, other[i], again[i]))
     )
-  // Of an instance that differs each time nothing can be said, unless it is a time.
+  // An instance that differs on every decoding cannot be compared, so it is accepted only if it is a date.
   if (!isFields(first)) return other !== undefined && (typeof first !== 'object' || 'getTime' in Object(first))
   return [...namesOf(first), ...namesOf(other)].every((name) =>
     agrees(fieldOf(first, name), fieldOf(other, name), fieldOf(again, name)),

@@ -4,7 +4,7 @@ import { fingerprint } from './fingerprint.js'
 
 /** A schema of zod, valibot, ArkType or any other library that follows Standard Schema, version 1. */
 export interface StandardSchema<Input = unknown, Output = Input> {
-  /** What such libraries have in common. */
+  /** The property that Standard Schema defines. */
   readonly '~standard': {
     readonly validate: (value: unknown) => Verdict<Output> | Promise<Verdict<Output>>
     readonly types?: { readonly input: Input; readonly output: Output } | undefined
@@ -17,11 +17,14 @@ interface Issue {
   readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined
 }
 
-/** A value that is to be written, or is stored, is no JSON or does not fit its schema. The code is `BAD_REQUEST`. */
+/**
+ * Thrown when a stored value, or one being written, is not JSON or does not match its schema. The code is
+ * `BAD_REQUEST`.
+ */
 export class InvalidValue extends ParliamentError {
   /** The whole key, with its prefix. */
   readonly key: string
-  /** The names and indexes that lead to the first part that is wrong. */
+  /** The property names and indexes that lead to the first invalid part. */
   readonly path: readonly PropertyKey[]
 
   /** @internal */
@@ -32,19 +35,21 @@ export class InvalidValue extends ParliamentError {
   }
 }
 
-/** Only an asynchronous schema costs a promise. */
+/** A value or a promise of one, so that synchronous schemas allocate no promise. */
 export type Soon<T> = T | Promise<T>
 
 export const andThen = <T, U>(value: Soon<T>, next: (value: T) => Soon<U>): Soon<U> =>
   isThenable(value) ? Promise.resolve(value).then(next) : next(value)
 
-/** A value as it is stored, and as it is read. It is in an object, so that nothing in it is taken for a promise. */
+/**
+ * A value's stored JSON and its schema output. The wrapper keeps a thenable value from being mistaken for a promise.
+ */
 export interface Decoded<Output> {
   readonly text: string
   readonly value: Output
 }
 
-/** Turns typed values into texts and back. It throws or rejects only with `InvalidValue`. */
+/** Converts typed values to JSON strings and back. It throws or rejects only with `InvalidValue`. */
 export class JsonCodec<Output> {
   readonly #schema: StandardSchema<unknown, Output> | undefined
 
@@ -57,21 +62,21 @@ export class JsonCodec<Output> {
   }
 
   /**
-   * What is stored is the schema's input, since its output may be no JSON, or no valid input. The text is checked as a
-   * reader will check it, so it can be read again, and a later change of the object does not matter.
+   * Serializes the schema's input, since its output may not be JSON or valid input. The string is validated as a reader
+   * would validate it, so it is sure to be readable, and later changes to `value` do not matter.
    */
   encode(key: string, value: unknown): Soon<Decoded<Output>> {
     return this.decode(key, jsonOf(key, value), 'The value for')
   }
 
-  /** Whether the schema has given the value as it is stored. */
+  /** Whether the schema's output equals the stored JSON. */
   isExact({ text, value }: Decoded<Output>): boolean {
     return this.#schema === undefined || fingerprint(value) === fingerprint(JSON.parse(text))
   }
 
   /**
-   * Whether the `if` of a `cas` names the stored value, as it was written or as it is read. The latter does not count
-   * if it is also the input for another value: 5000 may mean seconds, while a stored 5 is read as 5000 ms.
+   * Whether `expected`, the `if` of a `cas`, equals the stored JSON or its schema output. The output does not count if
+   * it is also the input for another value: 5000 may mean seconds, while a stored 5 is read as 5000 ms.
    */
   async matches(key: string, stored: string, expected: string): Promise<boolean> {
     if (isSameJson(stored, expected)) return true
@@ -98,7 +103,7 @@ export class JsonCodec<Output> {
     try {
       value = JSON.parse(text)
     } catch {
-      // The error of `JSON.parse` quotes the value, which may be a password.
+      // Drop the error of `JSON.parse`: it quotes the value, which may be a password.
       throw invalid('is not JSON: write it again, or delete it.', [], new SyntaxError('The value is not valid JSON.'))
     }
     try {
@@ -116,8 +121,9 @@ interface Zod4<Output> {
 }
 
 /**
- * zod's `validate` first runs a schema synchronously, and drops the promise of an asynchronous refinement. If that
- * rejects, Node ends the program. `run` drops none, and unlike `safeParseAsync` it keeps a synchronous schema so.
+ * Validates `value`, working around zod 4. Its `validate` first runs a schema synchronously and drops the promise of an
+ * async refinement, whose rejection would crash Node. `run` drops no promise, and unlike `safeParseAsync` keeps a
+ * synchronous schema synchronous.
  */
 function validate<Output>(
   schema: StandardSchema<unknown, Output> & Zod4<Output>,
@@ -129,7 +135,7 @@ function validate<Output>(
   const ran = zod.run({ value, issues: [] }, { async: true })
   return andThen(ran, (result): Soon<Verdict<Output>> => {
     if (result.issues?.length === 0) return { value: result.value }
-    // Only the public calls give the issues their messages.
+    // Validate again: only zod's public methods give issues their messages.
     if (!isThenable(ran)) return schema['~standard'].validate(value)
     return parse(value).then(({ data, error }) => (error ? { issues: error.issues } : { value: data }))
   })
@@ -145,7 +151,7 @@ export function jsonOf(key: string, value: unknown): string {
   }
 }
 
-/** Whether two texts are the same JSON, whatever their spaces and the order of their properties. */
+/** Whether two strings are the same JSON, ignoring whitespace and property order. */
 function isSameJson(one: string, other: string): boolean {
   const sorted = (_: string, value: unknown) =>
     typeof value !== 'object' || value === null || Array.isArray(value)

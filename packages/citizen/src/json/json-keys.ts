@@ -55,8 +55,8 @@ import { TypedUpdate } from './typed-update.js'
 /** Options of `json`. */
 export interface JsonOptions {
   /**
-   * Hears of each stored value that a list, a watch or a mirror leaves out, since it does not fit. Without it, Node
-   * warns with `PAXON_INVALID_VALUE`, up to ten times a minute.
+   * Called for each invalid stored value that a list, watch or mirror skips. Without it, Node warns with
+   * `PAXON_INVALID_VALUE`, up to ten times a minute.
    */
   readonly onInvalid?: ((error: InvalidValue) => unknown) | undefined
 }
@@ -64,16 +64,16 @@ export interface JsonOptions {
 type JsonParts = UpdateParts & RegisterParts & { readonly calls: Caller }
 
 /**
- * The keys of one prefix with typed values, from {@link Citizen.json}. The calls are those of a citizen, and their keys
- * are without the prefix. Writes take the schema's input, and store it as it is. Reads give the schema's output.
- * Writes are sent in the order of the calls, also where the schema is asynchronous.
+ * Typed access to the keys under one prefix, from {@link Citizen.json}. The methods match a citizen's, with keys
+ * relative to the prefix. Writes take the schema's input and store it unchanged. Reads return the schema's output.
+ * Writes are sent in call order, even if the schema is asynchronous.
  */
 export class JsonKeys<Input, Output = Input> {
   readonly #parts: JsonParts
   readonly #prefix: string
   readonly #codec: JsonCodec<Output>
   readonly #reader: TypedReader<Output>
-  /** Resolves when the writes that wait for the schema are sent or have failed. Null while none waits. */
+  /** Resolves when all writes that await validation are sent or have failed. Null if there are none. */
   #sending: Promise<unknown> | null = null
 
   /** @internal */
@@ -91,8 +91,8 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /**
-   * Reads a value. Only `version` tells a stored `null` from a key that does not exist.
-   * @throws InvalidValue if the stored value does not fit
+   * Reads a value. Use `version` to distinguish a stored `null` from a missing key.
+   * @throws InvalidValue if the stored value does not match the schema
    */
   async get(key: string, options?: InquiryOptions): Promise<Got<Output>> {
     const whole = this.#whole(key)
@@ -104,7 +104,8 @@ export class JsonKeys<Input, Output = Input> {
 
   /**
    * Writes a value. `-0` becomes `0`, and properties that are `undefined` are left out.
-   * @throws InvalidValue if JSON would change or drop anything else, such as `NaN` or a `Date`, or the schema refuses it
+   * @throws InvalidValue if JSON would change or drop anything else, such as `NaN` or a `Date`, or the schema
+   * refuses it
    */
   put(key: string, value: Input, options?: PutOptions & KeyTtl): Promise<Put> {
     return this.#inOrder(
@@ -114,7 +115,7 @@ export class JsonKeys<Input, Output = Input> {
     )
   }
 
-  /** Writes many values, after it has checked all of them. */
+  /** Validates all values, then writes them. */
   putAll(entries: Iterable<readonly [key: string, value: Input]>, options?: PutAllOptions): Promise<PutAll> {
     const encode = async ([key, value]: readonly [string, Input]) =>
       [this.#whole(key), (await this.#codec.encode(this.#whole(key), value)).text] as const
@@ -125,22 +126,22 @@ export class JsonKeys<Input, Output = Input> {
     )
   }
 
-  /** Deletes a key, whatever it has. */
+  /** Deletes a key, whatever its value. */
   delete(key: string, options?: WriteOptions): Promise<Deleted> {
     const send = (whole: string, rest?: WriteOptions) => deleteKey(this.#parts.calls, whole, rest)
     return this.#inOrder(() => this.#whole(key), options, send)
   }
 
-  /** Deletes the keys that begin with a text, which must not be empty. */
+  /** Deletes the keys that begin with `prefix`, which must not be empty. */
   deletePrefix(prefix: string, options?: WriteOptions): Promise<PrefixDeleted> {
     const send = (whole: string) => deletePrefix(this.#parts.calls, whole, options)
     return this.#inOrder(() => this.#whole(prefix, 'prefix'), options, send)
   }
 
   /**
-   * Compare and set. `if` is compared with the value as it was written, or as `get` gave it, in any order of its
-   * properties. Use `ifVersion` if the schema converts values. `to` replaces the whole value.
-   * @throws InvalidValue also if the condition does not hold, and the stored value does not fit
+   * Compare and set. `if` may be the value as written or as `get` returned it, in any property order. Use `ifVersion`
+   * if the schema converts values. `to` replaces the whole value.
+   * @throws InvalidValue if `to` is invalid, or if the condition fails and the stored value is invalid
    */
   cas(key: string, change: CasChange<Input>, options?: PutOptions): Promise<Swapped<Output>> {
     let plain: Partial<CasChange> & { readonly if?: string }
@@ -155,7 +156,7 @@ export class JsonKeys<Input, Output = Input> {
       const swap = (more?: object) =>
         cas(this.#parts.calls, whole, { ...plain, to, ...more } as CasChange, { ...rest, ...budget.rest() })
       let swapped = await swap()
-      // The law compares texts, and the same value may be written in other ways.
+      // The law compares strings, so retry if the stored string is another spelling of the expected value.
       while (
         !swapped.ok &&
         swapped.value !== null &&
@@ -168,11 +169,11 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /**
-   * Reads, changes and writes a key, and begins again if somebody else has written it in between. Stored fields that
-   * the schema does not know stay, and so do those that `change` hands back unchanged. All else is the schema's input.
-   * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. A stored
-   * `null` comes with `exists`, and stays if null is returned.
-   * @throws InvalidValue if the stored value or the new one does not fit, or if an untouched field cannot be kept
+   * Reads, changes and writes a key, and retries if somebody else wrote it in between. Stored fields that the schema
+   * does not know, or that `change` returns unchanged, are preserved. Everything else is treated as the schema's input.
+   * @param change gets the value, or null if there is none, and returns the new one, or null to delete the key. For a
+   * stored `null`, `exists` is true, and returning null keeps it.
+   * @throws InvalidValue if the stored or new value is invalid, or if an untouched field cannot be preserved
    */
   update(
     key: string,
@@ -198,8 +199,8 @@ export class JsonKeys<Input, Output = Input> {
   }
 
   /**
-   * {@link Citizen.expire} for a typed value. The stored text stays exactly as it is.
-   * @throws InvalidValue if the stored value does not fit, and then nothing is written
+   * {@link Citizen.expire} for a typed value. The stored JSON is unchanged.
+   * @throws InvalidValue if the stored value is invalid; nothing is written
    */
   expire(key: string, options: ExpireOptions): Promise<Updated<Output>> {
     const send = async (whole: string, rest = options): Promise<Updated<Output>> => {
@@ -228,7 +229,7 @@ export class JsonKeys<Input, Output = Input> {
     return { ...plain, set: (next: Input, given?: unknown) => yielding(this.#parts.clock, set(next, given)) }
   }
 
-  /** {@link Citizen.atomically} with these keys alone. */
+  /** {@link Citizen.atomically}, restricted to these keys. */
   atomically<T>(work: (tx: Tx<Input, Output>) => T | Promise<T>, options?: AtomicallyOptions): Promise<T> {
     return this.#parts.end.admit(() => {
       checkFunction('The work of atomically', work)
@@ -236,7 +237,10 @@ export class JsonKeys<Input, Output = Input> {
     })
   }
 
-  /** These keys within a transaction of {@link Citizen.atomically}, which may have others too. */
+  /**
+   * Returns typed access to these keys within a transaction of {@link Citizen.atomically}, which may use other keys
+   * too.
+   */
   in(tx: Tx): Tx<Input, Output> {
     if (!(tx instanceof Attempt))
       throw badRequest(`tx is ${nameValue(tx)}: it must be what citizen.atomically gives to its function.`)
@@ -251,7 +255,7 @@ export class JsonKeys<Input, Output = Input> {
     }
   }
 
-  /** Goes through the keys, by default all. Values that do not fit are left out, and count for `limit`. */
+  /** Iterates over the keys, by default all. Invalid values are skipped, but count toward `limit`. */
   list(what: KeyRange, options: ListOptions & { readonly values: false }): AsyncIterableIterator<KeyEntry, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined>
   list(what?: KeyRange, options?: ListOptions): AsyncIterableIterator<Entry<Output>, undefined> {
@@ -259,7 +263,7 @@ export class JsonKeys<Input, Output = Input> {
     return this.#entries(yieldingItems(reader.clock, list(reader, this.#range(what), options)))
   }
 
-  /** Reads one page of that list. */
+  /** Reads one page of what `list` yields. */
   page(what: KeyRange, options: PageOptions & { readonly values: false }): Promise<Page<KeyEntry>>
   page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>>
   async page(what?: KeyRange, options?: PageOptions): Promise<Page<Entry<Output>>> {
@@ -267,7 +271,7 @@ export class JsonKeys<Input, Output = Input> {
     return { ...read, entries: await this.#reader.entries(read.entries) }
   }
 
-  /** Follows the keys, by default all. Values that do not fit are left out. */
+  /** Watches the keys, by default all. Invalid values are skipped. */
   watch(
     what?: Watched,
     options?: WatchOptions,
@@ -275,7 +279,10 @@ export class JsonKeys<Input, Output = Input> {
     return converted(this.#parts.watches.watch(this.#topic(what), options), (event) => this.#reader.event(event))
   }
 
-  /** A read-only map that follows the keys, by default all. If a value does not fit, its key keeps the last good one. */
+  /**
+   * Returns a read-only map that tracks the keys, by default all. A key whose value becomes invalid keeps its last
+   * valid one.
+   */
   mirror(what?: Watched, options?: MirrorOptions): Mirror<Output> {
     return this.#parts.watches.mirror(this.#topic(what), options, this.#reader.forMirror())
   }
@@ -319,7 +326,7 @@ export class JsonKeys<Input, Output = Input> {
     return { ...stored, value } as Omit<S, keyof Stored> & Stored<Output>
   }
 
-  /** Sends a write once its value is checked and those before it are sent. Mostly that is at once. */
+  /** Sends a write once its value is validated and all earlier writes are sent, which is usually immediately. */
   #inOrder<Checked, Options extends CallOptions, Result>(
     check: () => Soon<Checked>,
     options: Options | undefined,
@@ -340,7 +347,7 @@ export class JsonKeys<Input, Output = Input> {
     })
   }
 
-  /** Waits within the limits of a call, and gives its options with what is left of them. */
+  /** Awaits `awaited` within the call's deadline and signal. `rest` is `options` with the remaining time. */
   async #after<T, Options extends CallOptions>(awaited: Promise<T>, options: Options | undefined) {
     awaited.catch(() => {})
     if (options !== undefined && typeof options !== 'object')

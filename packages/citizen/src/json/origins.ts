@@ -1,14 +1,14 @@
 import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
 
-/** The shape of a part is its path without the indexes of lists, so it stays the same where a schema sorts them. */
+/** Appends `step` to a shape. A shape is a path without array indexes, so it survives a schema that sorts arrays. */
 export const shapeBelow = (shape: string, step: string | number): string =>
   shape + (typeof step === 'number' ? '[]' : `${step.length}"${step}"`)
 
 const NO_FIELDS: ReadonlyMap<string, Origin> = new Map()
 
 /**
- * A part of a stored value, beside what the schema has made of it. It is recorded before the function of `update` runs,
- * which may change its argument in place. Either side is undefined where only the other one has the part.
+ * Pairs a part of a stored value (`stored`) with the schema's output for it (`seen`). It is recorded before `update`'s
+ * function runs, which may mutate its argument. A side that does not have the part is undefined.
  */
 export class Origin {
   readonly stored: unknown
@@ -18,13 +18,13 @@ export class Origin {
   readonly seenPrint: string
   readonly fields: ReadonlyMap<string, Origin> = NO_FIELDS
   readonly items: Origin[] = []
-  /** The schema leaves out items of this list. */
+  /** Whether the schema omits items of this array. */
   hidesItems = false
-  /** The schema gives the items of this list in another order. */
+  /** Whether the schema reorders this array. */
   isReordered = false
-  /** Only its place in a list says that `seen` was made of `stored`, and the schema may have sorted that list. */
+  /** Whether `seen` was paired with `stored` only by array position, which is wrong if the schema sorts the array. */
   isGuessed = false
-  /** The items that nothing tells apart from this one, itself included. */
+  /** The array items indistinguishable from this one, itself included. */
   peers: readonly Origin[] | null = null
 
   constructor(stored: unknown, seen: unknown, shape = '', parents: readonly unknown[] = []) {
@@ -43,12 +43,12 @@ export class Origin {
     else if (Array.isArray(stored)) this.items = stored.map((item) => below(0, item, undefined))
   }
 
-  /** Whether the schema gives this part as it is stored. */
+  /** Whether the schema's output for this part equals the stored form. */
   get isExact(): boolean {
     return this.storedPrint === this.seenPrint
   }
 
-  /** This part and those in it. @param skips leaves out an inner part with all that is in it */
+  /** Lists this part and its descendants. @param skips selects subtrees to omit */
   all(skips?: (part: Origin) => boolean, found: Origin[] = []): Origin[] {
     found.push(this)
     for (const parts of [this.fields.values(), this.items])
@@ -56,7 +56,7 @@ export class Origin {
     return found
   }
 
-  /** Pairs the items of a list by what the schema leaves as it is, such as their ids. */
+  /** Pairs stored array items with output items by what the schema leaves unchanged, such as ids. */
   #pair(stored: unknown[], seen: unknown[], originOf: (stored: unknown, seen: unknown) => Origin): void {
     const names = namesOf(seen.find(isFields))
     const marks = [(item: unknown) => item, ...names.map((name) => (item: unknown) => fieldOf(item, name))].filter(
@@ -91,7 +91,7 @@ export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) =>
   return groups
 }
 
-/** Whether each string is at least as often among the others. */
+/** Whether each string occurs in `others` at least as often as in `prints`. */
 export function isAmong(prints: readonly string[], others: readonly string[]): boolean {
   const left = groupBy(others, (print) => print)
   return prints.every((print) => left.get(print)?.pop() !== undefined)

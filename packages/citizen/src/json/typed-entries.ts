@@ -3,7 +3,7 @@ import type { Entry } from '../keys/list.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 import type { Decoded, InvalidValue, JsonCodec } from './json-codec.js'
 
-/** How a decree has changed a typed key. A stored `null` is told from a deletion by `deleted`. */
+/** A change to a typed key. `deleted` distinguishes a deletion from a stored `null`. */
 export type JsonChange<Value> = { readonly key: string; readonly version: number } & (
   | { readonly deleted: false; readonly value: Value }
   | { readonly deleted: true; readonly value: null }
@@ -13,7 +13,7 @@ export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
 /** A prefix that is full of other data must not flood the log. */
 const WARNINGS_A_MINUTE = 10
 
-/** Reads the entries of lists, watches and mirrors. It reports a value that does not fit, and goes on. */
+/** Decodes the entries of lists, watches and mirrors. Invalid values are reported and skipped. */
 export class TypedReader<Value> {
   readonly #prefix: string
   readonly #codec: JsonCodec<Value>
@@ -28,7 +28,7 @@ export class TypedReader<Value> {
     this.#onInvalid = onInvalid ?? (({ message }) => this.#warn(message))
   }
 
-  /** Leaves out those that do not fit. Entries without a value only lose the prefix. */
+  /** Decodes entries and strips the key prefix. Invalid values are skipped. */
   async entries(entries: readonly Entry[], read = this.#read): Promise<Entry<Value>[]> {
     const all = entries.map(async (entry) => {
       const decoded = entry.value === undefined ? undefined : await read(entry.key, entry.value)
@@ -49,12 +49,12 @@ export class TypedReader<Value> {
   }
 
   /**
-   * Converts the events of one mirror. Where a value does not fit, the last good one stands in for it, also when the
-   * whole state comes again. The same text gives the same object, so the mirror sees no change there.
+   * Returns an event decoder for one mirror. It replaces an invalid value with the key's last valid one, even when the
+   * full state is resent. Unchanged JSON yields the same object, so the mirror sees no change.
    */
   forMirror(): (event: WatchEvent) => Promise<JsonEvent<Value>> {
     const good = new Map<string, Decoded<Value>>()
-    /** While a state comes: the keys that it has not named yet. */
+    /** While a full state is arriving: the known keys that it has not included yet. */
     let missing = new Set<string>()
     const read = async (key: string, text: string) => {
       const last = good.get(key)

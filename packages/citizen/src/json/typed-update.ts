@@ -6,16 +6,16 @@ import { agrees, fingerprint, isFields } from './fingerprint.js'
 import { type Decoded, InvalidValue, type JsonCodec, jsonOf } from './json-codec.js'
 import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
 
-/** How many characters of JSON one update may give to its schema in order to find the fields that it ignores. */
+/** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
 const PROBED_MAX = 32 * 1024 * 1024
-/** Above so many characters, the event loop runs between the steps, so that locks are still renewed. */
+/** For longer values, yield to the event loop between steps, so that locks are still renewed. */
 const LARGE = 32 * 1024
 const COPY_ADVICE = 'Give the items of a list ids and change them in place, or replace the whole value with cas.'
 
 /**
- * The function of `update` gets a schema's output, and its result is stored as the schema's input. This class keeps
- * that round trip from changing what the function has not touched. A Standard Schema can be neither inspected nor
- * inverted, so each way of writing the result is tried by reading it again.
+ * `update`'s function gets a schema's output, and its result is stored as the schema's input. This class keeps that
+ * round trip from changing what the function has not touched. A Standard Schema can be neither inspected nor inverted,
+ * so each candidate encoding is tested by decoding it.
  */
 export class TypedUpdate<Output> {
   readonly #codec: JsonCodec<Output>
@@ -25,7 +25,7 @@ export class TypedUpdate<Output> {
   readonly #pause: () => Promise<void>
   #probed = 0
 
-  /** Call it before the function, which may change `old.value`. */
+  /** Must be called before `update`'s function, which may mutate `old.value`. */
   constructor(codec: JsonCodec<Output>, key: string, old: Decoded<Output>, clock: Clock) {
     this.#pause = async () => {
       if (old.text.length > LARGE) await new Promise<void>((resolve) => clock.after(0, resolve))
@@ -36,12 +36,12 @@ export class TypedUpdate<Output> {
     this.#root = new Origin(JSON.parse(old.text), old.value)
   }
 
-  /** @throws InvalidValue if the result does not fit, or cannot be stored without a change that nobody has asked for */
+  /** @throws InvalidValue if `result` is invalid, or storing it would cause an unintended change */
   async encode(result: unknown): Promise<Decoded<Output>> {
     const merged = await this.#merge(result)
     const rounded = roundedIn(this.#text)
     if (rounded.size === 0) return merged
-    // The function answers for the numbers that it has returned.
+    // Numbers that the function itself returned are its own responsibility.
     for (const { value } of partsOf(result)) rounded.delete(value)
     for (const { value, path } of partsOf(JSON.parse(merged.text)))
       if (rounded.has(value))
@@ -65,7 +65,8 @@ export class TypedUpdate<Output> {
           `may be a copy that would lose stored fields which the schema does not know. ${COPY_ADVICE}`,
         )
     if ([...draft.missing].every((shape) => carried.has(shape))) return await this.#write(draft, carried, true)
-    // The function has seen the other fields under other names. They stay only if it has handed those back.
+    // The schema renames some of the missing stored fields, so the function saw them under other names. Keep them only
+    // if the function returned their values unchanged.
     return await this.#write(draft, carried, false).catch(async (error) => {
       const whole = await this.#write(draft, draft.missing, false).catch(() => null)
       if (whole === null || fingerprint(whole.value) !== fingerprint(result)) throw error
@@ -75,7 +76,8 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Those of these stored fields without which the value reads the same, so that the function cannot have seen them.
+   * Returns the `shapes` that the schema ignores: without them the value decodes the same, so the function cannot have
+   * seen them.
    */
   async #ignoredAmong(shapes: readonly string[]): Promise<readonly string[]> {
     if (shapes.length === 0) return []
@@ -90,8 +92,9 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Restores as little as it must at first, since a schema that migrates old values would migrate the function's
-   * changes too if it got the old version number back. The rest is restored where that makes no difference to a read.
+   * Encodes a draft. At first it restores as few stored parts as possible: given the old version number back, a
+   * migrating schema would migrate the function's changes too. The rest is restored if that does not change the decoded
+   * value.
    * @param mayDerive whether a field that the schema computes from others may change with them
    */
   async #write(draft: Draft, carried: Choice['carried'], mayDerive: boolean): Promise<Decoded<Output>> {
@@ -127,7 +130,7 @@ export class TypedUpdate<Output> {
     return (await this.#readsAs(best, draft.write({ carried, restored }))) ?? best
   }
 
-  /** @returns null unless this input reads as the other one does */
+  /** Encodes `input`. Returns null unless it decodes to the same output as `text`. */
   async #readsAs({ text, value }: Decoded<Output>, input: unknown): Promise<Decoded<Output> | null> {
     await this.#pause()
     try {
@@ -145,7 +148,7 @@ export class TypedUpdate<Output> {
   }
 }
 
-/** One untouched part for each shape at which the output lacks some. */
+/** Returns one part for each shape at which `output` is missing untouched parts. */
 function changedIn(output: unknown, untouched: readonly Untouched[]): Untouched[] {
   if (untouched.length === 0) return []
   const found = groupBy(partsOf(output), ({ shape }) => shape)
@@ -157,7 +160,7 @@ function changedIn(output: unknown, untouched: readonly Untouched[]): Untouched[
   })
 }
 
-/** A copy of JSON without the fields of these shapes. */
+/** Copies `json`, omitting the fields with these `shapes`. */
 function without(json: unknown, shapes: ReadonlySet<string>, shape = ''): unknown {
   if (Array.isArray(json)) return json.map((item) => without(item, shapes, shapeBelow(shape, 0)))
   if (!isFields(json)) return json
@@ -165,7 +168,7 @@ function without(json: unknown, shapes: ReadonlySet<string>, shape = ''): unknow
   return Object.fromEntries(kept.map(([name, field]) => [name, without(field, shapes, shapeBelow(shape, name))]))
 }
 
-/** What `JSON.parse` makes of those integers in this JSON that would be written back with other digits. */
+/** Returns the parsed values of the integers in `json` that `JSON.parse` rounds. */
 function roundedIn(json: string): Set<unknown> {
   if (!/\d{16}/.test(json)) return new Set()
   const tokens = json.replace(/\\./g, '').match(/"[^"]*"|[-+.\deE]+/g) ?? []

@@ -13,14 +13,14 @@ import { termsOf } from './write-options.js'
 
 /** Options of `atomically`. */
 export interface AtomicallyOptions extends WriteOptions {
-  /** As for every write. It counts as one of the reads. */
+  /** Commits only while this lock is held, as for any write. It counts toward the limit on reads and writes. */
   readonly lock?:
     | { readonly name: string; readonly token: number }
     | { readonly tokens: Readonly<Record<string, number>>; readonly name?: undefined; readonly token?: undefined }
     | undefined
 }
 
-/** These refuse a transaction before its conditions are looked at, so reads that never were true may be the cause. */
+/** Errors that reject a transaction before its conditions are checked, so inconsistent reads may be the real cause. */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
 const ATOMICALLY: TxCall = {
@@ -31,7 +31,7 @@ const ATOMICALLY: TxCall = {
 
 type States = ReadonlyMap<string, KeyState>
 
-/** Runs a function until all that it has read is still true when its writes pass. */
+/** Runs `work` repeatedly until its reads are still current when its writes pass. */
 export async function atomically<T>(
   parts: UpdateParts,
   work: (tx: Attempt) => T | Promise<T>,
@@ -43,18 +43,24 @@ export async function atomically<T>(
   return ending.result
 }
 
-/** One call of `atomically`. Its keys are only known once its function has run, so it takes its turn after that. */
+/**
+ * One call of `atomically`. Its keys are known only after its function has run, so only then does it queue for a turn
+ * at them.
+ */
 class AtomicCall {
   readonly #parts: UpdateParts
   readonly #budget: TimeBudget
   readonly #fence: Fence
   readonly #plainReads: PlainReads
   #turn: Turn | undefined
-  /** Its place among the calls that replace a key after a plain get. */
+  /** This call's place among those that write a key after a plain get (`citizen.get` instead of `tx.get`). */
   #plainTurn: Turn | undefined
-  /** The keys at which it cannot do without a turn, since it reads them through `tx`. */
+  /**
+   * The keys that the function reads through `tx`. Unlike for plain gets, the call must wait for its turn in their
+   * queues.
+   */
   #txKeys: readonly string[] = []
-  /** What the next attempt need not read. None of it is older than a read of this call. */
+  /** Key states that the next attempt need not read. None is older than this call's own reads. */
   #known: States = new Map()
   #longestRunMs = 0
 
@@ -72,7 +78,7 @@ class AtomicCall {
         const { attempt, ending } = await this.#attempt(work)
         const { reads, writes } = attempt
         if ('result' in ending && this.#turn === undefined) {
-          // Calls that only read the same key do not collide, so they do not wait for each other.
+          // Queue only for keys both read and written: calls that only read a key do not conflict.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
           if (replaced.length > 0) await this.#takeTurn(replaced, reads)
           if (replaced.length > 0 && changedKeys(reads, this.#known).length > 0) continue
@@ -98,10 +104,10 @@ class AtomicCall {
   }
 
   /**
-   * How much longer plain gets may hold up this call. They must not cost it its deadline, because nobody knows whether
-   * its writes depend on them: a correct program may only log the value that it replaces. The calls that
-   * need the same turn also need time, since they cannot run side by side.
-   * @param turnMs the length of a turn in a queue whose pace is unknown
+   * Returns how many more ms this call may spend protecting plain gets (`citizen.get` instead of `tx.get`). That must
+   * not cost it its deadline, since its writes may not depend on them: a correct program may merely log the old value.
+   * Time is also reserved for other calls queued at the same keys.
+   * @param turnMs the duration of a turn to assume until one is measured
    */
   #spareMs(turnMs = 0): number {
     const { turns, clock } = this.#parts
@@ -129,17 +135,17 @@ class AtomicCall {
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
-      // A read has the same deadline. If the function waits for one, its error tells the cause.
+      // Reads share the deadline. If the function was waiting for one, that read's error is the real cause.
       await Promise.all(underWay)
       throw error
     }
   }
 
-  /** Writes what the function wants. @returns how the call ends; null if a condition does not hold */
+  /** Validates the attempt's reads and commits its writes. @returns the call's result or error; null on a conflict */
   async #confirm<T>(attempt: Attempt, ending: Ending<T>): Promise<Ending<T> | null> {
     const { reads, writes } = attempt
     if ('error' in ending) {
-      // It comes from another call within the function, which would be repeated with it.
+      // A call inside the function may have taken effect, and a retry would repeat it.
       if (ending.error instanceof ParliamentError && ending.error.outcome === 'unknown') return ending
       return wereTrueTogether(reads) || (await this.#pass(reads, NO_FENCE, [])) !== null ? ending : null
     }
@@ -174,7 +180,7 @@ class AtomicCall {
     }
   }
 
-  /** Lets the next in the queues begin with the state that this call leaves. */
+  /** Hands the committed key states to the next calls in the queues. */
   #tellTurn({ reads, writes }: Attempt, decree: number): void {
     for (const [key, read] of reads) {
       const put = writes.get(key)
@@ -189,8 +195,9 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    // After a conflict of a plain get, the calls that wait go first, since this one may need many more runs.
-    // It keeps its place if it has no time to wait for them, and then its own attempts tell the pace of the queue.
+    // After a conflict on a plain get (`citizen.get` instead of `tx.get`), let the calls queued for the key go first,
+    // since this call may need many more runs. If it has no time to wait for them, it keeps its place, and its own
+    // attempts serve to estimate the queue's speed.
     const isPlain = (each: string) => this.#plainReads.hasAdopted(each)
     const pauseMsMax = changed.some(isPlain) ? this.#spareMs(this.#longestRunMs) : Infinity
     const yields = changed.some(isPlain) && pauseMsMax > 0
@@ -199,15 +206,15 @@ class AtomicCall {
     else if (pauseMsMax === 0) for (const each of this.#txKeys) turns.backlog.noteTurn(each, clock.now() - begunAt)
     if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
-    // This citizen's own writes of a key that the function only reads may leave no gap, unless it has a turn there too.
+    // Queue for the changed keys too, even if only read: otherwise this citizen's own writes could starve the call.
     if (yields || !changed.every((each) => isPlain(each) || waitsFor(each)))
       await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
   }
 
   /**
-   * Calls with plain gets first wait for each other. So `update` and `tx.get`, which cannot do without their turn, find
-   * only one of them ahead.
-   * @param reads what this call has read last, of these keys and others
+   * Waits for a turn at `keys`. Calls with plain gets first queue among themselves, so that `update` and `tx.get`,
+   * which must have a turn, find only one of them ahead.
+   * @param reads this call's latest reads, of all keys
    */
   async #takeTurn(keys: readonly string[], reads: States): Promise<void> {
     this.#turn?.leave()
@@ -229,7 +236,10 @@ class AtomicCall {
     await this.#awaitTurn(this.#turn, wanted)
   }
 
-  /** A turn that only plain gets need is given up when the call has no more time to spare. */
+  /**
+   * Waits for `turn` and refreshes `#known`. A turn needed only for plain gets is abandoned when the spare time runs
+   * out.
+   */
   async #awaitTurn(turn: Turn, keys: readonly string[]): Promise<void> {
     const reads = this.#known
     const told = (): States => new Map([...reads].map(([key, state]) => [key, turn.latest(key) ?? state]))
@@ -238,8 +248,8 @@ class AtomicCall {
       const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
       const cancel = isPlain ? this.#parts.clock.after(this.#spareMs(this.#longestRunMs), turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // Of a key without a queue, nobody has told what happened during the wait.
-      // A new run repeats its plain gets anyway.
+      // Keys that this call did not queue for may have changed during the wait, so read them again, except plain gets
+      // that a new run repeats anyway.
       const runsAgain = changedKeys(reads, told()).length > 0
       const isUnknown = (key: string) => !keys.includes(key) && !(runsAgain && this.#plainReads.hasAdopted(key))
       if (turn.readsAnew || [...reads.keys()].some(isUnknown)) return await this.#readAnew(reads)
@@ -247,7 +257,7 @@ class AtomicCall {
     this.#known = told()
   }
 
-  /** The reads travel together, so they are mostly answered as of one decree. */
+  /** Reads all keys again, concurrently, so that they are usually answered as of one decree. */
   async #readAnew(reads: States): Promise<void> {
     const read = async (key: string) => [key, await readState(this.#parts, key, this.#budget.rest())] as const
     this.#known = new Map(await Promise.all([...reads.keys()].map(read)))
@@ -256,8 +266,9 @@ class AtomicCall {
 }
 
 /**
- * Whether the reads themselves prove a moment at which all were true, which saves a decree. A value was there from its
- * version until its read. An absent key is only known to be absent as of its read: it may have come and gone.
+ * Whether the reads alone prove a moment at which all were current, which saves a validating decree. A value was
+ * current from its version until its read. A missing key is known to be missing only as of its read, since it may have
+ * been created and deleted.
  */
 export function wereTrueTogether(reads: States): boolean {
   const earliest = Math.min(...[...reads.values()].map(({ decree }) => decree))

@@ -8,53 +8,58 @@ import { checkWriteOptions, optionsMeant } from './write-options.js'
 
 type PutStep = Extract<TransactStep, { readonly put: string }>
 
-/** Options of `put` in `atomically`: `lease`, `ttlMs` or `keepTtl`. Without them the key stays, as after any `put`. */
+/** Options of `put` in `atomically`: `lease`, `ttlMs` or `keepTtl`. Without them the key is permanent. */
 export type TxPutOptions = Omit<PutStep, 'put' | 'value'>
 
-/** What the function of `atomically` reads and writes with. It cannot be used after that function has ended. */
+/** The transaction passed to the function of `atomically`. It cannot be used after that function has ended. */
 export interface Tx<Input = string, Output = Input> {
   /** Reads a key, and must be awaited. A value that this transaction has put has the `version` 0. */
   get(key: string): Promise<Stored<Output>>
-  /** Notes a value, which is written with all others when the function has returned. */
+  /** Buffers a write, which commits with all others after the function returns. */
   put(key: string, value: Input, options?: TxPutOptions): void
-  /** Notes that a key is to be deleted. */
+  /** Buffers the deletion of a key. */
   delete(key: string): void
 }
 
 /** How the program's function has ended. */
 export type Ending<T> = { readonly result: T } | { readonly error: unknown }
 
-/** What the errors of a transaction say of the call that the program has made. */
+/** Describes the public call (`atomically` or `consume`) for a transaction's error messages. */
 export interface TxCall {
   readonly name: string
-  /** How many of the reads and writes are not the program's. */
+  /** How many reads and writes the library itself adds. */
   readonly ownSteps: number
-  /** What the function was called for, if that may be more than one thing: ` for decree 7`. */
+  /** What the function was processing, such as ` for decree 7`. */
   readonly work?: string
-  /** Hears of the first key that is used after the function has returned, since the program may catch that error. */
+  /** Reports the first use of `tx` after the function has returned, since the program may swallow the thrown error. */
   onLate(error: ParliamentError): void
 }
 
 /** One run of the function of `atomically`, with what it has read and wants to write. */
 export class Attempt implements Tx {
   readonly reads = new Map<string, KeyState>()
-  /** Null deletes the key. They are complete when `run` has resolved with a result. */
+  /** The buffered writes; null deletes the key. Complete once `run` has resolved with a result. */
   readonly writes = new Map<string, PutStep | null>()
   readonly #read: (key: string) => Promise<KeyState>
   readonly #call: TxCall
   readonly #asked = new Map<string, Promise<KeyState>>()
-  /** Those of `writes` whose value an asynchronous schema still checks. */
+  /** The writes that an asynchronous schema is still validating. */
   readonly #checks = new Map<PutStep, Promise<PutStep>>()
   #size: number
-  /** A read that has failed has no condition. So the call fails even if the function catches the error. */
+  /**
+   * The first failed read. No condition guards such a read, so the call fails even if the function catches the error.
+   */
   #failure: { readonly error: unknown } | null = null
   #excess: ParliamentError | null = null
-  /** The error of the first put of what is no string. */
+  /** The error of the first `put` whose value was not a string. */
   wrongValue: unknown = null
   #isOver = false
-  /** The function has returned in time, so its transaction may pass, and nobody has heard of a late use yet. */
+  /**
+   * Whether to call `onLate`: the function returned in time, so the transaction may commit, and no late use was
+   * reported yet.
+   */
   #reportsLateUse = false
-  /** Why the transaction has ended before its function. */
+  /** The error that ended the transaction while its function was still running. */
   #cutShortBy: unknown
 
   constructor(read: (key: string) => Promise<KeyState>, otherConditions: number, call: TxCall) {
@@ -68,17 +73,17 @@ export class Attempt implements Tx {
     return this.#size
   }
 
-  /** The first read that has failed, whatever the function has made of its error. */
+  /** The first failed read, even if the function caught its error. */
   get failure(): { readonly error: unknown } | null {
     return this.#failure
   }
 
-  /** Why a read or a write did not fit. A function may catch that, and go on with those that did. */
+  /** The error of a read or write that exceeded a size limit. The function may catch it and continue. */
   get excess(): ParliamentError | null {
     return this.#excess
   }
 
-  /** It never rejects. */
+  /** Runs `work` and returns its result or error. Never rejects. */
   async run<T>(work: (tx: this) => T | Promise<T>): Promise<Ending<T>> {
     try {
       const result = await work(this)
@@ -107,7 +112,7 @@ export class Attempt implements Tx {
     this.#isOver = true
   }
 
-  /** Adds a read that the function has made outside of this transaction. @returns false if there is no room */
+  /** Adds a read that the function made outside of `tx`. @returns false if the transaction is full */
   adopt(key: string, state: KeyState): boolean {
     if (this.#size >= TRANSACTION_SIZE_MAX) return false
     this.#size += 1
@@ -137,9 +142,9 @@ export class Attempt implements Tx {
   /** `get` for typed values. */
   getWith<T>(key: string, convert: (stored: Stored) => T | PromiseLike<T>): Promise<T> {
     const got = this.#get(key).then(convert)
-    // If nobody awaits it, the call says so, and the program need not end with an unhandled rejection.
+    // Avoid an unhandled rejection: `run` reports a get that was not awaited.
     if (!this.#isOver) got.catch(() => {})
-    // Without `await`, its `value` would be undefined, and the function would take the key for an absent one.
+    // Trap `.value` on the promise: a function that forgot `await` would see undefined and assume a missing key.
     const get = () => {
       this.#failure ??= { error: badRequest(`The value of ${quoted(key)} is used before it is read: await each get.`) }
     }
@@ -150,7 +155,7 @@ export class Attempt implements Tx {
   putLater(key: string, value: string | PromiseLike<string>, given: TxPutOptions = {}): void {
     const options = optionsMeant('put of atomically', given)
     const earlier = this.writes.get(key)
-    // Only the last write of a key is sent, so it must bring along the TTL that the earlier one would have left.
+    // Only a key's last write is sent, so with `keepTtl` it inherits the TTL of the write that it replaces.
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
     const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
@@ -183,7 +188,7 @@ export class Attempt implements Tx {
     }
   }
 
-  /** Checks that the transaction is open, and has room for the key among its reads or its writes. */
+  /** Checks that the transaction is open, and counts `key` toward its size limit unless `among` has it. */
   #admit(key: string, among: ReadonlyMap<string, unknown>): void {
     checkText('key', key)
     if (this.#isOver) throw this.#usedLate(key)
@@ -211,7 +216,7 @@ export class Attempt implements Tx {
     return error
   }
 
-  /** The error of the whole transaction would only name the place of the step. */
+  /** Validates a put early, since the whole transaction's error would give only the step's index, not its key. */
   #checkPut(key: string, value: string): void {
     try {
       encode(() => attachedPut(key, value), { key, value })

@@ -1,4 +1,4 @@
-/** The calls that need a turn at one key, and the turns that have ended since the key was last unwanted. */
+/** Statistics of one key's queue: its current calls, and the turns completed since it was last empty. */
 interface Demand {
   calls: number
   turns: number
@@ -6,7 +6,7 @@ interface Demand {
   longestMs: number
 }
 
-/** Estimates how long the calls of a citizen that need a turn at a key will take. */
+/** Estimates how long the calls queued for a turn at a key will take. */
 export class Backlog {
   readonly #demands = new Map<string, Demand>()
 
@@ -31,9 +31,9 @@ export class Backlog {
   }
 
   /**
-   * The time that all calls but one need at the pace so far. The longest turn is left out, since one stall says nothing
-   * about the pace.
-   * @param assumedMs the length of a turn while the pace is unknown
+   * Estimates the ms that all queued calls but one will need. The average omits the longest turn, so that one stall
+   * does not skew it.
+   * @param assumedMs the duration of a turn until two were measured
    */
   othersMs(key: string, assumedMs: number): number {
     const demand = this.#demands.get(key)

@@ -1,15 +1,15 @@
 import type { PetitionId } from '../calls/call.js'
 import type { Stored } from '../calls/law-calls.js'
 
-// Updates of one key send their writes without waiting for each other's answers. "Chained writes" in
-// docs/internals/PROTOCOL.md says why that is safe.
+// A chain pipelines updates of one key: each sends its write before the previous one is answered. "Chained writes" in
+// docs/internals/PROTOCOL.md explains why that is safe.
 
 /** The most updates in one chain. */
 const UPDATES_MAX = 32
-/** The most characters in the values of one chain. One rival's write makes all of them travel in vain. */
+/** The maximum characters in one chain's values, since one conflicting write wastes them all. */
 const CHARS_MAX = 64 * 1024
 
-/** What a key had as of a decree. */
+/** A key's state as of a decree. */
 export type KeyState = Stored & { readonly decree: number }
 
 /** What an update needs to know of a key in order to write it. */
@@ -18,13 +18,13 @@ export interface Basis {
   readonly ttlMs?: number | undefined
 }
 
-/** The write of an update, from when it leaves. The next update may build on it before it has an answer. */
+/** An update's write, from when it is submitted. The next update may build on it before it is answered. */
 export class SentWrite implements Basis {
   readonly value: string
   readonly ttlMs: number | undefined
-  /** Its number in a session. It has none while it waits in the client's queue. */
+  /** The write's session and sequence number; null while it is queued in the client. */
   id: PetitionId | null = null
-  /** The state that it has committed. Null if it has failed or its outcome is unknown, and undefined until then. */
+  /** The committed state. Undefined while pending; null if the write failed or its outcome is unknown. */
   result: KeyState | null | undefined
   readonly settled: Promise<KeyState | null>
   #resolve: (result: KeyState | null) => void = () => {}
@@ -42,24 +42,24 @@ export class SentWrite implements Basis {
     this.#resolve(result)
   }
 
-  /** The number by which a petition of this session can name it. No petition has the number 0. */
+  /** Returns this write's sequence number in `session`, or else 0, which matches no write. */
   seqIn({ session }: PetitionId): number {
     return this.id?.session === session ? this.id.seq : 0
   }
 }
 
 /**
- * The updates that build on one write of the first in a queue, one after another.
+ * A pipeline of updates, each building on the previous one's write. It starts at the head of a key's queue.
  *
- * It takes updates only until that write has its answer. A chain that went on as long as any write is under way would
- * leave other clients no gap in which to write the key.
+ * It accepts updates only until the first write is answered. Otherwise it could grow indefinitely and starve other
+ * clients that write the key.
  */
 export class Chain<Member> {
   readonly #members: Set<Member>
   readonly #first: SentWrite
   #last: SentWrite
   #chars: number
-  /** The member whose function runs. Nobody can follow until it has handed on. */
+  /** The member whose function is running. No update can join until it calls `handOn`. */
   #working: Member | null = null
 
   constructor(member: Member, first: SentWrite) {
@@ -77,7 +77,7 @@ export class Chain<Member> {
     return this.#members.size > 1
   }
 
-  /** Whether another update may follow now. Its value will probably be as long as the last one. */
+  /** Whether another update may join, assuming that its value is as long as the last one. */
   get isOpen(): boolean {
     const isUnderWay = this.#first.result === undefined && this.#last.result === undefined
     return isUnderWay && this.#working === null && this.#members.size < UPDATES_MAX && this.hasRoomFor(this.#last.value)
@@ -94,7 +94,7 @@ export class Chain<Member> {
     return this.#last
   }
 
-  /** Does nothing unless it is this member's turn. @param write null if it writes nothing */
+  /** Lets the next update join, if `member` is the one running. @param write null if `member` writes nothing */
   handOn(member: Member, write: SentWrite | null): void {
     if (this.#working !== member) return
     this.#working = null

@@ -15,7 +15,10 @@ export interface ExpireOptions extends WriteOptions {
 
 const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { ttlMs: null } for a permanent key'
 
-/** A read below feature level 4 tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed. */
+/**
+ * The lifetime for making a key permanent that has no TTL. Below feature level 4, reads do not report leases, so a
+ * plain write could drop one unnoticed. A write that keeps the TTL is refused at those levels.
+ */
 const STILL_PERMANENT: Lifetime = { kind: 'kept ttl', lease: undefined }
 
 /**
@@ -36,12 +39,12 @@ export async function expire(
   const turn = parts.turns.enter([key])
   try {
     if (!turn.hasBegun()) {
-      // Where the parliament is down, this read fails with the real cause, and the wait would blame the queue.
+      // Read before queueing, so that an outage fails with its real cause, not with a queue timeout.
       await read()
       await budget.awaitTurn(turn.begun, key)
     }
     for (;;) {
-      // Only a read tells the lease, so each attempt begins with one.
+      // Each attempt needs a read, since only reads report the key's lease.
       const got = await read()
       const { decree, value, version, ttlMs, lease } = got
       if (value === null) {

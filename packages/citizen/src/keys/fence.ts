@@ -7,9 +7,9 @@ import type { CallOptions } from '../options.js'
 /** Options of every call that writes keys. */
 export interface WriteOptions extends CallOptions {
   /**
-   * What `lock`, `acquire` or `lead` has given you. The write passes only while that is held, and otherwise rejects
-   * with `LEASE_ENDED`. In a transaction, each lock counts as one condition. The lock itself in the place of the
-   * options does the same, and its `signal` then ends the call too.
+   * A lock from `lock`, `acquire` or `lead`. The write passes only while the lock is held, and otherwise rejects with
+   * `LEASE_ENDED`. In a transaction, each lock counts as one condition. You can also pass the lock itself as the
+   * options; its `signal` then aborts the call too.
    */
   readonly lock?:
     | { readonly name: string; readonly token: number }
@@ -17,11 +17,11 @@ export interface WriteOptions extends CallOptions {
     | undefined
 }
 
-/** What a write must check, since it was given a lock. */
+/** The locks that must still be held for a write to take effect. */
 export interface Fence {
-  /** One for each lock, so none for a write without. */
+  /** One condition per lock. */
   readonly conditions: readonly Held[]
-  /** As the program gave it. */
+  /** The `lock` option as given. */
   readonly lock: WriteOptions['lock']
 }
 
@@ -30,8 +30,8 @@ type Held = { readonly held: string; readonly token: number }
 export const NO_FENCE: Fence = { conditions: [], lock: undefined }
 
 /**
- * Reads the option `lock`. Options that are a lock themselves count too, since `put(key, value, lock)` compiles.
- * @throws ParliamentError BAD_REQUEST, since an ignored lock would let a program write that has lost it
+ * Parses the option `lock`. The options may also be a lock themselves, since `put(key, value, lock)` compiles.
+ * @throws ParliamentError BAD_REQUEST if malformed, since ignoring it would let a program write after losing its lock
  */
 export function fenceIn(options: WriteOptions): Fence {
   const { lock = options, locks, token } = Object(options)
@@ -45,7 +45,7 @@ export function fenceIn(options: WriteOptions): Fence {
   return NO_FENCE
 }
 
-/** For options that are refused. A lock under another name is the likelier mistake than the one that was found. */
+/** Returns a better error if invalid `options` hold a lock under another name, which is the likelier mistake. */
 export function misnamedLockIn(options: unknown): ParliamentError | null {
   const [name] = Object.entries(Object(options)).find(([, value]) => conditionsOf(value) !== null) ?? []
   return name === undefined ? null : misnamedLock(name)
@@ -53,7 +53,7 @@ export function misnamedLockIn(options: unknown): ParliamentError | null {
 
 const misnamedLock = (name: string) => badRequest(`A write has no option "${name}": write { lock: ${name} }.`)
 
-/** @returns null for what is no lock */
+/** @returns null if `lock` is not a lock */
 function conditionsOf(lock: unknown): Held[] | null {
   if (lock === undefined) return null
   const { name, token, tokens } = Object(lock)
@@ -64,26 +64,30 @@ function conditionsOf(lock: unknown): Held[] | null {
   return isValid && all.length > 0 ? all : null
 }
 
-/** For a call that cannot check a lock. It may still get one for its signal. @throws ParliamentError BAD_REQUEST */
+/**
+ * Rejects the option `lock` for a call that cannot be fenced. A lock passed as the options, for its signal, is allowed.
+ * @throws ParliamentError BAD_REQUEST
+ */
 export function refuseFence(place: string, given: unknown, advice: string): void {
   if (conditionsOf(Object(given).lock) !== null) throw badRequest(`${place} cannot check a lock: ${advice}.`)
 }
 
-/** For a part of a write, which has no use for a lock in any form. @throws ParliamentError BAD_REQUEST */
+/** Rejects a lock in any form, for a part of a write such as `tx.put`. @throws ParliamentError BAD_REQUEST */
 export function refuseLock(place: string, given: unknown, advice: string): void {
   const { lock, token } = Object(given)
   if (typeof token === 'number' || (conditionsOf(given) ?? conditionsOf(lock)) !== null)
     throw badRequest(`A lock cannot be checked in ${place}: ${advice}.`)
 }
 
-/** The limits of a check that follows a write, which had begun at that time. */
+/** Returns options with the time that remains of a write begun at `begunAt`. */
 export function restOf(calls: LawCalls, limits: CallOptions | undefined, begunAt: number): CallOptions {
   const deadlineMs = calls.deadlineMs(limits?.deadlineMs)
   return stepOf({ ...limits, deadlineMs }, begunAt + deadlineMs - calls.clock.now())
 }
 
 /**
- * A token is never granted again, so a lock that is held now was also held at an earlier decree.
+ * Checks that the fence's locks are held. Tokens are never reused, so a lock that is held now was also held at the
+ * write's earlier decree.
  * @throws ParliamentError LEASE_ENDED
  */
 export async function checkHeld(calls: LawCalls, { conditions, lock }: Fence, limits: CallOptions): Promise<void> {

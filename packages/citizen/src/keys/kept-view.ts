@@ -3,23 +3,26 @@ import type { Clock } from '@paxon/messenger'
 import { DEADLINE_MS } from '../defaults-and-limits.js'
 import type { CallOptions } from '../options.js'
 
-/** The state from which a priest answers the later pages of a list. It is dropped a minute after the last question. */
+/**
+ * A priest's copy of the state, from which it serves a list's later pages. It expires a minute after the last request.
+ */
 export interface View {
   readonly clock: Clock
   readonly ask: (question: () => Uint8Array, limits: CallOptions) => Promise<unknown>
-  /** Asks for the beginning of the list. A question about its end would tell the priest that the reader is done. */
+  /** Builds a query for the start of the list. Querying its end would tell the priest that the reader is done. */
   readonly beginning: () => Uint8Array
   readonly isFirstPage: boolean
   readonly everyMs: number
-  /** Whether a timer refreshes it too. Only a reader that is sure to end its loop may ask for that. */
+  /** Whether a timer also refreshes the view. Only for readers that are sure to end their loop. */
   readonly isHeld?: boolean | undefined
 }
 
-/** Gives the items of a page, and refreshes the view as they are taken. So an abandoned list costs nothing. */
+/** Yields a page's items, and keeps the view alive as they are consumed, so an abandoned list costs nothing. */
 export function* keepingView<Item>(items: readonly Item[], view: View): Generator<Item> {
   const { clock, ask, everyMs, isHeld } = view
-  // A priest prefers the views of which it was asked for a later page. Many loops are left in their first page, and
-  // with that preference their views would displace those of new lists.
+  // When a priest must evict views, it prefers to keep those that have served a later page. Many loops are abandoned in
+  // their first page, and their views should not displace those of new lists. So the first page is refreshed with an
+  // empty question, which does not count as a page request.
   const question = view.isFirstPage ? () => EMPTY_QUESTION : view.beginning
   let dueAt = clock.now() + everyMs
   function refreshIfDue(): void {
@@ -29,7 +32,7 @@ export function* keepingView<Item>(items: readonly Item[], view: View): Generato
     const ended = () => {
       dueAt = now + everyMs
     }
-    // The reader need not wait. If the view is lost, the request for the next page says so.
+    // Not awaited: if the view is lost, the request for the next page reports it.
     ask(question, { deadlineMs: DEADLINE_MS }).then(ended, ended)
   }
   let stopTimer = () => {}

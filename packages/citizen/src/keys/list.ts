@@ -11,7 +11,7 @@ import { keepingView } from './kept-view.js'
 export interface Entry<Value = string> {
   /** The key. */
   readonly key: string
-  /** Its value. */
+  /** The key's value. */
   readonly value: Value
   /** The number of the decree that wrote the value. */
   readonly version: number
@@ -19,13 +19,13 @@ export interface Entry<Value = string> {
 /** A key without its value. */
 export type KeyEntry = Omit<Entry, 'value'>
 
-/** Which keys are meant. Without any of the three it is all of them. */
+/** A range of keys. An empty object selects all keys. */
 export interface KeyRange {
-  /** Those that begin with this text. */
+  /** Only keys that begin with this string. */
   readonly prefix?: string | undefined
-  /** This one and those after it. */
+  /** The start of the range, inclusive. */
   readonly from?: string | undefined
-  /** Those before this one. */
+  /** The end of the range, exclusive. */
   readonly to?: string | undefined
 }
 
@@ -33,15 +33,15 @@ export interface KeyRange {
 export interface ListOptions extends Omit<InquiryOptions, 'level'> {
   /** With `false` only the keys and their versions are read. */
   readonly values?: boolean | undefined
-  /** The most entries; by default all. */
+  /** The maximum number of entries; by default all. */
   readonly limit?: number | undefined
-  /** How recent the state must be that is listed; as for `get`. */
+  /** The consistency level, as for `get`. */
   readonly level?: Exclude<InquiryOptions['level'], 'decree'>
 }
 
 /** Options of `page`. */
 export interface PageOptions extends ListOptions {
-  /** The `next` of the page before. */
+  /** The `next` of the previous page. */
   readonly after?: string | undefined
 }
 
@@ -49,13 +49,15 @@ export interface PageOptions extends ListOptions {
 export interface Page<E = Entry> {
   /** The page shows the state as of this decree; so do all pages that follow it. */
   readonly decree: number
-  /** In the order of the bytes of their keys in UTF-8. */
+  /** The entries, sorted by their keys' UTF-8 bytes. */
   readonly entries: readonly E[]
-  /** Give it as `after` to get the next page, within 60 s. Null: this was the last one. */
+  /** Pass this as `after` within 60 s to get the next page. Null on the last page. */
   readonly next: string | null
 }
 
-/** Asks for a page. `copy` names the state of a later page; with null the priest keeps the state that answers. */
+/**
+ * Requests a page. `copy` identifies the priest's state copy for a later page; null makes the priest keep a new copy.
+ */
 export type ListInquiry = <T>(
   build: () => Uint8Array,
   options: InquiryOptions,
@@ -64,7 +66,7 @@ export type ListInquiry = <T>(
 ) => Promise<T>
 
 const OF_PAGE: OptionNames<PageOptions> = { ...OF_INQUIRY, values: true, limit: true, after: true }
-/** A list hands `after` on to its first page. */
+/** `list` also accepts `after`, for its first page. */
 const OF_LIST: OptionNames<PageOptions> = { ...OF_PAGE, after: 'rare' }
 
 function checkRange(what: KeyRange): void {
@@ -84,14 +86,14 @@ function checkListOptions(call: string, options: PageOptions, names: OptionNames
     throw badRequest('A list has no level "decree": leave it out, and the list includes all that has passed.')
 }
 
-/** One page of a list, for a program. @throws ParliamentError in its promise */
+/** Checks the arguments and reads one page. Errors reject the promise. */
 export async function page(ask: ListInquiry, what: KeyRange, options: PageOptions = {}): Promise<Page> {
   checkRange(what)
   checkListOptions('page', options, OF_PAGE)
   return await readPage(ask, what, options)
 }
 
-/** The same, for arguments that are checked already. @param room the most bytes of a later page */
+/** Reads one page without checking the arguments. @param room the maximum bytes of a later page */
 export async function readPage(ask: ListInquiry, what: KeyRange, options: PageOptions, room?: number): Promise<Page> {
   const { after, values, limit, ...inquiry } = options
   const place = after === undefined ? null : placeFrom(after)
@@ -119,7 +121,10 @@ function rangeOf({ prefix, from, to }: KeyRange): ListRange {
   }
 }
 
-/** A program goes on after a key by adding a NUL to it, which makes the longest keys too long for a priest. */
+/**
+ * Returns the key if `from` is a maximum-length key plus NUL. Programs append NUL to resume after a key, but a priest
+ * would reject this one as too long.
+ */
 function longestKeyBefore(from: unknown): string | null {
   const key = typeof from === 'string' && from.endsWith('\0') ? from.slice(0, -1) : ''
   return utf8(key).length === KEY_BYTES_MAX ? key : null
@@ -137,7 +142,7 @@ export function pageOf(decree: number, by: string, body: Uint8Array): Page {
   }
 }
 
-/** What `next` of a page says: the priest that keeps the state, its decree, and the last key of the page. */
+/** Parses a page's `next`: the priest that keeps the state copy, its decree, and the page's last key. */
 function placeFrom(next: unknown): StateCopy & { readonly key: string } {
   const [, by = '', decree = '', key = ''] =
     /^([^/]*)\/(\d{1,16})\/(.+)$/s.exec(typeof next === 'string' ? next : '') ?? []
@@ -147,18 +152,20 @@ function placeFrom(next: unknown): StateCopy & { readonly key: string } {
   return { by: priest, decree: Number(decree), key }
 }
 
-/** Who reads a list. */
 export interface ListReader {
   readonly list: ListInquiry
   readonly clock: Clock
-  /** That of typed keys, which the program leaves out of its keys. */
+  /** The prefix of a `JsonKeys`, which the program's keys omit. */
   readonly prefix?: string
 }
 
-/** A refresh reads one key, so it can be frequent. That leaves the reader nearly a minute for each entry. */
+/**
+ * How often to refresh the priest's state copy. A refresh reads one key, so it can be frequent, which leaves the reader
+ * nearly a minute per entry.
+ */
 const REFRESH_MS = 1_000
 
-/** All entries, page by page. Nothing is read ahead of the program. */
+/** Yields all entries, page by page, without reading ahead. */
 async function* listEntries(
   { list: ask, clock, prefix = '' }: ListReader,
   what: KeyRange,
@@ -189,7 +196,7 @@ async function* listEntries(
   yield* entries
 }
 
-/** Checks the arguments at the call, since a generator would only do so when it is read. */
+/** Checks the arguments eagerly; a generator would do so only when iterated. */
 export function list(reader: ListReader, what: KeyRange, options: ListOptions = {}): AsyncGenerator<Entry, undefined> {
   checkRange(what)
   checkListOptions('list', options, OF_LIST)

@@ -14,7 +14,7 @@ export interface MemoryLimited {
   readonly limit: number
   /** The memory that all keys and values take, in bytes. */
   readonly used: number
-  /** Names the priest with the smallest heap, if the limit is more than half of that heap. */
+  /** Set if the limit exceeds half of the smallest priest heap. The message names that priest. */
   readonly warning?: string
 }
 
@@ -47,13 +47,15 @@ export async function limitPrefix(
     )
   } catch (error) {
     if (!(error instanceof ParliamentError) || error.outcome !== 'none' || error.code === 'ABORTED') throw error
-    // A priest that refuses the call for its feature level has not read the prefix.
+    // Add the prefix to the message: a priest that refuses because of the feature level has not parsed it.
     const message = `${error.message.replace(/\.$/, '')}. The limit of the prefix ${quoted(prefix)} was not changed.`
     throw new ParliamentError(error.code, message, 'none', { cause: error })
   }
 }
 
-/** Sets the limit. The law must answer alike on all priests, so it is the client that compares it with their heaps. */
+/**
+ * Sets the store's memory limit. The client compares it with the priests' heaps, since the law must be deterministic.
+ */
 export async function limitMemory(
   calls: LawCalls,
   search: SearchOptions,

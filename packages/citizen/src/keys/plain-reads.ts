@@ -4,16 +4,17 @@ import { storedIn } from '../calls/law-calls.js'
 import { type InquiryOptions, levelFrom } from '../options.js'
 import type { KeyState } from './turns.js'
 
-// A function of `atomically` that calls `citizen.get` in place of `tx.get` would overwrite what others have written
-// since. The async context tells which run has made a get, so that it can become a read of that transaction.
+// A "plain get" is a `citizen.get` in place of `tx.get` inside `atomically`. Unchecked, it would let the function
+// overwrite concurrent writes. Async context identifies the run that made the get, so that its transaction can check
+// it.
 
-/** A run keeps so many characters of the values that it has got, since it may go through the whole store. */
+/** The maximum characters of values that a run remembers, since it may scan the whole store. */
 const KEPT_CHARS_MAX = 16 * 1024 * 1024
 
-/** Each unchecked get may have lost an update, so that warning comes again after this time. */
+/** The interval between warnings about unchecked gets. They repeat because each may have lost an update. */
 const WARNING_PAUSE_MS = 60_000
 
-/** Why a get cannot be a read of the transaction. */
+/** Reasons why the transaction cannot check a plain get. */
 const UNCHECKED = {
   stale: 'its level may give a stale value',
   written: 'the function also writes that key outside of tx',
@@ -23,14 +24,14 @@ const UNCHECKED = {
 } as const
 type Unchecked = keyof typeof UNCHECKED
 
-/** What is needed of the transaction of a run. */
+/** The part of `Attempt` that this file needs. */
 interface Attempt {
   readonly reads: Map<string, KeyState>
   readonly writes: ReadonlyMap<string, unknown>
   adopt(key: string, state: KeyState): boolean
 }
 
-/** One run of a function. */
+/** One run of the function of `atomically`. */
 interface Run {
   readonly call: PlainReads
   /** The first answer for each key; null once the function has ended. */
@@ -39,7 +40,7 @@ interface Run {
 }
 
 const storage = asyncStorage<Run | undefined>()
-/** Without a storage, a run is only known until its first `await`. */
+/** The current run where async storage is unavailable; known only until its first `await`. */
 let beginning: Run | undefined
 const openCalls = new Set<PlainReads>()
 
@@ -56,19 +57,19 @@ function within<T>(run: Run | undefined, start: () => T): T {
   }
 }
 
-/** What the function of one call of `atomically` reads and writes outside of `tx`. */
+/** Tracks what the function of one `atomically` call reads and writes outside of `tx`. */
 export class PlainReads {
-  /** What this process has warned of. */
+  /** The warnings that this process has issued. */
   static warned = { ofChecked: false, ofUncheckedAt: Number.NEGATIVE_INFINITY }
   readonly citizen: object
-  /** The run that has made this call. It is forgotten at the end, or a job that starts itself would keep all runs. */
+  /** The enclosing run, if nested. `close` clears it, or a job that restarts itself would leak every run. */
   outer = currentRun()
-  /** Those of all runs, since a write that one has not awaited may leave during the next. */
+  /** Writes made outside of `tx` by all runs, since one that was not awaited may be sent during the next run. */
   readonly written = { key: new Set<string>(), prefix: new Set<string>() }
   #run: Run | undefined
   #adopted: string[] = []
 
-  /** Begins a call, which must be closed. @param citizen the parts of the citizen whose gets count */
+  /** The instance must be closed. @param citizen the `Parts` of the citizen whose gets are tracked */
   constructor(citizen: object) {
     this.citizen = citizen
     openCalls.add(this)
@@ -90,8 +91,9 @@ export class PlainReads {
   }
 
   /**
-   * @param attempt gets the reads of the keys that it writes; null if it is not going to write
-   * @param isLate the call has no time to spare for a conflict
+   * Ends the run, and adds its plain gets of keys that `attempt` writes to the transaction's reads.
+   * @param attempt null if it will not commit
+   * @param isLate whether the call has no time left for a conflict
    */
   endRun(attempt: Attempt | null, isLate = false): void {
     const gets = this.#run?.gets ?? []
@@ -112,7 +114,7 @@ export class PlainReads {
     }
   }
 
-  /** Takes one of these reads back from a transaction that is too large. @returns false if it has none */
+  /** Removes one adopted get from a transaction that is too large. @returns false if there is none */
   withdrawOne(attempt: Attempt): boolean {
     const key = this.#adopted.pop()
     if (key === undefined) return false
@@ -124,7 +126,7 @@ export class PlainReads {
     this.endRun(null)
     this.outer = undefined
     openCalls.delete(this)
-    // Before Node 24, each promise of the process is slower while a storage is on.
+    // Before Node 24, an enabled `AsyncLocalStorage` slows every promise in the process.
     if (openCalls.size === 0) storage?.disable()
   }
 
@@ -133,7 +135,7 @@ export class PlainReads {
   }
 }
 
-/** Tells the innermost run of this citizen, if any, of a get that the program has made. */
+/** Records a plain get in the innermost `atomically` run of `citizen`, if any. */
 export function noteGet<Got extends KeyState>(
   citizen: object,
   key: string,
@@ -156,8 +158,8 @@ export function noteGet<Got extends KeyState>(
 }
 
 /**
- * Tells the runs that make a write, through any citizen. With a condition on that key, each would conflict with itself
- * until its deadline. Without a storage, the write may be that of any function that runs.
+ * Records a write, through any citizen, in the enclosing `atomically` runs. A run that checked a plain get of that key
+ * would conflict with itself until its deadline. Without async storage, every running function may be the writer.
  */
 export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
   if (openCalls.size === 0) return
@@ -166,10 +168,13 @@ export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
     if (openCalls.has(run.call)) run.call.written[kind].add(name)
 }
 
-/** Starts work whose gets are not those of the run that happens to start it. */
+/** Calls `start` outside the current run, so that its gets are not attributed to that run. */
 export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
 
-/** The check hides this mistake from the tests of a program, since it lapses only when a call is short of time. */
+/**
+ * Warns once of a plain get that was checked. Tests would miss the mistake, since the check lapses only when a call is
+ * short of time.
+ */
 function warnOfChecked(key: string): void {
   if (PlainReads.warned.ofChecked) return
   PlainReads.warned.ofChecked = true

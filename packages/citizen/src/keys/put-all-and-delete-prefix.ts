@@ -10,8 +10,8 @@ import { transact } from './transactions.js'
 import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.js'
 import { termsOf } from './write-options.js'
 
-// The calls that change more keys than one decree can. Each of their decrees has the whole deadline, since no time fits
-// both ten keys and a million.
+// Calls that change more keys than fit in one decree. Each decree gets the full deadline, since no total suits both ten
+// keys and a million.
 
 /** Options of `putAll`. */
 export interface PutAllOptions extends WriteOptions {
@@ -35,7 +35,7 @@ export interface PrefixDeleted {
   readonly deleted: number
 }
 
-/** No further write begins while this much is under way, so that the citizen has room for other calls. */
+/** Limits on `putAll`'s writes in flight, which leave capacity for the citizen's other calls. */
 const WRITES_AT_ONCE = UNACKED_ANSWERS_MAX / 2
 const CHARS_AT_ONCE = 1024 * 1024
 
@@ -47,8 +47,8 @@ export async function putAll(calls: LawCalls, entries: Pairs, options?: PutAllOp
 }
 
 /**
- * Checks all entries, and writes many at a time. After a failure it waits for the writes that have begun.
- * @param condition that of each write. Keys where it does not hold are skipped, and count as progress.
+ * Validates all entries, then writes them concurrently. After a failure it waits for the writes in flight.
+ * @param condition applies to each write. Keys that fail it are skipped, but count as progress.
  */
 export async function writeAll(
   calls: LawCalls,
@@ -95,7 +95,7 @@ export async function writeAll(
     underWay.chars -= chars
     wake()
   }
-  // A parliament below feature level 8 refuses this one, and then nothing must be written.
+  // Write `bulky` first: below feature level 8 it is refused, and then no key must be written.
   if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
     if (key === bulky?.[0]) continue
@@ -110,7 +110,7 @@ export async function writeAll(
   throw halfway(failures[0], `At least ${result.written} of the ${all.size} keys are written`)
 }
 
-/** Checks the form of the entries. */
+/** Yields the entries, checking that each is a `[key, value]` pair. */
 export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Generator<readonly [string, Value]> {
   if (typeof entries !== 'object' || typeof entries?.[Symbol.iterator] !== 'function')
     throw badRequest(
@@ -128,7 +128,10 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
   }
 }
 
-/** Writes that are under way together may pass in any order, so each key must stand once. */
+/**
+ * Validates the entries, and rejects duplicate keys, since concurrent writes may pass in any order. `bulky` is the
+ * first entry too large for plain JSON.
+ */
 function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) => Write) {
   let bulky: readonly [string, string] | null = null
   const all = new Map<string, string>()
@@ -146,7 +149,7 @@ function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) =>
   return { all, bulky }
 }
 
-/** Deletes keys with a prefix until a decree leaves none. */
+/** Deletes the keys with `prefix`, in as many decrees as needed. */
 export async function deletePrefix(
   calls: LawCalls,
   prefix: string,
@@ -180,7 +183,9 @@ export async function deletePrefix(
 
 const isUnknown = (error: unknown): boolean => error instanceof ParliamentError && error.outcome === 'unknown'
 
-/** Gives the error the outcome `unknown`, since `none` would say that no key has changed. */
+/**
+ * Wraps the error of a partly completed call with the outcome `unknown`, since `none` would claim that no key changed.
+ */
 const halfway = (error: unknown, done: string): unknown =>
   error instanceof ParliamentError
     ? new ParliamentError(error.code, `${done}, and repeating the call does the rest. ${error.message}`, 'unknown', {

@@ -6,7 +6,7 @@ import type { Put } from './results.js'
 import { type Has, passWrite, tryWrite } from './write.js'
 import { type KeyTtl, type PutOptions, termsOf } from './write-options.js'
 
-// The calls that write one key. Each only describes its write, and shapes its result.
+// Calls that write one key. Each describes its write for write.ts, and shapes the result.
 
 /** What `cas` writes, and on which condition. `lease` means the same here as among the options. */
 export type CasChange<Value = string> = { readonly to: Value } & (
@@ -19,9 +19,9 @@ export type CasChange<Value = string> = { readonly to: Value } & (
 
 /** Options of `increment`. */
 export interface IncrementOptions extends WriteOptions {
-  /** A whole number, also a negative one. Default 1. */
+  /** The integer to add, which may be negative. Default 1. */
   readonly by?: number | undefined
-  /** If this call creates the key, it is deleted after this time. Later calls do not move that. */
+  /** If this call creates the key, it is deleted after this many ms. Later calls do not extend that. */
   readonly ttlMs?: number | undefined
 }
 
@@ -53,7 +53,7 @@ export function put(calls: LawCalls, key: string, text: string, options?: PutOpt
   return passWrite(calls, write, options, (decree, { version }) => ({ decree, version }))
 }
 
-/** Adds to a counter. @throws ParliamentError in its promise */
+/** Adds to a counter. Errors reject the promise. */
 export function increment(calls: LawCalls, key: string, options?: IncrementOptions): Promise<Incremented> {
   const write = () => {
     if (typeof options === 'number')
@@ -65,7 +65,7 @@ export function increment(calls: LawCalls, key: string, options?: IncrementOptio
   return passWrite(calls, write, options, (decree, result) => ({ decree, ...result }))
 }
 
-/** Compares and sets. @throws ParliamentError in its promise */
+/** Compares and sets. Errors reject the promise. */
 export async function cas(calls: LawCalls, key: string, change: CasChange, options?: PutOptions): Promise<Swapped> {
   checkOptions('the new value and condition of cas', change, ['to', 'if', 'ifVersion', 'ifAbsent'])
   const { lifetime: ofOptions, fence } = termsOf('cas', options)

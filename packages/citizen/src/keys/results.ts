@@ -1,6 +1,6 @@
 import type { Stored } from '../calls/law-calls.js'
 
-// What the simple calls of a citizen resolve with.
+// The result types of a citizen's basic calls.
 
 /** The result of `put`. */
 export interface Put {
@@ -20,11 +20,14 @@ export interface Deleted {
 
 /** The result of `get`. */
 export type Got<Value = string> = Stored<Value> & {
-  /** The answer includes all decrees up to this number. Give it as `atLeast` to see at least this state elsewhere. */
+  /**
+   * The answer reflects all decrees up to this number. Pass it as `atLeast` to read a state at least this recent
+   * elsewhere.
+   */
   readonly decree: number
   /** The name of the priest that answered. */
   readonly by: string
-  /** The id of the lease with which the key ends, if it has one. Parliaments below feature level 4 do not tell. */
+  /** The id of the key's lease, if any. Not reported below feature level 4. */
   readonly lease?: number
 }
 

@@ -8,11 +8,17 @@ import type { CallOptions } from '../options.js'
 import { retryPauseMs } from '../retry-backoff.js'
 import type { Turn } from './turns.js'
 
-/** A call stops waiting for others at this part of its deadline, since a later write would have an unknown outcome. */
+/**
+ * The fraction of its deadline after which a call stops waiting for others, since a later write would time out with an
+ * unknown outcome.
+ */
 const WAITS_UNTIL = 19 / 20
-/** What a call can do without ends at this part of its deadline, which leaves the rest to its write. */
+/** The fraction of the deadline available for optional waits; the rest is for the write. */
 const SPARE_UNTIL = 2 / 3
-/** A function that takes longer loses its turn, since it may hang, or wait for another call with the same key. */
+/**
+ * An update function that runs longer loses its turn at the key, since it may be hung or waiting for another call on
+ * that key.
+ */
 export const TURN_MS = 1_000
 
 export interface BudgetParts {
@@ -21,21 +27,21 @@ export interface BudgetParts {
   readonly chance: () => number
 }
 
-/** The deadline and the signal of a call that waits between its requests: for the program, or for other writers. */
+/** Enforces the deadline and signal of a call that waits between its requests, for the program or for other writers. */
 export class TimeBudget {
   readonly spareUntil: number
   readonly #parts: BudgetParts
   readonly #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
-  /** A limit that has held up writes after this time has a part in a failure. */
+  /** Errors blame the account's limit if it delayed writes after this time. */
   readonly #slowedFrom: number
   readonly #endsAt: number
   readonly #waitsUntil: number
-  /** How many writes have failed because of others, and one of the keys of the last. */
+  /** The number of write conflicts so far; `#key` is from the latest. */
   #collisions = 0
   #key = ''
 
-  /** @param slowedMs for how long the call is slower after the limit of the account has held up a write */
+  /** @param slowedMs how long the call stays slower after the account's limit has delayed a write */
   constructor(parts: BudgetParts, options: CallOptions = {}, slowedMs = 0) {
     const deadlineMs = parts.calls.deadlineMs(options.deadlineMs)
     this.#parts = parts
@@ -48,22 +54,25 @@ export class TimeBudget {
     this.spareUntil = now + SPARE_UNTIL * deadlineMs
   }
 
-  /** The limits of the next request. */
+  /** Returns the next request's options, with the remaining time. */
   rest(): CallOptions {
     return stepOf(this.#limits, this.#endsAt - this.#parts.clock.now())
   }
 
-  /** Waits for earlier calls of this citizen. @param key one of those that it waits for */
+  /** Waits for this citizen's earlier calls on the same keys. @param key named in the timeout error */
   awaitTurn<T>(awaited: Promise<T>, key: string): Promise<T> {
     return this.#within(awaited, this.#waitsUntil, () => this.#queueError(key))
   }
 
-  /** For a call whose chain has broken. @throws ParliamentError OVERLOADED if it is too late for another turn */
+  /**
+   * Called after a chained write has failed. @throws ParliamentError OVERLOADED if it is too late to wait for another
+   * turn
+   */
   checkTurn(key: string): void {
     if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(key)
   }
 
-  /** Waits for what a function of the program has returned. @param what names that function */
+  /** Awaits the result of a program's function within the deadline. @param what names the function in errors */
   awaitProgram<T>(what: string, returned: PromiseLike<T>, turn?: Pick<Turn, 'leave'>): Promise<T> {
     const { clock } = this.#parts
     const leftMs = Math.round(Math.max(0, this.#endsAt - clock.now()))
@@ -82,7 +91,7 @@ export class TimeBudget {
     if (this.#collisions > 0 && this.#parts.clock.now() >= this.#waitsUntil) throw this.#contentionError()
   }
 
-  /** Notes that another citizen has written first. The first retry comes at once, and each second one after a pause. */
+  /** Records a write conflict, and backs off before every second retry. The first retry is immediate. */
   async collided(key: string, pauseMsMax = Infinity): Promise<'paused' | 'at once'> {
     const { clock, chance } = this.#parts
     this.#key = key
@@ -97,7 +106,9 @@ export class TimeBudget {
     return 'paused'
   }
 
-  /** Waits for something while no request is under way. @param late why the call has failed at `until` */
+  /**
+   * Awaits `awaited`, while no request is in flight, until `until` or an abort. @param late builds the timeout error
+   */
   #within<T>(awaited: PromiseLike<T>, until: number, late: () => ParliamentError): Promise<T> {
     const { clock } = this.#parts
     const { signal } = this.#limits
@@ -122,7 +133,10 @@ export class TimeBudget {
     return this.#overloaded(what, 'try again', 'conflict')
   }
 
-  /** While a write waits for the limit of its account, its condition gets old, and the updates behind it wait too. */
+  /**
+   * Builds an OVERLOADED error. It blames the account's limit if that delayed writes, since a delayed write's condition
+   * goes stale and later updates wait behind it.
+   */
   #overloaded(what: string, advice: string, reason?: 'conflict'): ParliamentError {
     const cause = this.#parts.calls.limitSince(this.#slowedFrom)
     if (cause === null)

@@ -16,7 +16,7 @@ import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf, type WriteOption
 import { noteWrite } from './plain-reads.js'
 import { termsOf } from './write-options.js'
 
-/** One operation of a transaction. It sees what those before it have changed. */
+/** One operation of a transaction. It sees the changes of earlier steps. */
 export type TransactStep =
   /** Writes a value. */
   | {
@@ -24,31 +24,36 @@ export type TransactStep =
       readonly value: string
       /** The key is deleted when this lease ends. */
       readonly lease?: Lease | number | undefined
-      /** The key is deleted after this time, ms. */
+      /** The key is deleted after this many ms. */
       readonly ttlMs?: number | undefined
-      /** The key keeps the time to live that it has. Otherwise it has that of this step, or none. */
+      /** Whether the key keeps its current time to live. Otherwise it gets this step's `ttlMs`, or none. */
       readonly keepTtl?: boolean | undefined
     }
-  /** Adds `by`, or 1, to a whole number. `ttlMs` counts only if this creates the key. */
+  /** Adds `by` (default 1) to an integer. `ttlMs` applies only if this creates the key. */
   | { readonly increment: string; readonly by?: number | undefined; readonly ttlMs?: number | undefined }
   /** Deletes a key. */
   | { readonly delete: string }
-  /** Deletes the keys that begin with this text, up to 1,000 of them. */
+  /** Deletes up to 1,000 keys that begin with this string. */
   | { readonly deletePrefix: string }
   /** Reads a key. */
   | { readonly get: string }
 
-// The steps of `TransactStep`. That union cannot grow, since wrappers and test doubles of `transact` spell it out, so a
-// later step has a method of its own.
+// The result of each `TransactStep`. That union must not grow, since users' wrappers and test doubles of `transact`
+// enumerate it; a new operation gets its own method.
 interface ResultsByStep {
   put: { /** The new version of the key. */ readonly version: number }
   increment: IncrementResult
   delete: { /** Whether the key existed. */ readonly deleted: boolean }
-  deletePrefix: { /** How many keys. */ readonly deleted: number /** Whether some are left. */; readonly more: boolean }
+  deletePrefix: {
+    /** How many keys were deleted. */
+    readonly deleted: number
+    /** Whether some are left. */
+    readonly more: boolean
+  }
   get: Stored
 }
 
-/** What a step results in. */
+/** The result of one step. */
 export type StepResult<Step> = {
   [Name in keyof ResultsByStep]: Step extends Readonly<Record<Name, string>> ? ResultsByStep[Name] : never
 }[keyof ResultsByStep]
@@ -60,40 +65,42 @@ export type StepResults<Steps extends readonly TransactStep[]> = {
 
 /** What `transact` takes. */
 export interface TransactRequest<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> {
-  /** All of them must hold. Without any, `then` is carried out. The version null means that the key does not exist. */
+  /**
+   * Conditions that must all hold. Without any, `then` is applied. The version null means that the key does not exist.
+   */
   readonly if?: readonly (Condition | { readonly key: string; readonly version: number | null })[] | undefined
-  /** Carried out if all conditions hold. A step sees what those before it have changed. */
+  /** Applied in order if all conditions hold. A step sees the changes of earlier steps. */
   readonly then: Then
-  /** Carried out if a condition does not hold. */
+  /** Applied if a condition does not hold. */
   readonly else?: Else | undefined
 }
 
 /** The result of `transact`. */
 export type Transacted<Then extends readonly TransactStep[], Else extends readonly TransactStep[]> =
   | {
-      /** All conditions held, and `then` was carried out. */
+      /** All conditions held, and `then` was applied. */
       readonly ok: true
       /** The number of the decree. It is the version of every key that was written. */
       readonly decree: number
-      /** One for each step of `then`. */
+      /** One result per step of `then`. */
       readonly results: StepResults<Then>
     }
   | {
-      /** A condition did not hold, and `else` was carried out. */
+      /** A condition did not hold, and `else` was applied. */
       readonly ok: false
       readonly decree: number
-      /** One for each step of `else`. */
+      /** One result per step of `else`. */
       readonly results: StepResults<Else>
     }
 
 const LISTS = ['if', 'then', 'else'] as const
-/** What a condition and a step may have: the field that says its kind, and those that go with it. */
+/** The allowed fields of conditions and steps, by the field that identifies their kind. */
 const FIELDS = {
   if: itemFieldsOf({ key: ['is', 'version'], held: ['token'] }),
   then: itemFieldsOf(Object.fromEntries(STEP_NAMES.map((name) => [name, Object.keys(STEPS[name].fields)]))),
 }
 
-/** For each field, the kinds that it goes with; none for one that says the kind itself. */
+/** Maps each field to the kinds of item that allow it; empty if the field itself identifies a kind. */
 type ItemFields = ReadonlyMap<string, readonly string[]>
 
 function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemFields {
@@ -105,7 +112,7 @@ function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemF
   )
 }
 
-/** How the fields without texts are read. Texts are checked together with those of other calls. */
+/** Parsers for the non-string fields. Strings are validated by `encode`, as for other calls. */
 const READERS: Readonly<Record<string, FieldReader>> = {
   version: (_, version) => version,
   token: (_, token) => token,
@@ -120,7 +127,6 @@ type FieldWithoutText<Item> = Item extends unknown
   ? { [Field in keyof Item]-?: string extends Item[Field] ? never : Field }[keyof Item]
   : never
 
-/** Passes a transaction. */
 export function transact<const Then extends readonly TransactStep[], const Else extends readonly TransactStep[]>(
   calls: LawCalls,
   given: TransactRequest<Then, Else>,
@@ -140,7 +146,7 @@ export function transact<const Then extends readonly TransactStep[], const Else 
     },
   )
   if (fence === NO_FENCE) return passing
-  // The law does not say which condition has failed.
+  // The law does not report which condition failed, so check whether it was the lock.
   return passing.then(async (passed) => {
     if (passed.ok) return passed
     if (!given.if?.length) throw notHeldError(fence)
@@ -149,7 +155,10 @@ export function transact<const Then extends readonly TransactStep[], const Else 
   })
 }
 
-/** Checks and encodes a transaction, and notes what it writes. @throws ParliamentError BAD_REQUEST, TOO_LARGE */
+/**
+ * Validates and encodes a transaction, and records its writes with `noteWrite`. @throws ParliamentError BAD_REQUEST,
+ * TOO_LARGE
+ */
 function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>, fence: Fence): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
     throw badRequest(`The transaction is ${nameValue(given)}: it must be an object with "then", a list of steps.`)
@@ -176,9 +185,9 @@ function bodyOf(given: TransactRequest<readonly TransactStep[], readonly Transac
 }
 
 /**
- * A condition or a step as the law reads it.
- * @param place names it in messages: `then[0]`
- * @param texts gets its texts, by their places
+ * Validates a condition or step, and converts it to the law's form.
+ * @param place names the item in errors: `then[0]`
+ * @param texts collects the item's strings, keyed by place
  */
 function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Record<string, string>): object {
   if (typeof item !== 'object' || item === null || Array.isArray(item))
@@ -195,7 +204,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
   }
-  // The law would ignore a field of another kind, so it is refused here. An item without a kind it refuses itself.
+  // Reject a field of another kind of item, which the law would ignore. The law itself rejects an item with no kind.
   const names = Object.keys(checked)
   for (const name of names.some((each) => fields.get(each)?.length === 0) ? names : []) {
     const owners = fields.get(name) ?? []
@@ -205,7 +214,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
   if ('lease' in checked && 'ttlMs' in checked)
     throw badRequest(`${place} has "lease" and "ttlMs": give one, since a key ends with its lease or after its time.`)
   if ('put' in checked && !('value' in checked)) throw badRequest(`${place} has "put", but no "value": add one.`)
-  // The law knows an absent key only as `is: null`.
+  // The law expresses a missing key only as `is: null`.
   const { version, ...others } = checked
   return version === null && !('is' in checked) ? { ...others, is: null } : checked
 }

@@ -4,25 +4,25 @@ import { Chain, type KeyState, type SentWrite } from './chains.js'
 
 export type { KeyState }
 
-/** Every so many turns the keys are read anew. The gap lets other citizens write during a long queue. */
+/** The keys are read again once per this many turns. That pause lets other citizens write during a long queue. */
 const TURNS_PER_READ = 5
 
-/** The place of a call in the queues of its keys. */
+/** A call's place in the queues of its keys. The call's turn begins when it is first in all of them. */
 export interface Turn {
-  /** Resolves when all before it have left, or when it has left itself. */
+  /** Resolves when all earlier calls, or this call itself, have left the queues. */
   readonly begun: Promise<unknown>
   hasBegun(): boolean
-  /** Whether it should read its keys anew when it has begun. */
+  /** Whether the call should read its keys again when its turn begins. */
   readonly readsAnew: boolean
-  /** Notes a committed state for the calls behind it. A key that it does not wait for is ignored. */
+  /** Records a committed state for later calls in the queue. Ignores keys outside this turn. */
   saw(key: string, state: KeyState): void
-  /** The latest state that a call in the queue of this key has seen. To begin with it saves a read. */
+  /** Returns the latest state seen by any call in `key`'s queue. Starting from it saves a read. */
   latest(key: string): KeyState | undefined
-  /** Lets the updates behind it build on this write, if its turn has begun. */
+  /** Lets later updates build on `write`, if this turn has begun. */
   beginChain(key: string, write: SentWrite): void
-  /** Resolves with a place in a chain, or with null if its turn begins first. */
+  /** Resolves when the call joins a chain, or with null if its own turn begins first. */
   follow(key: string): Promise<Following | null>
-  /** It may be called at any time, and more than once. */
+  /** Leaves the queues. Safe to call at any time, and repeatedly. */
   leave(): void
 }
 
@@ -39,29 +39,28 @@ interface Place {
   readonly begun: Promise<void>
   readonly begin: () => void
   readsAnew: boolean
-  /** Set while the call would join a chain. */
+  /** Set while the call is waiting to join a chain. */
   join: ((following: Following) => void) | null
 }
 
-/** The calls that want one key. */
 interface Queue {
   /** In the order of the calls. */
   readonly places: Set<Place>
   entered: number
-  /** When the turn of the first place began. */
+  /** When the current turn began. */
   begunAt: number
   latest?: KeyState
-  /** The latest chain, until all its members have left. They are the first of `places`. */
+  /** The latest chain, until all its members have left. They are at the front of `places`. */
   chain: Chain<Place> | null
 }
 
 /**
- * Lets a citizen's calls of `update`, `expire` and `atomically` take turns. Of those that begin with the same version
- * of a key only one can succeed, and each of the others would waste a decree.
+ * Serializes a citizen's `update`, `expire` and `atomically` calls with one FIFO queue per key. Of calls that start
+ * from the same version only one can succeed, and each of the others would waste a decree.
  */
 export class Turns {
   readonly backlog = new Backlog()
-  /** By key, as long as a call wants it. */
+  /** The non-empty queues, by key. */
   readonly #queues = new Map<string, Queue>()
   readonly #clock: Clock
 
@@ -69,7 +68,7 @@ export class Turns {
     this.#clock = clock
   }
 
-  /** A call enters all its queues at once, so the order is the same in each, and no two wait for each other. */
+  /** Enters the queues of all `keys` in one step, so calls have the same order in each and cannot deadlock. */
   enter(keys: readonly string[]): Turn {
     const places = new Map([...new Set(keys)].map((key, i) => [key, this.#placeFor(key, i === 0)]))
     const all = [...places.values()]
@@ -145,7 +144,10 @@ export class Turns {
   }
 }
 
-/** Only the call right behind a chain may join it, so updates keep their order and none overtakes `atomically`. */
+/**
+ * Lets the call directly behind a chain join it. No other may, so updates keep their order and none overtakes
+ * `atomically`.
+ */
 function extendChain(queue: Queue): void {
   const { chain, places } = queue
   if (!chain?.isOpen) return

@@ -17,17 +17,18 @@ import { type PutOptions, termsOf } from './write-options.js'
 /** Gets the value of a key and returns the new one. Null stands for a key that does not exist. */
 export type Change = (old: string | null) => string | null | Promise<string | null>
 
-/** The result of `update` and `expire`: what the key has now. */
+/** The result of `update` and `expire`: the key's state after the call. */
 export type Updated<Value = string> = Stored<Value> & {
-  /** The number of the decree that wrote the value. If nothing had to be changed, that of a decree which had passed. */
+  /** The number of the decree that wrote the value or, if nothing changed, of a decree that had already passed. */
   readonly decree: number
 }
 
 /** Options of `update`. */
 export interface UpdateOptions extends PutOptions {
   /**
-   * Whether the key keeps the lease that it has. Otherwise it outlives the program that holds the lease, and Node warns
-   * of that once unless you give `false`. If the lease is of another account or entry, you get `LEASE_ENDED`.
+   * Whether the key keeps its lease. Otherwise it outlives the program that holds the lease, and Node warns once unless
+   * you pass `false`. If the lease belongs to another account, or another entry of the rights file, the call rejects
+   * with `LEASE_ENDED`.
    */
   readonly keepLease?: boolean | undefined
 }
@@ -35,7 +36,7 @@ export interface UpdateOptions extends PutOptions {
 export interface UpdateParts extends BudgetParts {
   readonly calls: LawCalls & { takesChains(): boolean }
   readonly turns: Turns
-  /** Where calls of `atomically` wait for the keys that they have read with a plain get. */
+  /** The queues in which `atomically` calls wait for keys read with `citizen.get` instead of `tx.get`. */
   readonly plainTurns: Turns
 }
 
@@ -60,7 +61,10 @@ class UpdateCall {
   readonly #fence: Fence
   readonly #budget: TimeBudget
   readonly #turn: Turn
-  /** Only a read tells the lease: neither a failed write nor an earlier turn does. */
+  /**
+   * The latest read of the key, kept for its lease: neither a failed write nor an earlier call in the queue reports
+   * that.
+   */
   #lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
 
   /** Enters the queue of the key, which `run` leaves. @throws ParliamentError BAD_REQUEST */
@@ -86,8 +90,8 @@ class UpdateCall {
   async run(): Promise<Updated> {
     const [turn, key] = [this.#turn, this.#key]
     try {
-      // Each update reads at once, also one that has to wait. So it fails like any call where the parliament is down,
-      // and never takes a state from before it began for the present one.
+      // Read immediately, even if this update must queue. Then it fails like any call during an outage, and never
+      // mistakes a state from before it began for the current one.
       const first = await this.#read()
       let hasFollowed = false
       while (!turn.hasBegun()) {
@@ -106,7 +110,7 @@ class UpdateCall {
     }
   }
 
-  /** Changes a committed state, again and again until no other client has written in between. */
+  /** Updates the key starting from a committed state, and retries on conflicts. */
   async #lead(latest: KeyState): Promise<Updated> {
     for (let old = latest; ; ) {
       if (this.#keepLease && old.version !== this.#lastRead.version) old = await this.#read()
@@ -120,16 +124,16 @@ class UpdateCall {
       if (sent !== null) this.#turn.beginChain(this.#key, sent)
       const written = await writing
       if (written.ok) return written.state
-      // A failed write tells the present value, so a retry without a pause needs no read.
+      // A failed write returns the current value, so an immediate retry needs no read.
       this.#turn.saw(this.#key, written.state)
       old = (await this.#budget.collided(this.#key)) === 'at once' ? written.state : await this.#read()
     }
   }
 
   /**
-   * Changes the value of a write that may have no answer yet.
-   * @param first what this call has read when it began
-   * @returns null if nothing has come of it, for certain, so that the function may run again
+   * Runs a chained update on the value of `predecessor`, a write that may still be in flight.
+   * @param first this call's initial read
+   * @returns null if the update certainly had no effect, so that the function may run again
    */
   async #follow({ predecessor, hasRoomFor, handOn }: Following, first: KeyState): Promise<Updated | null> {
     const ending = await this.#runChange(predecessor.value)
@@ -138,7 +142,7 @@ class UpdateCall {
     else if (to !== null && predecessor.result === undefined && hasRoomFor(to))
       return await this.#writeAfter(predecessor, to, handOn)
     const old = await this.#budget.awaitTurn(predecessor.settled, this.#key)
-    // The predecessor may have passed, and have been overwritten, before this call began.
+    // Retry if the predecessor failed, or may have been overwritten before this call began.
     if (old === null || (first.decree > old.decree && first.version !== old.version)) return null
     if ('error' in ending) throw ending.error
     if (to === undefined) return await this.#unchanged(old)
@@ -154,14 +158,15 @@ class UpdateCall {
       const { ok, state } = await writing
       return ok ? state : null
     } catch (error) {
-      // The client may have moved to a priest of an older release. If the refusal has another cause, it comes again.
+      // The client may have moved to an older priest, which refuses chained writes. Retry; a refusal with another cause
+      // will recur.
       const { code, outcome } = error as ParliamentError
       if (outcome === 'none' && (code === 'BAD_REQUEST' || code === 'FORBIDDEN')) return null
       throw error
     }
   }
 
-  /** @throws ParliamentError if the call ends before the function does */
+  /** Runs the program's function. @throws ParliamentError on a timeout or abort */
   async #runChange(value: string | null): Promise<Ending<string | null>> {
     let returned: ReturnType<Change>
     try {
@@ -174,7 +179,7 @@ class UpdateCall {
     return await this.#budget.awaitProgram('change', ending, this.#turn)
   }
 
-  /** The same value is still written with a lease: the key may have another one, or none. */
+  /** Whether the write can be skipped. Not if a lease was given, since the key may have another one, or none. */
   #isUnchanged(old: Basis, to: string | null): boolean {
     return to === old.value && (to === null || this.#lease === undefined)
   }
@@ -185,12 +190,13 @@ class UpdateCall {
   }
 
   /**
-   * @param sent learns the number and the result of the write
-   * @returns what the key has then; after a failure only if the condition tells that
+   * @param sent receives the write's id and result
+   * @returns the key's new state; after a conflict it is valid only with `condition.tellsValue`
    */
   async #write(old: Basis, to: string | null, condition: Condition, sent: SentWrite | null) {
     const [key, keepLease, lease] = [this.#key, this.#keepLease, this.#lease]
-    // Below feature level 4 a read tells no lease. A kept TTL is refused there, so no lease is dropped unnoticed.
+    // Below feature level 4, reads do not report leases. A write that keeps the TTL is refused at those levels, so
+    // `keepLease` cannot drop a lease unnoticed.
     const keeps = old.ttlMs !== undefined || keepLease
     const lifetime: Lifetime = keeps
       ? { kind: 'kept ttl', lease: keepLease ? this.#lastRead.lease : lease }

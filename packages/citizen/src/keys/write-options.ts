@@ -8,34 +8,37 @@ import { type Lifetime, PERMANENT } from './write.js'
 
 /** Options of `put`, `cas` and `update`. */
 export interface PutOptions extends WriteOptions {
-  /** The key is deleted when this lease ends: what `lease` has resolved with, or its id. */
+  /** A lease, or its id. The key is deleted when the lease ends. */
   readonly lease?: Lease | number | undefined
 }
 
-/** The time to live of a key: among the options of `put`, and beside the `to` of `cas`. */
+/** A key's time to live, given in the options of `put` or next to `to` in `cas`. */
 export interface KeyTtl {
   /**
-   * The key is deleted after this time, from 1 ms to a year, and never before. The time stands still without a
-   * president, so put a deadline that must hold into the value too. It has no effect beside a `lease`.
+   * The key is deleted after this time, from 1 ms to a year, and never earlier. The countdown pauses while there is no
+   * president, so store a strict deadline in the value too. Ignored if `lease` is given.
    */
   readonly ttlMs?: number | undefined
 }
 
 /**
- * What a call does with an option. One that is dropped causes a warning, and must never get an effect: programs hand
- * over the options of their locks, whose `ttlMs` would then delete their keys.
+ * How one call treats each option. A dropped option causes a warning, and must never gain an effect: programs pass in
+ * their locks' options, whose `ttlMs` would then delete their keys.
  */
 interface Row {
   readonly lease: 'takes' | 'drops'
-  /** A call that needs it also takes null, for a permanent key. */
+  /** With `needs`, null is also accepted, and means permanent. */
   readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'drops'
-  /** A part of a call refuses a lock, and has no deadline or signal either. */
+  /** `refusesFor` marks a part of a call, which takes no lock, deadline or signal. It holds the error's advice. */
   readonly lock: 'takes' | { readonly refusesFor: string }
-  /** What only this call has, and where it differs in refusing a misspelling. */
+  /**
+   * The options that only this call has. An entry may also override whether a misspelling of a shared option is
+   * rejected (`true`) or not (`'rare'`).
+   */
   readonly own?: OptionNames
-  /** The form that works for an option that is dropped here, with a question mark in its place. */
+  /** The call to suggest when an option is dropped, with `?` in place of the option. */
   readonly instead?: string
-  /** It refuses a lease in the place of its options, which others may be given for its signal. */
+  /** Rejects a lease passed as the options. Other calls accept one, for its signal. */
   readonly refusesLease?: true
 }
 
@@ -93,7 +96,7 @@ export const WRITE_OPTIONS = {
 
 export type WriteCall = keyof typeof WRITE_OPTIONS
 
-/** What the options of a call add to its writes. */
+/** The key lifetime and lock conditions that a call's options specify. */
 export interface Terms {
   readonly lifetime: Lifetime
   readonly fence: Fence
@@ -102,14 +105,14 @@ export interface Terms {
 type GivenOptions = PutOptions & { readonly ttlMs?: number | null | undefined }
 
 const NO_TERMS: Terms = { lifetime: PERMANENT, fence: NO_FENCE }
-/** What this store and others call the time after which a key ends. */
+/** Names for a TTL in this store and others. */
 const TTL_NAMES = ['ttlMs', 'ttl', 'EX', 'expiresIn']
-/** The fields of a lock that stands in the place of the options. */
+/** The fields of a lock passed as the options. */
 const OF_LOCK: OptionNames = { name: 'rare', token: 'rare', tokens: 'rare', mode: 'rare' }
 
 /**
- * Checks the options of a write by its row, and reads them. The call reads those that only it has.
- * @param otherLease one that the write has from another argument
+ * Validates and parses a write's options by its row in `WRITE_OPTIONS`. The caller parses its own extra options.
+ * @param otherLease a lease given in another argument
  * @throws ParliamentError BAD_REQUEST
  */
 export function termsOf(call: WriteCall, options: GivenOptions | undefined, otherLease?: number): Terms {
@@ -127,8 +130,9 @@ export function termsOf(call: WriteCall, options: GivenOptions | undefined, othe
 }
 
 /**
- * A lease in the place of the options stands for `{ lease }`, since its own `ttlMs` would end the key while it lives.
- * @throws ParliamentError BAD_REQUEST for what the call would pass over, although the write is meant to depend on it
+ * Converts a lease passed as the options to `{ lease }`, since its `ttlMs` would delete the key while the lease is
+ * alive.
+ * @throws ParliamentError BAD_REQUEST if the call would ignore a transaction, client or lease passed as the options
  */
 export function optionsMeant<Options extends GivenOptions>(call: WriteCall, given: Options): Options {
   if (typeof Object(given).put === 'function')
@@ -141,7 +145,7 @@ export function optionsMeant<Options extends GivenOptions>(call: WriteCall, give
   return { lease: given.id, ...Object.fromEntries(others) } as Options
 }
 
-/** Only the check of their names. @throws ParliamentError BAD_REQUEST */
+/** Checks the option names and the lock. @throws ParliamentError BAD_REQUEST */
 export function checkWriteOptions(call: WriteCall, given: GivenOptions, hasOtherLease = false) {
   const row: Row = WRITE_OPTIONS[call]
   const isLeased = hasOtherLease || given?.lease !== undefined
@@ -170,7 +174,7 @@ function refuseOtherTtl(given: unknown): void {
 const rules = { withTtl: new Map<WriteCall, Rules>(), without: new Map<WriteCall, Rules>() }
 type Rules = { readonly names: OptionNames; readonly advice: ReadonlyMap<string, string> }
 
-/** The names that a call knows, and what its warning advises for those that it drops. */
+/** Returns the option names that a call accepts, and the advice in its warnings about dropped ones. */
 function rulesOf(call: WriteCall, takesTtl: boolean): Rules {
   const known = takesTtl ? rules.withTtl : rules.without
   const made = known.get(call)

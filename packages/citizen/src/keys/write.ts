@@ -20,8 +20,8 @@ import type { SentWrite } from './chains.js'
 import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.js'
 import { noteWrite } from './plain-reads.js'
 
-// Each write of one key takes this path: a call describes it, `operationOf` chooses the operation of the law, and
-// `passWrite` sends that. write-options.ts says how options become a lifetime and a fence.
+// Describes a write of one key. `operationOf` chooses the law's operation for it, and `passWrite` sends that.
+// write-options.ts turns options into a lifetime and a fence.
 
 export interface Write<Value extends NewValue = NewValue> {
   readonly key: string
@@ -36,12 +36,12 @@ export type NewValue =
   | { readonly kind: 'delete' }
   | { readonly kind: 'increment'; readonly by: number }
 
-/** When the key ends. An increment keeps the lifetime of a key that exists, and can only give a new one a TTL. */
+/** When the key is deleted. An increment keeps an existing key's lifetime, and can give a new key only a TTL. */
 export type Lifetime =
   | { readonly kind: 'permanent' }
   | { readonly kind: 'lease'; readonly lease: number }
   | { readonly kind: 'ttl'; readonly ttlMs: number }
-  /** It keeps the time to live that it has, if any, and has this lease or none. */
+  /** The key keeps its current TTL, if any, and gets this lease or none. */
   | { readonly kind: 'kept ttl'; readonly lease: number | undefined }
 
 export const PERMANENT: Lifetime = { kind: 'permanent' }
@@ -49,9 +49,9 @@ export const PERMANENT: Lifetime = { kind: 'permanent' }
 export type Has = { readonly is: string | null } | { readonly version: number }
 
 export interface Condition {
-  /** What the key must have. Null means that it does not exist. `after` means the version of that write. */
+  /** The key's expected value or version. `is: null` expects no key, and `after` the version created by that write. */
   readonly has: Has | { readonly after: SentWrite }
-  /** Whether a failure tells what the key has instead. The session keeps that answer, however large it is. */
+  /** Whether a failed write returns the key's actual value. The session caches that answer, however large. */
   readonly tellsValue: boolean
 }
 
@@ -63,9 +63,9 @@ export type Operation =
   | ({ readonly op: 'chained' } & Parameters<typeof chainedTransaction>[0])
 
 /**
- * Chooses the simplest operation that does all that a write asks for. That works at the lowest feature level, and has
- * the most room for its value. Only a transaction can check a lock, or give a key a time to live.
- * @param id of its petition, without which a chained write cannot name its predecessor
+ * Chooses the simplest operation that implements a write, since it needs the lowest feature level and allows the
+ * largest value. Only a transaction can check a lock or set a TTL.
+ * @param id the write's session and sequence number, which a chained write needs to name its predecessor
  */
 export function operationOf({ key, value, lifetime, condition, fence }: Write, id?: PetitionId): Operation {
   const has = condition?.has
@@ -108,15 +108,15 @@ export const unchanged = (version: number | null, tellsValue: boolean): Conditio
   tellsValue,
 })
 
-/** What has become of a write whose lock was held. Only one with a condition can fail. */
+/** The result of a write whose locks were held. Only a conditional write can fail. */
 export type Written<Value extends NewValue = NewValue> =
   | { readonly decree: number; readonly ok: true; readonly result: StepAnswers[Value['kind']] }
-  /** What the key has, if the condition tells that. */
+  /** `found` is the key's actual state, if the condition has `tellsValue`. */
   | { readonly decree: number; readonly ok: false; readonly found: Stored }
 
 /**
- * Sends a write at once, so that writes keep the order of their calls. @throws ParliamentError in its promise
- * @param describe may throw at a wrong argument
+ * Submits an unconditional write synchronously, so that writes keep their call order. Errors reject the promise.
+ * @param describe may throw on an invalid argument
  */
 export function passWrite<Value extends NewValue, T>(
   calls: LawCalls,
@@ -141,8 +141,8 @@ export function passWrite<Value extends NewValue, T>(
 }
 
 /**
- * The same for a write that may have a condition. It is no async function, which would cost a promise for each key.
- * @param sent learns the number of the write, if it is in a chain
+ * Like `passWrite`, but allows a condition. Not `async`, which would cost an extra promise per key.
+ * @param sent receives the id of a chained write
  */
 export function tryWrite(
   calls: LawCalls,
@@ -169,7 +169,7 @@ export function tryWrite(
         },
   )
   if (fence === NO_FENCE || condition === null) return passing
-  // The law does not say which condition has failed.
+  // The law does not report which condition failed, so check whether it was the lock.
   return passing.then(async (written) => {
     if (!written.ok) await checkHeld(calls, fence, restOf(calls, limits, begunAt))
     return written
@@ -186,7 +186,7 @@ export function bodyOf(write: Write, operation = operationOf(write)): Uint8Array
   }, textsOf(write))
 }
 
-/** By the names that they have in the call. */
+/** Returns the write's strings under their argument names, for error messages. */
 function textsOf({ key, value, condition }: Write): Readonly<Record<string, string>> {
   if (value.kind !== 'put') return { key }
   if (!condition?.tellsValue) return { key, value: value.text }

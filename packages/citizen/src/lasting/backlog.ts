@@ -3,13 +3,13 @@ import { cursorOf, placeOf } from '@paxon/wire'
 import { settleable } from '../signals.js'
 import type { WatchEvent } from '../watches/watch-event.js'
 
-/** A backlog reads no further while it has so many changes, or characters of their values. */
+/** A backlog stops reading ahead at this many changes, or characters of values. */
 export const BACKLOG_CHANGES = 4_096
 const BACKLOG_CHARS = 4 * 1024 * 1024
 
 /**
- * How far a consumer is: behind a cursor, and so many changes into the next decree. With a count it is stored as
- * `CURSOR+COUNT`, which `watch` refuses, so that a program that knows only cursors repeats no change.
+ * A consumer's position: after `cursor`, plus `count` changes of the next decree. A nonzero count is stored as
+ * `CURSOR+COUNT`, which `watch` rejects, so a program that knows only cursors cannot repeat changes.
  */
 export interface Progress {
   readonly cursor: string
@@ -25,22 +25,22 @@ export function progressIn(text: string): Progress | null {
 
 export interface Batch {
   readonly changes: readonly KeyChange[]
-  /** Where the consumer is after them. */
+  /** The consumer's position after this batch. */
   readonly progress: Progress
-  /** How many events they use up. */
+  /** How many watch events the batch consumes completely. */
   readonly events: number
 }
 
 type Size = { readonly changes: number; readonly puts: number }
 
 export interface Room {
-  /** The most in a batch of several decrees, or in a part of one. */
+  /** The size limit for a batch of several decrees, or of part of one. */
   readonly usual: Size
-  /** A decree of up to this size is taken whole. */
+  /** A decree up to this size is not split. */
   readonly whole: Size
 }
 
-/** Reads a watch ahead of its consumer, so that the changes which wait can be committed together. */
+/** Buffers a watch's events ahead of its consumer, so that waiting changes can be committed together. */
 export class Backlog {
   readonly #events: WatchEvent[] = []
   /** How many changes of the first decree are handled. */
@@ -59,7 +59,7 @@ export class Backlog {
     this.#reading.catch(() => {})
   }
 
-  /** The first event that is not used up. @returns null when the watch has ended @throws what that has failed with */
+  /** Waits for the first unconsumed event. @returns null once the watch has ended @throws the watch's error */
   async first(): Promise<WatchEvent | null> {
     while (!this.#isOver) {
       if (this.#events[0] !== undefined) return this.#events[0]
@@ -70,7 +70,7 @@ export class Backlog {
     return null
   }
 
-  /** The changes of as many whole decrees as have room together. @param first the first event */
+  /** Returns the next batch: as many whole decrees as fit in `room`, or part of an oversized one. */
   batch(first: WatchEvent & { readonly kind: 'change' }, room: Room): Batch {
     const changes = first.changes.slice(this.#count)
     const fitting = countThatFits(changes, room.usual)
@@ -88,7 +88,7 @@ export class Backlog {
     return { changes, progress: { cursor, count: 0 }, events }
   }
 
-  /** @param count how many changes of the decree after these events are handled; by default as many as before */
+  /** Discards consumed events. @param count how many changes of the following decree are handled */
   drop(events: number, count = this.#count): void {
     for (const event of this.#events.splice(0, events)) this.#weigh(event, -1)
     this.#count = count

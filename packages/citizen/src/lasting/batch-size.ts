@@ -1,7 +1,7 @@
 import type { KeyChange } from '@paxon/law'
 import { BACKLOG_CHANGES, putsIn, type Room } from './backlog.js'
 
-/** What a batch has used, each as a part of what it may use. */
+/** The resources that a batch used, each as a fraction of its limit. */
 export interface Load {
   readonly steps: number
   readonly bytes: number
@@ -13,17 +13,20 @@ interface Sample {
   readonly load: Load
 }
 
-/** A batch aims at this part of a transaction's steps and bytes, since changes differ. */
+/** The target fraction of a transaction's steps and bytes, with headroom since changes vary. */
 const FILLED = 0.7
-/** A batch is at most so many times as large as the last, since a few changes say little about the others. */
+/** The maximum growth factor between batches, since a few changes predict little about the rest. */
 const GROWTH_MAX = 4
 
-/** Puts have a limit of their own, since handlers often pass over deletions, as when the keys of an outbox expire. */
+/**
+ * Limits a batch's changes and its puts separately, since handlers often skip deletions, as when an outbox's keys
+ * expire.
+ */
 export class BatchSizes {
   readonly #changes = new BatchSize()
   readonly #puts = new BatchSize()
 
-  /** @param most changes in any batch */
+  /** @param most the cap on changes per batch */
   room(most: number): Room {
     const [changes, puts] = [this.#changes, this.#puts]
     return {
@@ -48,22 +51,22 @@ export class BatchSizes {
 }
 
 /**
- * How many changes a consumer takes next. The effects of a batch that fails are repeated, so the size comes from what
- * the last batches have used, and not from trying.
+ * Estimates how many changes a consumer should take next. A failed batch's side effects are repeated, so the size is
+ * derived from measured load, not by trial and error.
  */
 class BatchSize {
   #limit = 1
   /** The size of the smallest batch that has failed, unless one as large has passed since. */
   #tooMany = Number.POSITIVE_INFINITY
-  /** The smallest batch since the last failure. Beside a larger one, it shows what a batch uses whatever its size. */
+  /** The smallest batch since the last failure. Comparing it with a larger one reveals the fixed cost per batch. */
   #smallest: Sample | null = null
 
-  /** The most changes in a batch of several decrees, or in a part of one. */
+  /** The maximum changes in a batch of several decrees, or of part of one. */
   get limit(): number {
     return this.#limit
   }
 
-  /** A decree of up to so many changes is tried whole, also beyond the limit. */
+  /** A decree with up to this many changes is tried whole, even beyond `limit`. */
   get wholeUpTo(): number {
     return Math.max(this.#limit, this.#tooMany - 1)
   }
@@ -71,7 +74,7 @@ class BatchSize {
   passed(changes: number, load: Load): void {
     const last = { changes, load }
     if (changes >= this.#tooMany) this.#tooMany = Number.POSITIVE_INFINITY
-    // Only a second change shows whether the first has needed so much room for itself.
+    // Try at least two changes: one alone cannot show whether its load is per change or per batch.
     const least = Math.min(2, this.#tooMany - 1)
     const fitting = Math.max(least, Math.floor(Math.min(this.#reaching(last, 'steps'), this.#reaching(last, 'bytes'))))
     const inTime = Math.ceil(this.#reaching(last, 'time'))
@@ -79,21 +82,21 @@ class BatchSize {
     if (changes <= (this.#smallest?.changes ?? changes)) this.#smallest = last
   }
 
-  /** @param maySplit whether decrees of this size are split from now on */
+  /** @param maySplit whether to split future decrees of this size */
   failed(changes: number, load: Load, maySplit: boolean): void {
     if (maySplit) this.#tooMany = Math.min(this.#tooMany, changes)
     this.#smallest = null
     this.#limit = Math.max(1, Math.floor(Math.min(this.#limit, changes / 2, changes / load.time)))
   }
 
-  /** The size at which a batch would reach its aim in one measure. */
+  /** Estimates the batch size at which `measure` would reach its target. */
   #reaching({ changes, load }: Sample, measure: keyof Load): number {
     const aim = measure === 'time' ? 1 : FILLED
     const [used, smallest] = [load[measure], this.#smallest]
     const proportional = (changes * aim) / used
     if (smallest === null || changes < 2 * smallest.changes) return proportional
     const ofEach = (used - smallest.load[measure]) / (changes - smallest.changes)
-    // What every batch uses cannot be saved, so the aim is a part of the room that is left beside it.
+    // The fixed cost per batch is unavoidable, so aim at a fraction of the capacity that it leaves.
     const fixed = Math.min(used, Math.max(0, used - ofEach * changes))
     return fixed < 1 ? (changes * aim * (1 - fixed)) / (used - fixed) : proportional
   }

@@ -22,20 +22,20 @@ import { type AttemptLimits, checkLasting, listenerOf, retrying } from './retry-
 /** Options of `consume`. */
 export interface ConsumeOptions extends LeadOptions {
   /**
-   * Gets all keys as of one decree if changes are lost, as after a restore or a long absence. Rebuild your results from
-   * them, and give `lock` to those writes. The cursor moves only after it has resolved, so it may run again. Without
-   * it, a gap rejects the call with `STATE_GONE`.
+   * Called with all keys as of one decree if changes were lost, as after a restore or a long absence. Rebuild your
+   * results from them, and pass `lock` to those writes. The cursor moves only after `onGap` resolves, so it may run
+   * again. Without it, a gap rejects the call with `STATE_GONE`.
    */
   readonly onGap?: OnGap | undefined
   /**
-   * The most changes that `handle` gets at once. It also splits a decree that has more, so give it if `handle` is
-   * slow. Default 4,096.
+   * The maximum changes per call of `handle`. A decree with more is split, so set this if `handle` is slow. Default
+   * 4,096.
    */
   readonly maxBatch?: number | undefined
   /**
-   * If `handle` throws at a single change, it gets that change again for so many ms before the call rejects, with
-   * pauses that grow to 3 s. The lock is kept, and `onError` hears of each try. `Infinity` is allowed, but later
-   * changes wait only in the history, and are lost if other writes push them out meanwhile. Default 0.
+   * If `handle` throws on a single change, that change is retried for this many ms before the call rejects, with pauses
+   * that grow to 3 s. The lock is kept, and `onError` gets each failure. `Infinity` is allowed, but later changes wait
+   * only in the history, and are lost if other writes push them out meanwhile. Default 0.
    */
   readonly retryMs?: number | undefined
 }
@@ -43,21 +43,24 @@ export interface ConsumeOptions extends LeadOptions {
 /** What `consume` returns. It settles when the call ends. */
 export interface Consuming extends Promise<void> {
   /**
-   * Resolves once the cursor is stored, also in an instance that waits for the lock. Every write that begins afterwards
-   * is handled by some instance, or is part of the state that `onGap` gets. So without `onGap` it does not resolve at a
-   * gap. It rejects if the call ends first, which you may ignore. Like `end` it is always there, and is optional only
-   * so that a subclass can leave it out.
+   * Resolves once the cursor is stored, even in an instance that is waiting for the lock. Every write that starts
+   * afterwards is handled by some instance, or is part of the state that `onGap` gets. So without `onGap`, it does not
+   * resolve during a gap. It rejects if the call ends first, which you may ignore. Like `end`, it is always present,
+   * and optional only so that a subclass can omit it.
    */
   readonly ready?: Promise<void>
   /**
-   * Finishes the batch that is under way, commits it, and releases the lock. So no change is handled twice.
-   * @param options after `deadlineMs` it aborts the batch, as `signal` does. Default: that of the call.
-   * @throws ParliamentError `ABORTED` if that batch was not committed; what the call rejects with
+   * Finishes and commits the current batch, then releases the lock, so that no change is handled twice.
+   * @param options after `deadlineMs` the batch is aborted, as by `signal`. Default: the deadline of `consume`.
+   * @throws ParliamentError `ABORTED` if the batch was not committed, or the error that `consume` rejects with
    */
   readonly end?: (options?: { readonly deadlineMs?: number | undefined }) => Promise<void>
 }
 
-/** A batch aims at this time, ms, and at this part of its deadline and of the lock's TTL, since `handle` may block. */
+/**
+ * A batch's target duration: at most `ms`, and at most `part` of the deadline and of the lock's TTL, since `handle` may
+ * block.
+ */
 const BATCH_TIME = { ms: 1_000, part: 1 / 8 }
 
 export function consume(
@@ -82,7 +85,7 @@ export function consume(
     },
   )
   const end = async (given?: unknown) => {
-    // As a listener of the process it gets the name of a signal.
+    // In `process.on('SIGTERM', end)`, the argument is the signal's name.
     const own = typeof given === 'object' && given !== null ? given : {}
     checkOptionsOf('the end of a consumer', own, { deadlineMs: true })
     await finish(parts, job, name, ended, parts.calls.deadlineMs(Object(own).deadlineMs ?? options.deadlineMs))
@@ -96,7 +99,7 @@ async function finish({ clock }: Parts, job: Job, name: string, ended: Promise<v
   job.finish((hasPassed) => {
     isCommitted = hasPassed
   })
-  // A release that gets no answer in this time goes on in the background.
+  // If releasing the lock takes longer than this, it continues in the background.
   await atMost(
     clock,
     deadlineMs,
@@ -142,7 +145,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   whenAborted(signal, () => parts.end.consumers.delete(job))
   try {
     forget = claimInCitizen(parts, order, signal)
-    // The loop of retries begins a moment later, which would be after the program's next write.
+    // Send the first read now: `retrying` starts asynchronously, which would be after the program's next write.
     const reads = [get(parts.calls, name, { signal, deadlineMs, failFast: false })]
     reads[0]?.catch(() => {})
     claim = claimInParliament(parts, order, lasting, checked.resolve).catch((error) => job.giveUp(error))
@@ -157,7 +160,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
         new Consumer(job, { parts, order, lock, limits, failures: 0 }).run(),
       )
     const tell = () => signal.aborted || onReady()
-    // An error leaves it open whether there is a gap, and the consumer reports its own.
+    // Become ready even if the gap check fails; the consumer reports its own errors.
     if (stored && order.onGap === undefined) void untilNoGap(parts, order, stored, signal).then(tell, tell)
     else tell()
     if (!signal.aborted) await lead(parts, name, term, { ...lasting, value }, 'consume')
@@ -171,7 +174,7 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   if (job.failure !== null) throw job.failure.error
 }
 
-/** A majority has confirmed the read, so a consumer without a cursor can begin at its decree. */
+/** Stores an initial cursor if there is none. `read` was linearizable, so the consumer can start at its decree. */
 async function storeStart({ calls, search }: Parts, name: string, read: Got, limits: AttemptLimits): Promise<void> {
   const start = { ifAbsent: true, to: cursorOf(search.lastSeen.parliament, read.decree) } as const
   progressOf(name, read.value ?? (await cas(calls, name, start, limits)).value ?? '')

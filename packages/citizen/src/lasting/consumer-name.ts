@@ -8,18 +8,22 @@ import type { Watched } from '../watches/watch.js'
 import type { Order } from './job.js'
 import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.js'
 
-// A cursor does not name its keys, and released clients read it. So two consumers with one name and different keys,
-// which would skip each other's changes, can only be found while both run.
+// Detects two consumers with one name but different keys, which would skip each other's changes. That works only while
+// both run: a cursor does not record its keys, and released clients depend on its format.
 
-/** Each running instance holds the lock `NAME#consumers` as a reader, with its keys as the value. */
+/** Each running instance holds the shared lock `NAME#consumers`, with its keys as the value. */
 const SUFFIX = '#consumers'
-/** So many characters of a prefix fit into the value of a lock, whatever they are. */
+/** This many characters of a prefix always fit in a lock's value. */
 const SHOWN_MAX = 150
 
-/** The calls of each citizen, with the signals that end them. */
+/** Each citizen's running `consume` calls, with their signals. */
 const running = new WeakMap<Parts, Map<Order, AbortSignal>>()
 
-/** Needs no request, and no feature level. @returns forgets the call @throws ParliamentError BAD_REQUEST */
+/**
+ * Claims the consumer's name locally, which works at any feature level.
+ * @returns a function that drops the claim
+ * @throws ParliamentError BAD_REQUEST
+ */
 export function claimInCitizen(parts: Parts, order: Order, signal: AbortSignal): () => void {
   const others = running.get(parts) ?? new Map<Order, AbortSignal>()
   for (const [{ name, topic }, { aborted }] of others)
@@ -29,7 +33,8 @@ export function claimInCitizen(parts: Parts, order: Order, signal: AbortSignal):
 }
 
 /**
- * Shows the keys of this consumer to other instances until the signal aborts, and compares them after each loss too.
+ * Publishes this consumer's keys until the signal aborts, and compares them with other instances' each time it takes
+ * the shared lock.
  * @param onChecked may be called more than once
  * @throws ParliamentError BAD_REQUEST if an earlier instance has other keys
  */
@@ -46,7 +51,7 @@ export async function claimInParliament(
     isChecked = true
     onChecked()
   }
-  /** @returns the keys of an instance that has come first, if they differ */
+  /** Holds the shared lock. @returns the first holder's keys, if they differ */
   const hold = async (limits: AttemptLimits) => {
     const wish = wishFrom(calls.times(), lock, { ttlMs: options.ttlMs, mode: 'shared', value })
     const held = await locks.take({ ...wish, limits })
@@ -56,7 +61,8 @@ export async function claimInParliament(
       const earlier = (await lockStatus(calls, lock, limits)).holders.filter(({ token }) => token <= held.token)
       const other = earlier.findIndex((holder) => holder.value !== value)
       if (other === 0) return earlier[0]?.value
-      // That one is about to be refused, unless the first leaves before it looks.
+      // The first holder consumes the same keys as this instance, but a later holder does not. That holder will be
+      // refused, unless the first one leaves before it checks. So throw a transient error and check again.
       if (other > 0)
         throw new ParliamentError('LOCKED', `An instance for other keys also uses the name ${quoted(name)}.`)
       checked()
@@ -69,18 +75,19 @@ export async function claimInParliament(
       await held.release()
     }
   }
-  // Later troubles reach the consumer's own lock too, which reports them.
+  // After the first check, stay quiet: the consumer's own lock reports the same errors.
   const onError = (error: ParliamentError) => void (isChecked || listener(error))
   const theirs = await retrying(parts, { ...options, onError }, hold).catch((error) => {
     if (!(error instanceof ParliamentError)) throw error
-    // There are no readers below feature level 4, and the name may be too long. Other errors end the consumer anyway.
+    // Skip the check: shared locks need feature level 4, and the name may be too long. Other errors end the consumer
+    // anyway.
     checked()
   })
   await locks.whenLeft(lock, options.deadlineMs)
   if (theirs !== undefined) throw takenError(name, theirs)
 }
 
-/** Instances of other releases compare this text, so it never changes. */
+/** Describes the consumed keys. Other releases compare this string, so its format must not change. */
 function textOf({ key, prefix }: Watched): string {
   const [kind, text] = key === undefined ? ['prefix', prefix] : ['key', key]
   if (text.length <= SHOWN_MAX) return `${kind} ${text}`

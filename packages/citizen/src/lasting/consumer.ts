@@ -28,11 +28,14 @@ import type { Job } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
 /**
- * A batch that `handle` has thrown at is repeated in so many pieces. Halves would take fewer decrees, but would repeat
- * the effects of a change again and again.
+ * If `handle` throws, the batch is retried in this many pieces to find the bad change. Bisecting would take fewer
+ * decrees, but would repeat side effects many times.
  */
 const PIECES = 32
-/** The cursor of a quiet prefix moves after so many decrees, bytes of the ledger or ms, to stay within the history. */
+/**
+ * Even if its keys do not change, a cursor advances after this many decrees, ledger bytes or ms, to stay within the
+ * history.
+ */
 const QUIET = { decrees: 1_000, bytes: 1024 * 1024, ms: 3_600_000 }
 
 type Change = WatchEvent & { readonly kind: 'change' }
@@ -42,17 +45,17 @@ type Cause = { readonly cause: unknown; readonly reason?: ErrorReason | undefine
 export class Consumer {
   readonly #job: Job
   readonly #term: Term
-  /** The value of the cursor's key, the decree that it names, and when it was written or read. */
+  /** The stored cursor, its decree, and when it was written or read. */
   #stored: { readonly text: string | null; readonly decree: number; readonly at: number } = {
     text: null,
     decree: 0,
     at: 0,
   }
-  /** The size of the priest's ledger, as it was first heard after the cursor had moved. */
+  /** The priest's ledger size, as first reported after the cursor moved. */
   #ledgerBytes: number | null = null
-  /** The search for the change that has caused an error: so many may still have it, and are taken in such pieces. */
+  /** State of the search for a bad change: `left` changes are still suspect, and are handled `piece` at a time. */
   #suspects: { readonly piece: number; left: number } | null = null
-  /** The keys of the last conflict, and when the first one was since the last commit. */
+  /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number } | null = null
 
   constructor(job: Job, term: Term) {
@@ -83,7 +86,7 @@ export class Consumer {
     }
   }
 
-  /** Reads the cursor. If somebody has deleted it, the consumer goes on at the decree of that read. */
+  /** Reads the cursor. If it was deleted, the consumer continues at the decree of that read. */
   async #begin(): Promise<Progress> {
     const { parts, order, limits } = this.#term
     const { name, listener } = order
@@ -109,7 +112,7 @@ export class Consumer {
     }
   }
 
-  /** Moves the cursor alone. */
+  /** Advances the cursor without running the handler. */
   async #move(progress: Progress): Promise<void> {
     const text = textOfProgress(progress)
     const transaction = new CursorTransaction(this.#term, text)
@@ -118,11 +121,11 @@ export class Consumer {
     this.#note(text, progress)
   }
 
-  /** Commits one batch, or prepares the next try. */
+  /** Handles and commits one batch, or prepares its retry. */
   async #handle(backlog: Backlog, first: Change): Promise<void> {
     const [job, { parts, order, lock, limits, failures }] = [this.#job, this.#term]
     const { clock } = parts
-    // The first repetition after a conflict comes at once.
+    // Back off after conflicts, except before the first retry.
     if (this.#conflict !== null && failures > 1)
       await pause(clock, retryPauseMs(failures - 2, parts.chance()), limits.signal)
     if (job.thrown?.cursor !== this.#stored.text) job.thrown = null
@@ -150,7 +153,7 @@ export class Consumer {
       const begunAt = clock.now()
       job.workBegins()
       try {
-        // It may alter its changes, and then get them again.
+        // Pass copies: the handler may mutate the changes, and a retry needs the originals.
         await allOf(
           await order.handle(
             changes.map((change) => ({ ...change })),
@@ -190,7 +193,7 @@ export class Consumer {
       })
   }
 
-  /** Carries out the verdict on a batch, and tells the program. @throws what makes the loop of retries go on */
+  /** Acts on the verdict for a failed batch, and reports it. @throws an error for the outer retry loop */
   #failed(first: Change, batch: Batch, load: Load, error: unknown, transaction: CursorTransaction): void {
     const { changed, hasThrown: isThrown } = transaction
     const [job, term, { changes }] = [this.#job, this.#term, batch]
@@ -217,7 +220,7 @@ export class Consumer {
     if (next === 'give up') return this.#giveUp(first, batch, cause)
     if (next === 'retry') {
       job.thrown = thrown
-      // A warning names the consumer already.
+      // The default listener's warning already names the consumer.
       const subject = order.onError === undefined ? 'It' : `The consumer ${quoted(order.name)}`
       const message = `${subject} has failed at ${nameOf(first, batch)}, and tries again: ${showInvisible(textOf(error))}`
       return report({ onError: order.listener }, new ParliamentError('BAD_REQUEST', message, 'none', cause))
@@ -232,7 +235,7 @@ export class Consumer {
     report({ onError: order.listener }, reason)
   }
 
-  /** A loss is reported by itself, and so is what the call rejects with. */
+  /** Reports a batch left uncommitted by a stop. A lost lock and a fatal error are reported elsewhere. */
   #reportStop(first: Change, batch: Batch): void {
     const { order, lock } = this.#term
     const { code } = lock.signal.reason
@@ -242,7 +245,7 @@ export class Consumer {
     report(order, new ParliamentError(code, message, 'unknown'))
   }
 
-  /** Names the one change of a batch, and ends the call with its error. */
+  /** Reports the single change that failed, and rejects `consume` with its error. */
   #giveUp(first: Change, batch: Batch, cause: Cause): void {
     const { name, retryMs } = this.#term.order
     const hint = cause.reason === 'function-threw' && retryMs === 0 ? '; the option retryMs waits for that' : ''
@@ -267,17 +270,18 @@ export class Consumer {
     this.#ledgerBytes = null
   }
 
-  /** Whether the cursor should move up to a decree although nothing has changed for this consumer. */
+  /** Whether the cursor should advance to `seen`, although no consumed key has changed, to stay within the history. */
   async #isAgeing(seen: number): Promise<boolean> {
     const { parts, limits } = this.#term
     const { decree, at } = this.#stored
     if (seen <= decree) return false
     if (seen - decree > QUIET.decrees) return true
-    // One of these decrees has written the cursor.
+    // Require two decrees, since one is the cursor's own write.
     if (seen - decree > 1 && parts.clock.now() - at >= QUIET.ms) return true
     const { ledgerBytes, snapshot } = await parts.calls.status(limits)
     this.#ledgerBytes ??= ledgerBytes
-    // The history is only cut at a snapshot, so a cursor behind the last one is safe whatever its size.
+    // The history is truncated only at a snapshot, so a cursor after the latest one is safe however large the ledger
+    // is.
     return (snapshot?.decree ?? 0) > decree || Math.abs(ledgerBytes - this.#ledgerBytes) >= QUIET.bytes
   }
 }
@@ -310,7 +314,7 @@ const nameOf = ({ decree }: Change, { changes }: Batch): string =>
     ? `the change of "${showInvisible(changes[0]?.key ?? '')}" in decree ${decree}`
     : `a batch of ${changes.length} changes from decree ${decree} on`
 
-/** Why the handler gets a batch again. */
+/** Returns the error that explains why a batch is retried. */
 function repeatError(why: Verdict['why'], first: Change, batch: Batch, cause: ParliamentError): ParliamentError {
   const { length } = batch.changes
   if (length === 1 || (why !== 'late' && why !== 'too large')) {

@@ -18,29 +18,29 @@ import { type AttemptLimits, lastingPauseMs, report } from './retry-loop.js'
 
 /** Each commit checks the lock, and reads and writes the cursor. */
 const OWN_STEPS = 3
-/** A handler that runs for so many deadlines loses the lock. */
+/** A handler that runs for this many deadlines loses the lock. */
 const HUNG_AFTER = 2
 
-/** A consumer while it holds its lock. */
+/** A consumer's context while it holds its lock. */
 export interface Term {
   readonly parts: Parts
   readonly order: Order
   readonly lock: OwnLock
-  /** Their signal aborts with that of the lock. */
+  /** Request options, whose signal aborts with the lock's. */
   readonly limits: AttemptLimits
   /** How many commits have failed since the last one passed. */
   failures: number
 }
 
 /**
- * Moves the cursor of a consumer, together with what its handler writes. The handler runs once, and only the commit is
- * repeated. That is safe, since it passes only while the cursor has the version that was read.
+ * Advances a consumer's cursor atomically with its handler's writes. The handler runs once, and only the commit is
+ * retried. That is safe, since the commit is conditional on the cursor's version.
  */
 export class CursorTransaction {
   readonly tx: Attempt
   /** The keys that others have changed since they were read. */
   changed: readonly string[] = []
-  /** Whether the handler's own error has ended it. That may also be the error of a call within the handler. */
+  /** Whether the transaction failed because the handler threw, possibly from a call that it made. */
   hasThrown = false
   readonly #term: Term
   readonly #cursor: string
@@ -49,7 +49,7 @@ export class CursorTransaction {
   /** Whether a commit was sent and got no answer. */
   #mayHavePassed = false
 
-  /** @param decrees those of the changes that the handler gets: `decrees 5 to 7` */
+  /** @param decrees describes the batch for errors: `decrees 5 to 7` */
   constructor(term: Term, cursor: string, decrees = '') {
     const { parts, order, limits } = term
     this.#term = term
@@ -64,8 +64,10 @@ export class CursorTransaction {
   }
 
   /**
-   * @param stored what the cursor's key must have
-   * @param contended this citizen's own updates of these keys wait for a while, since they may leave no gap otherwise
+   * Reads the cursor and buffers its new value.
+   * @param stored the cursor's expected value
+   * @param contended keys that conflicted. This citizen's own updates of them are held back briefly, since they could
+   * starve the consumer.
    */
   async begin(stored: string | null, contended: readonly string[] = []): Promise<void> {
     const { parts, order, limits } = this.#term
@@ -85,9 +87,9 @@ export class CursorTransaction {
   }
 
   /**
-   * Waits for the handler however long it takes, since it must not run beside the next one.
-   * @param mayPassOver whether it may catch the error of a value that is too large
-   * @throws why its writes may not be committed
+   * Runs the handler and waits however long it takes, since two runs must not overlap.
+   * @param mayPassOver whether the handler may catch a TOO_LARGE error and still commit
+   * @throws the reason why its writes must not be committed
    */
   async run(handler: () => Promise<void>, mayPassOver: boolean): Promise<void> {
     const [{ tx }, { parts, order, lock, limits }] = [this, this.#term]
@@ -113,13 +115,13 @@ export class CursorTransaction {
     const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort)]
     const ending = await tx.run(handler)
     stopWaiting()
-    // A handler that blocks the event loop returns before any timer has found that it is late, or has lost its lock.
+    // A handler that blocked the event loop returns before any timer can detect its lateness or a lost lock.
     const isOverdue = clock.now() - begunAt >= hungMs
     if (isOverdue) parts.leases.check(OwnLock.placeOf(lock).lease)
     if (isHung || (isOverdue && limits.signal.aborted)) throw lateError(hungMs)
     // The handler may have returned early because of the signal.
     if (limits.signal.aborted) throw abortedError(limits.signal, 'none')
-    // It may have caught or wrapped these.
+    // These errors count even if the handler caught or wrapped them.
     if (tx.failure !== null) throw tx.failure.error
     if (tx.excess !== null && !(mayPassOver && tx.excess.code === 'TOO_LARGE')) throw tx.excess
     if ('error' in ending) {
@@ -135,15 +137,15 @@ export class CursorTransaction {
   }
 
   /**
-   * Sends the same transaction for as long as the lock is held and the error may heal.
-   * @param isDivisible whether its changes could also be handled in smaller batches
+   * Resends the same transaction while the lock is held and the error is transient.
+   * @param isDivisible whether the batch could be split
    */
   async commit(isDivisible = false): Promise<void> {
     const term = this.#term
     const { parts, order, limits } = term
     const pauseAfter = (error: ParliamentError) => {
       if (limits.signal.aborted || !mayHeal(error) || this.#parliament.aborted) return null
-      // The lease of a key that the handler has put does not come back.
+      // The handler put a key with a lease that has ended, which no retry can fix.
       if (error.code === 'LEASE_ENDED') return null
       const message = `A batch is handled and waits for its commit, which has failed: ${error.message}`
       report({ onError: order.listener }, new ParliamentError(error.code, message, error.outcome, { cause: error }))
@@ -168,7 +170,7 @@ export class CursorTransaction {
     this.#leaveTurn()
   }
 
-  /** @returns why it can never pass; null if it has passed */
+  /** Sends the commit once. @returns null on success, or why it can never succeed */
   async #send(): Promise<ParliamentError | null> {
     const { parts, order, lock, limits } = this.#term
     // In a restored parliament the same versions may stand for other values.
@@ -184,16 +186,17 @@ export class CursorTransaction {
     if (ok) return null
     const [{ decree, holders }, now] = await Promise.all([lockStatus(parts.calls, lock.name, limits), this.#readAnew()])
     if (!holders.some(({ token }) => token === lock.token)) {
-      // Otherwise the handler would run in vain until the next renewal shows the loss.
+      // Mark the lock as lost, or the handler would run in vain until the next renewal.
       OwnLock.placeOf(lock).notHeld(decree, false)
-      // The cursor tells nothing now, since the next holder may have committed the same batch.
+      // With the lock lost, a matching cursor would not prove that this commit passed: the next holder may have
+      // committed the same batch.
       return lockLostError(lock)
     }
     if (this.#mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 
-  /** Whether its puts alone would take over half of the limit that has refused them. */
+  /** Whether this transaction's puts alone exceed half of the memory limit that refused them. */
   #mayNeverFit(error: ParliamentError): boolean {
     const limit = limitsOfErrors.get(error)
     if (!limit) return false
@@ -201,7 +204,7 @@ export class CursorTransaction {
     return 2 * puts.reduce((bytes, [, put]) => bytes + attachedBytes(put?.value ?? null), 0) > limit.bytes
   }
 
-  /** Reads that never were true together may be the cause of any error, so that is a conflict. */
+  /** Throws a conflict if the reads may have been inconsistent, since that could have caused any other error. */
   async #checkReads(): Promise<void> {
     if (wereTrueTogether(this.tx.reads)) return
     await this.#readAnew()
@@ -223,7 +226,7 @@ export class CursorTransaction {
     return new ParliamentError('OVERLOADED', message, 'none', { reason: 'conflict' })
   }
 
-  /** Lets another instance go on while the handler hangs. */
+  /** Releases the lock, so that another instance can take over from a hung handler. */
   #giveUpLock(): void {
     const { order, lock } = this.#term
     const message = `The consumer ${quoted(order.name)} has given up its lock, since its function does not end.`

@@ -1,53 +1,54 @@
 import { mayHeal, ParliamentError } from '@paxon/wire'
 
-/** One change may take too long so many times, since an outage or a frozen process may have been the cause. */
+/** How many attempts a single change gets if it times out, since an outage or a frozen process may be the cause. */
 const LATE_ATTEMPTS = 3
 
-/** A batch that the handler has got, and that was not committed. */
+/** A batch that was given to the handler but not committed. */
 export interface FailedBatch {
   readonly error: unknown
-  /** The handler has thrown it. */
+  /** Whether the handler threw `error`. */
   readonly isThrown: boolean
   readonly changes: number
   /** The lock is lost, or the call is ending. */
   readonly isTermOver: boolean
-  /** How often the same change has taken too long, with this time. */
+  /** How often the same change has timed out, including this time. */
   readonly timesLate: number
   /** `retryMs` is not over yet for this change. */
   readonly mayRetry: boolean
-  /** Conflicts have followed each other for a whole deadline. */
+  /** Whether conflicts have persisted for a whole deadline. */
   readonly isContended: boolean
   readonly followsRestore: boolean
 }
 
 export interface Verdict {
-  /** What the program is told. */
+  /** The cause reported to the program. */
   readonly why: 'late' | 'term over' | 'too large' | 'conflict' | 'error'
   /**
-   * - `again`: at once, in this term
+   * How to continue. A term is one tenure of the lock.
+   * - `again`: immediately, in this term
    * - `retry`: this change alone, after a pause, in this term
-   * - `search`: in pieces, to find the change that is the cause
+   * - `search`: in pieces, to find the bad change
    * - `later`: from the stored cursor, after a pause or in another term
    */
   readonly next: 'again' | 'retry' | 'search' | 'later' | 'give up'
-  /** `fewer decrees` leaves each decree whole. */
+  /** How to shrink later batches. `fewer decrees` never splits a decree. */
   readonly size: 'same' | 'fewer decrees' | 'fewer changes'
 }
 
-/** The one decision about a failed batch. The first rule that fits counts. */
+/** Decides what to do about a failed batch. The first matching rule wins. */
 export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   const { code, reason } = error instanceof ParliamentError ? error : {}
-  // A call within the handler can be late or meet a conflict too, which says nothing of this batch.
+  // Ignore the reason of an error that the handler threw: a nested call's timeout or conflict is not this batch's.
   const own = facts.isThrown ? undefined : reason
   const isSingle = changes === 1
-  // A handler that is late has lost its lock for that, so this comes before the end of the term.
+  // Test this before `isTermOver`, since a handler that times out also loses its lock.
   if (own === 'late-function')
     return {
       why: 'late',
       next: isSingle && facts.timesLate >= LATE_ATTEMPTS ? 'give up' : 'later',
       size: 'fewer changes',
     }
-  // The handler may have blocked the event loop for longer than the lease lasts.
+  // Shrink the batch: the handler may have blocked the event loop until the lease expired.
   if (facts.isTermOver) return { why: 'term over', next: 'later', size: 'fewer changes' }
   if (reason === 'too-many-steps' || code === 'TOO_LARGE')
     return { why: 'too large', next: isSingle ? 'give up' : 'again', size: 'fewer changes' }
@@ -56,6 +57,6 @@ export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
     return { why: 'error', next: 'later', size: 'fewer changes' }
   if (!isSingle) return { why: 'error', next: 'search', size: 'same' }
-  // A handler that has returned has had its effects, which each further try would have again.
+  // Retry only if the handler threw. One that returned has had its side effects, which each retry would repeat.
   return { why: 'error', next: facts.isThrown && facts.mayRetry ? 'retry' : 'give up', size: 'same' }
 }

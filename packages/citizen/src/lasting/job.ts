@@ -10,14 +10,14 @@ import type { LastingOptions } from './retry-loop.js'
 export type Handle = (changes: readonly KeyChange[], tx: Tx, lock: HeldLock) => unknown
 export type OnGap = (state: { readonly decree: number; readonly entries: readonly Entry[] }, lock: HeldLock) => unknown
 
-/** What the program has given to `consume`, checked and with the defaults. */
+/** The validated arguments of `consume`, with defaults applied. */
 export interface Order {
   readonly name: string
   readonly topic: Watched
   readonly handle: Handle
   readonly onGap: OnGap | undefined
   readonly onError: LastingOptions['onError']
-  /** That one, or else one that warns of retries. */
+  /** `onError`, or a default that warns of retries. */
   readonly listener: (error: ParliamentError) => void
   readonly maxBatch: number
   readonly retryMs: number
@@ -25,29 +25,29 @@ export interface Order {
   readonly batchMs: number
 }
 
-/** One call of `consume`: what lasts from one attempt to the next, and from one term to the next. */
+/** The state of one `consume` call that outlives retries and losses of the lock. */
 export class Job {
   readonly size = new BatchSizes()
-  /** The program has called `end`, or ends its citizen in order. */
+  /** Whether the program has called `end`, or is disposing its citizen. */
   isEnding = false
-  /** How often the one change after this cursor has taken too long. */
+  /** How often the change after `cursor` has timed out. */
   late: { readonly cursor: string | null; readonly attempts: number } | null = null
-  /** When the handler first threw at the one change after this cursor, and how often it has. */
+  /** When the handler first threw on the change after `cursor`, and how often. */
   thrown: { readonly cursor: string | null; readonly since: number; readonly times: number } | null = null
   readonly #stop = new AbortController()
-  /** Aborts when the call ends itself. */
+  /** Aborts on `stop`. */
   readonly signal: AbortSignal = this.#stop.signal
   /** What the call is going to reject with. */
   failure: { readonly error: unknown } | null = null
-  /** Those who wait for the work that is under way; null while there is none. */
+  /** Callbacks waiting for the current work to end; null while idle. */
   #waiting: ((isCommitted: boolean) => void)[] | null = null
 
-  /** Ends the call as its signal does. */
+  /** Ends the call as if its signal had aborted. */
   stop(why?: unknown): void {
     this.#stop.abort(why)
   }
 
-  /** Rejects the call. To throw does not do that once the term has ended. */
+  /** Makes `consume` reject. Throwing would not, once the lock's term has ended. */
   giveUp(error: unknown): void {
     this.failure ??= { error }
     this.stop(error)
@@ -68,7 +68,7 @@ export class Job {
     return this.#waiting !== null
   }
 
-  /** Ends the call before any further work begins, and calls back then. */
+  /** Stops the call once the current work, if any, has ended, and calls `done`. */
   finish(done: (isCommitted: boolean) => void): void {
     this.isEnding = true
     const stop = (isCommitted: boolean) => {

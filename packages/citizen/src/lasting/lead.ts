@@ -10,7 +10,7 @@ import { checkLasting, type LastingOptions, type LoopParts, listenerOf, report, 
 
 /** Options of `lead`. */
 export interface LeadOptions extends LastingOptions {
-  /** What `leaders` tells others of this program, such as its address. Default: empty. */
+  /** The value that `leaders` reports for this program, such as its address. Default: empty. */
   readonly value?: string | undefined
 }
 
@@ -34,7 +34,7 @@ export async function lead<T>(
     const held = await parts.locks.take({ ...wish, limits, lasting: { call, onQueued } })
     if (held === null) throw lockedError(name, wish.waitMs)
     const place = OwnLock.placeOf(held)
-    // Only the signal of the lock aborts. Its lease is renewed until the work has wound down.
+    // On an abort, only abort the lock's signal. The lease is still renewed until the work has returned.
     const stopListening = whenAborted(signal, () => place.lost(abortedError(signal, 'none')))
     let loss: ParliamentError | undefined
     const stopReporting = whenAborted(held.signal, () => {
@@ -45,7 +45,8 @@ export async function lead<T>(
     const ending = held.signal.aborted ? { result: undefined } : await endingOf(work, held)
     stopListening()
     stopReporting()
-    // What the work has left running, such as a timer, must stop before the next leader begins.
+    // Abort the lock's signal before releasing: anything the work left running, such as a timer, must stop before the
+    // next leader begins.
     place.finish(new ParliamentError('ABORTED', `The work of ${quoted(name)} has ended, and so has its term.`, 'none'))
     if (await held.release()) return ending
     if ('error' in ending && !isOfLoss(ending.error)) {
@@ -69,7 +70,7 @@ const ownLockError = (call: string, other: string, name: string): ParliamentErro
     `${call} waits for the lock ${quoted(name)}, which ${other} of this same citizen uses too. If both should run at once, give them different names.`,
   )
 
-/** Whether work is expected to throw this when its signal has aborted. */
+/** Whether `error` is what work normally throws after its signal has aborted. */
 const isOfLoss = (error: unknown): boolean =>
   error instanceof ParliamentError
     ? ['ABORTED', 'CLOSED', 'LEASE_ENDED'].includes(error.code)

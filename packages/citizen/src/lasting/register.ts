@@ -23,11 +23,11 @@ import {
   retrying,
 } from './retry-loop.js'
 
-/** A key that `register` keeps there. */
+/** A key that `register` keeps alive. */
 export interface Registration<Value = string> {
   /**
-   * Changes the value, and resolves when this one or a later one is written. It waits through an outage, and while
-   * another program has the key. It rejects if the registration ends first.
+   * Changes the value, and resolves when this value or a later one is written. It waits through outages, and while
+   * another program owns the key. It rejects if the registration ends first.
    * @param options `signal` ends the wait with `ABORTED`. If the outcome is `unknown`, the value may still be written.
    */
   set(value: Value, options: { readonly signal?: AbortSignal | undefined } | undefined): Promise<void>
@@ -35,11 +35,11 @@ export interface Registration<Value = string> {
   /** Ends the lease, which deletes the key unless another program has written it since. It never rejects. */
   end(): Promise<void>
   /**
-   * Resolves after `end`, the `signal` or the end of the citizen. Rejects with an error that cannot heal, such as
-   * `FORBIDDEN`. Unless you handle that, it ends a Node program.
+   * Resolves after `end`, an abort of `signal`, or the citizen's closing. Rejects on a permanent error such as
+   * `FORBIDDEN`, which crashes a Node program unless handled.
    */
   readonly done: Promise<void>
-  /** Calls `end` where the block of `await using` ends. */
+  /** Calls `end` when an `await using` block exits. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
@@ -90,7 +90,7 @@ const outcomeOf = ({ isSent }: Unwritten): Outcome => (isSent ? 'unknown' : 'non
 
 type Writer = Pick<Got, 'version' | 'lease'>
 
-/** Writes a key whenever it is absent, or is this registration's own and out of date. */
+/** Rewrites a registered key whenever it is missing, or is this registration's own and out of date. */
 class KeptKey {
   readonly #parts: RegisterParts
   readonly #key: string
@@ -98,20 +98,20 @@ class KeptKey {
   readonly #ttlMs: number
   /** The value that was last written. */
   #value = ''
-  /** The oldest first. */
+  /** Pending `set` calls, oldest first. */
   readonly #unwritten = new Set<Unwritten>()
   #lease: KeptLease | null = null
-  /** The leases that the key may have from this registration. A lost one lives on for a while after an outage. */
+  /** This registration's leases that the key may still have. After an outage, a lost lease survives for a while. */
   readonly #leases = new Map<number | undefined, KeptLease>()
   /**
-   * Whose value may be replaced: at first anybody's, and later that of the last own write. If the first write has an
-   * unknown outcome, it stays the one that it was to replace, since any other may be a successor's.
+   * Whose value may be overwritten: at first anybody's, then only this registration's last write. If the first write's
+   * outcome is unknown, this is the writer that it meant to replace, since any other may be a successor.
    */
   #replaces: Writer | 'anybody' = 'anybody'
   #hasWritten = false
   #isDisplaced = false
   #wake = () => {}
-  /** Once the registration has ended, it gives the error for a call of `set`. */
+  /** Builds the error for `set`, once the registration has ended. */
   #endError: ((outcome: Outcome) => unknown) | null = null
 
   constructor(parts: RegisterParts, key: string, options: LastingOptions) {
@@ -121,7 +121,7 @@ class KeptKey {
     this.#ttlMs = ttlFrom(parts.calls.times(), options.ttlMs)
   }
 
-  /** @throws ParliamentError at once for a value that can never be written, so that the registration goes on */
+  /** @throws ParliamentError synchronously for an invalid value, so that it does not end the registration */
   set(value: string, signal?: AbortSignal): Promise<void> {
     if (this.#endError !== null) throw this.#endError('none')
     bodyOf(this.#writeOf(value, Number.MAX_SAFE_INTEGER, Number.MAX_SAFE_INTEGER))
@@ -131,7 +131,7 @@ class KeptKey {
     this.#wake()
     if (signal === undefined) return call.promise
     const stopListening = whenAborted(signal, () => {
-      // A value that may be in the key stays wanted, or the one before it would come back with the next lease.
+      // Keep a value that may already be written, or the next lease would restore the previous one.
       if (!call.isSent) this.#unwritten.delete(call)
       call.reject(abortedError(signal, outcomeOf(call)))
     })
@@ -154,7 +154,7 @@ class KeptKey {
     }
   }
 
-  /** Keeps the key under one lease, until something fails. */
+  /** Maintains the key under one lease, until something fails. */
   async #keep(limits: AttemptLimits): Promise<never> {
     const { leases, watches } = this.#parts
     if (this.#lease === null || this.#lease.signal.aborted) this.#lease = await this.#beginLease(limits)
@@ -199,7 +199,7 @@ class KeptKey {
     return { key: this.#key, value, lifetime, condition: unchanged(version, false), fence: NO_FENCE }
   }
 
-  /** Writes the key if it should. @returns false if somebody has written it in between, or a value was refused */
+  /** Writes the key if needed. @returns false on a conflict or a refused value */
   async #reconcile(lease: KeptLease, limits: AttemptLimits): Promise<boolean> {
     const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
     const got = await get(calls, key, limits)
@@ -221,7 +221,8 @@ class KeptKey {
     const { ok, decree } = await tryWrite(calls, write, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
-      // Only the priest knows whether the value must fit as JSON. The one before it stays.
+      // Reject only this `set`, and keep the previous value. The size could not be checked earlier, since only the
+      // priest knows whether it needs plain JSON.
       this.#unwritten.delete(latest)
       latest.reject(error)
       return { ok: false, decree: 0 }
@@ -230,7 +231,7 @@ class KeptKey {
     this.#value = value
     this.#hasWritten = true
     this.#replaces = { version: decree, lease: lease.id }
-    // The key has moved, so the end of an earlier lease no longer deletes it.
+    // The key has the new lease, so ending earlier leases cannot delete it.
     for (const [id, earlier] of this.#leases)
       if (earlier !== lease && this.#leases.delete(id)) void this.#parts.leases.abandon(earlier)
     for (const call of unwritten) if (this.#unwritten.delete(call)) call.resolve()
@@ -238,7 +239,7 @@ class KeptKey {
   }
 }
 
-/** Below feature level 4 a read tells no lease, so the version has to do. */
+/** Compares versions too, since reads report no lease below feature level 4. */
 const isOfSameWriter = (a: Writer, b: Writer): boolean =>
   a.version === b.version || (a.lease !== undefined && a.lease === b.lease)
 

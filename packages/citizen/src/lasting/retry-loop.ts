@@ -12,13 +12,13 @@ import { anyOf } from '../signals.js'
 export interface LastingOptions {
   /** How long others wait for this program after it has died, as for a lock. Default 10,000 ms. */
   readonly ttlMs?: number | undefined
-  /** How long each request or transaction may take before it is tried again, ms. Default: that of the citizen. */
+  /** The timeout in ms of each request or transaction, after which it is retried. Default: the citizen's deadline. */
   readonly deadlineMs?: number | undefined
-  /** Ends the call in order. */
+  /** Ends the call gracefully. */
   readonly signal?: AbortSignal | undefined
   /**
-   * Hears at once of each loss and failed attempt that does not end the call. What it throws is an unhandled rejection.
-   * Without it, Node warns with `PAXON_RETRYING`.
+   * Called promptly for each lost lock or lease and each failed attempt that does not end the call. If it throws, that
+   * is an unhandled rejection. Without it, Node warns with `PAXON_RETRYING`.
    */
   readonly onError?: ((error: ParliamentError) => void) | undefined
 }
@@ -30,11 +30,16 @@ export interface LoopParts {
   readonly search: Pick<SearchOptions, 'followRestore'>
 }
 
-/** The pause doubles between these, ms. It is longer than that of a call, since a refused attempt may cost a decree. */
+/**
+ * The bounds of the exponential backoff. It is longer than an ordinary call's, since a refused attempt may cost a
+ * decree.
+ */
 const PAUSE_MS_MIN = 100
 const PAUSE_MS_MAX = 3_000
 
-/** Errors with one code are the same trouble unless so many ms and a deadline lie between them. */
+/**
+ * The default listener repeats a warning only if its error code has not occurred for this many ms plus one deadline.
+ */
 const CALM_MS = 60_000
 
 /** @throws ParliamentError BAD_REQUEST, CLOSED */
@@ -47,9 +52,8 @@ export function checkLasting({ end }: LoopParts, call: string, options: LastingO
 }
 
 /**
- * Repeats an attempt until it resolves, or fails in a way that cannot heal.
- * @param attempt gets the limits for its calls. Their signal aborts with that of the options, and when the citizen
- * ends.
+ * Repeats `attempt` until it resolves or fails permanently.
+ * @param attempt gets the options for its calls, whose signal aborts with `options.signal` or when the citizen ends
  * @returns undefined once that signal has aborted and the attempt has ended
  */
 export async function retrying<T>(
@@ -81,7 +85,7 @@ export async function retrying<T>(
   }
 }
 
-/** @param chance from [0, 1) */
+/** @param chance a random number in [0, 1) */
 export const lastingPauseMs = (failures: number, chance: number): number =>
   Math.min(PAUSE_MS_MIN * 2 ** failures, PAUSE_MS_MAX) * (0.5 + chance / 2)
 
@@ -92,7 +96,7 @@ export interface AttemptLimits {
 }
 
 /**
- * The `onError` for all parts of one call: that of the program, or else one that warns when a trouble begins.
+ * Returns the program's `onError`, or a default that warns at the start of each run of errors.
  * @param subject begins the warning: `The registration of "a"`
  */
 export function listenerOf(
@@ -112,8 +116,8 @@ export function listenerOf(
 const heardBy = new WeakMap<object, WeakSet<object>>()
 
 /**
- * Tells the listener, unless it has heard of this error or its cause. So a loss can be reported when it happens, and be
- * thrown later. The listener runs later, so that it cannot break the loop by throwing.
+ * Passes `error` to `onError`, unless it or its cause was already reported, so a loss can be reported immediately and
+ * thrown later. The listener runs asynchronously, so that its exceptions cannot break the retry loop.
  */
 export function report({ onError }: LastingOptions, error: ParliamentError): void {
   if (onError === undefined) return

@@ -1,11 +1,11 @@
 import type { Clock } from '@paxon/messenger'
 import { endsCall, ParliamentError } from '@paxon/wire'
 
-/** The place of a call among those of a {@link CallOrder}. */
+/** A call's position in a {@link CallOrder}. */
 export interface Turn {
-  /** Resolves when all earlier calls are over. */
+  /** Resolves when all earlier calls have finished. */
   readonly begun: Promise<void>
-  /** The law has answered the call, or will not. It may be called again, and before the turn has begun. */
+  /** Marks the call as answered or failed, so that the next can start. May be called twice, or before `begun`. */
   end(error?: unknown): void
 }
 
@@ -15,7 +15,7 @@ interface Waiting {
   readonly fail: (error: ParliamentError) => void
 }
 
-/** Sends calls one after the other. Otherwise a call that is repeated could pass after a later one. */
+/** Sends calls one at a time. Otherwise a retried call could pass after a later one. */
 export class CallOrder {
   readonly #clock: Clock
   readonly #line = new Set<Waiting>()
@@ -24,7 +24,10 @@ export class CallOrder {
     this.#clock = clock
   }
 
-  /** @param deadlineMs after this time, the call fails together with an earlier one that gets no answer */
+  /**
+   * @param deadlineMs once this has elapsed, the queued call fails as soon as an earlier call fails for lack of an
+   * answer
+   */
   enter(deadlineMs: number): Turn {
     const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }
     const begun = new Promise<void>((begin, fail) => Object.assign(waiting, { begin, fail }))
@@ -43,7 +46,10 @@ export class CallOrder {
     this.#first?.begin()
   }
 
-  /** While the parliament is down, each call would otherwise wait for the deadlines of all those before it. */
+  /**
+   * Fails the queued calls that are past their deadline. Otherwise, during an outage, each call would wait for all
+   * earlier calls to time out in turn.
+   */
   #failOverdue(why: ParliamentError): void {
     const now = this.#clock.now()
     for (const waiting of this.#line) {

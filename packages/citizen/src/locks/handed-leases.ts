@@ -14,14 +14,17 @@ import type { LockTaker } from './locks.js'
 /** A lease that its new owner has to renew. */
 export interface HandedLease {
   readonly lease: number
-  /** For how long the owner may rely on it, counted from when it asked, ms. */
+  /** How long the owner may rely on the lease, in ms from when it sent its request. */
   readonly validMs: number
 }
 
-/** Runs one write of a request, and may give it a signal. */
+/** Wraps one write of an HTTP request, and may supply an abort signal for it. */
 export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>) => Promise<T>
 
-/** Lets the door tell the writes of a lock from its wait in the queue. What gives the lock back is left alone. */
+/**
+ * Routes petitions through `writing`, so that the HTTP endpoint can distinguish a lock's writes from its wait in the
+ * queue. Releases bypass `writing`.
+ */
 export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   const { clock, inquiry, deadlineMs, times, limitSince, parliamentSignal } = calls
   const petition: LawCalls['petition'] = (build, options = {}, read) =>
@@ -31,10 +34,10 @@ export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   return { clock, petition, inquiry, deadlineMs, times, limitSince, parliamentSignal }
 }
 
-/** The part of a wait that the caller may count. The rest is for clocks that run at different speeds. */
+/** The fraction of the waiting time that is added to `validMs`. The rest is a margin for clock drift. */
 const WAIT_COUNTED = 9 / 10
 
-/** Leases and locks for somebody else, who renews them from then on: a caller over HTTP. */
+/** Obtains leases and locks on behalf of an HTTP caller, which then renews them itself. */
 export class HandedLeases {
   readonly limit: AccountLimit
   readonly #calls: LawCalls
@@ -56,7 +59,7 @@ export class HandedLeases {
     this.#list = list
   }
 
-  /** Unlike `listLocks`, this keeps no page in memory while its reader is slow. */
+  /** Lists locks page by page. Unlike `listLocks`, this keeps no page in memory for a slow reader. */
   lockPages(prefix: string | undefined, limits: CallOptions): LockPages {
     return new LockPages(this.#list, prefix, limits)
   }
@@ -70,9 +73,9 @@ export class HandedLeases {
   }
 
   /**
-   * Takes a lock with a lease of its own, and renews that only while it waits. If the call fails or is aborted, nobody
-   * is told of the lease, and so it is ended.
-   * @param onLease is told each lease that is begun for this, before it waits
+   * Acquires a lock with a dedicated lease, which is renewed here only while waiting. If the call fails or is aborted,
+   * the lease is ended, since nobody would renew it.
+   * @param onLease called with each new lease, before the wait for the lock
    * @throws ParliamentError LOCKED after `waitMs`
    */
   async lock(
@@ -92,7 +95,7 @@ export class HandedLeases {
       return { token: held.token, ...handed(lease, askedAt) }
     } catch (error) {
       const ended = leases.last.then((lease) => lease?.[Symbol.asyncDispose]())
-      // Whoever aborts may be about to close the citizen.
+      // After an abort, wait until the lease has ended: the caller may be about to close the citizen.
       if (options.signal?.aborted) await ended
       throw error
     } finally {
@@ -101,8 +104,8 @@ export class HandedLeases {
   }
 
   /**
-   * @param token of a lock that the lease has to hold
-   * @returns the locks that the lease holds
+   * Renews a lease, and returns the locks that it holds.
+   * @param token if given, the lease must hold a lock with this token
    * @throws ParliamentError LEASE_ENDED
    */
   renew(lease: number, token: number | undefined, options: CallOptions) {
@@ -135,9 +138,9 @@ const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLea
   validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * (renewedAt.now - askedAt)),
 })
 
-/** A lock begins another lease only when it has lost the one before. */
+/** Tracks the latest lease of one lock request. The request starts a new lease only after losing the previous one. */
 class LeasesOfOneLock extends LeaseRenewer {
-  /** Null if it could not begin. */
+  /** Resolves to null if no lease could be started. */
   last: Promise<KeptLease | null> = Promise.resolve(null)
   onBegun: ((lease: number) => void) | undefined
 

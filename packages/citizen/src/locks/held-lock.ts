@@ -11,46 +11,46 @@ export interface HeldLock {
   /** The name of the lock. */
   readonly name: string
   /**
-   * The fencing token: the number of the decree that granted the lock. Each holder has a higher one than those before.
-   * Send it along with what you write elsewhere, and refuse there a token that is lower than one seen before.
+   * The fencing token: the number of the decree that granted the lock. It is higher than those of earlier holders. Send
+   * it with your writes to other systems, and have them reject a token lower than one they have seen.
    */
   readonly token: number
   /**
-   * Aborts for good when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then. If
-   * somebody frees or steals the lock, it aborts only afterwards, with the next renewal at the latest. `signal.reason`
-   * is a `ParliamentError` that says why. In `lead` it also aborts when the work has ended, with the code `ABORTED`.
+   * Aborts permanently when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then.
+   * If somebody frees or steals the lock, the signal aborts only afterwards, by the next renewal. `signal.reason` is a
+   * `ParliamentError` with the cause. In `lead` it also aborts when the work has ended, with the code `ABORTED`.
    */
   readonly signal: AbortSignal
   /**
-   * Gives the lock back, and never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the
-   * library goes on trying in the background until the citizen is closed. At worst the lock becomes free after `ttlMs`.
-   * @returns whether the lock was held without interruption until now. Without an answer, true only says that the lease
-   * had not run out: somebody may have freed or stolen the lock since the last renewal. It is false if
-   * the parliament refuses the release, because the rights of this client were taken away.
+   * Releases the lock. Never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the library
+   * retries in the background until the citizen is closed. At worst the lock becomes free after `ttlMs`.
+   * @returns whether the lock was held without interruption until now. Without an answer, true only means that the
+   * lease had not expired: somebody may have freed or stolen the lock since the last renewal. False if the release is
+   * refused because this client's rights were revoked.
    */
   release(): Promise<boolean>
-  /** Gives the lock back where the block of `await using` ends. */
+  /** Releases the lock at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
-/** The place of a lease in a lock: in its queue, or as a holder. */
+/** The state of one lease's request for a lock: queued, granted or lost. */
 export class Place implements Claim {
   readonly name: string
   readonly lease: KeptLease
   readonly call: string
   /** Called when the lock is granted, or the lease is lost. */
   onSettled: (() => void) | null = null
-  /** Called when the lock is lost since somebody has freed or stolen it. */
+  /** Called when somebody else frees or steals the lock. */
   onTaken: (() => void) | null = null
-  /** Called when it is lost, for whatever reason. */
+  /** Called when the lock is lost for any reason. */
   onLost: (() => void) | null = null
   /** The decree that queued this request. A lower token belongs to an earlier request of the same lease. */
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
   isLeaving = false
-  /** Somebody has freed or stolen the lock, so the lease has no place in it any more. */
+  /** Whether somebody freed or stole the lock, so that the lease neither holds it nor waits for it. */
   isTaken = false
-  /** The last steal of this lock. A grant with a lower token is void, even if it arrives later. */
+  /** The decree that last stole this lock. A grant with a lower token is void, even if it arrives later. */
   #stolenIn = 0
   #whyLost: ParliamentError | null = null
   #loss: AbortController | null = null
@@ -65,20 +65,20 @@ export class Place implements Claim {
     return this.#whyLost !== null
   }
 
-  /** It is made when it is first asked for: in Node that is the most expensive part of taking a lock. */
+  /** Created lazily, since in Node an `AbortSignal` is the most expensive part of taking a lock. */
   get signal(): AbortSignal {
     this.#loss ??= new AbortController()
     if (this.isLost) this.#loss.abort(this.#whyLost)
     return this.#loss.signal
   }
 
-  /** Aborts the signal, although the lock is not lost. */
+  /** Aborts `signal` without marking the lock as lost. */
   finish(why: ParliamentError): void {
     this.#loss ??= new AbortController()
     this.#loss.abort(this.#whyLost ?? why)
   }
 
-  /** Has aborted only if the lock is lost by now. */
+  /** A signal that is aborted only if the lock is already lost. It never aborts later. */
   get lossSignal(): AbortSignal {
     return this.isLost ? AbortSignal.abort(this.#whyLost) : new AbortController().signal
   }
@@ -125,7 +125,7 @@ export class Place implements Claim {
 export const leaseAgeMs = (held: HeldLock, clock: Clock): number =>
   msSince(OwnLock.placeOf(held as OwnLock).lease.renewedAt, clock)
 
-/** The getter uses a symbol, since it could not read a private field through a Proxy. */
+/** The `signal` getter uses this symbol, since it could not read a private field through a Proxy. */
 const SIGNAL_OF = Symbol('signal')
 
 export class OwnLock implements HeldLock {
@@ -138,7 +138,7 @@ export class OwnLock implements HeldLock {
   readonly #release: () => Promise<boolean>
   #released: Promise<boolean> | null = null
 
-  /** A getter of each lock itself and not of the class, so that `{ ...held }` has the signal too. */
+  /** Defines `signal` on each instance instead of the prototype, so that `{ ...held }` copies it. */
   static readonly #SIGNAL = {
     enumerable: true,
     get(this: OwnLock): AbortSignal {
@@ -157,12 +157,12 @@ export class OwnLock implements HeldLock {
     place.onTaken = () => void this.release()
   }
 
-  /** What only the library calls is static, since programs get the lock itself. */
+  /** Internal helpers are static, to keep them off the lock object that programs receive. */
   static placeOf(held: OwnLock): Place {
     return held.#place
   }
 
-  /** Applies `holdMs` from now on. It cannot just stop the renewals, since other locks share the lease. */
+  /** Enforces `holdMs`, counted from now. Stopping the renewals would not do, since other locks share the lease. */
   static limit(held: OwnLock, clock: Clock, holdMs: number | undefined): void {
     const place = held.#place
     if (holdMs === undefined || place.isLost) return
@@ -180,7 +180,7 @@ export class OwnLock implements HeldLock {
     held.#endLimit = () => {
       held.#endLimit = null
       stop()
-      // Work that computes without a pause ends before the timer can fire.
+      // Synchronous work can exceed `holdMs` and finish before the timer fires.
       if (msSince(since, clock) >= holdMs) lose()
     }
   }

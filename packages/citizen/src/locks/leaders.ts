@@ -4,33 +4,36 @@ import type { LockEvent, OpenWatches } from '../watches/watch.js'
 import type { Place } from './held-lock.js'
 import { checkLockName } from './lock-option-checks.js'
 
-/** Who leads an election, which is the holder of its lock. */
+/** The leader of an election, that is, the holder of its lock. */
 export interface Leader {
-  /** What it gave as `value` when it took the lock. */
+  /** The `value` that the leader gave when it took the lock. */
   readonly value: string
-  /** Its fencing token. Each leader has a higher one than those before. */
+  /** The leader's fencing token, which is higher than those of earlier leaders. */
   readonly token: number
-  /** No majority has confirmed this first leader in time, so another may have been elected since. */
+  /** Set on the first leader reported if no majority confirmed it in time. Another may have been elected since. */
   readonly unconfirmed?: true
 }
 
 type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
-/** So many ended terms are remembered for loops that begin later, or have not read of them yet. */
+/** How many ended terms are remembered for `leaders` loops that start later or lag behind. */
 const ENDED_MAX = 10_000
 
-/** Follows who leads. A citizen that is cut off hears of no successor, but knows that its own term is over. */
+/**
+ * Tracks who leads each election. A disconnected citizen cannot learn of a successor, but still reports that its own
+ * term has ended.
+ */
 export class Leaders {
   readonly #watches: Pick<OpenWatches, 'watchLock'>
   readonly #ended = new Set<string>()
-  /** Each wakes a loop that waits for an event. */
+  /** Callbacks that wake the loops waiting for an event. */
   readonly #wakers = new Set<() => void>()
 
   constructor(watches: Pick<OpenWatches, 'watchLock'>) {
     this.#watches = watches
   }
 
-  /** This citizen has lost or given up a lock, and the parliament may not say so. */
+  /** Records that this citizen lost or gave up a lock, since the watch may not report that. */
   ended({ name, lease, token }: Place): void {
     if (token === null) return
     const [oldest = ''] = this.#ended.add(termOf(name, lease.id, token))
@@ -47,7 +50,7 @@ export class Leaders {
       watched = this.#watches.watchLock(name, limitsIn(options))
       return watched
     })
-    // A generator that waits for an event ignores `return` until one comes, so the watch is ended first.
+    // A generator that awaits an event ignores `return` until one arrives, so end the watch first.
     const end = leaders.return.bind(leaders)
     leaders.return = async (value) => {
       await watched?.return?.()
@@ -60,7 +63,7 @@ export class Leaders {
     const events = watch()
     let shown: number | null | undefined
     for (let event = await events.next(); !event.done; ) {
-      // In the order of their tokens.
+      // `holders` is sorted by token.
       const [first] = event.value.holders
       const hasEnded = () => first === undefined || this.#ended.has(termOf(name, first.lease, first.token))
       const mark = event.value.unconfirmed && { unconfirmed: true as const }
@@ -76,7 +79,7 @@ export class Leaders {
     }
   }
 
-  /** Whether a term ends before the next event has come. */
+  /** Resolves to true if the term ends before the next event arrives. */
   async #endsBefore(next: Promise<unknown>, hasEnded: () => boolean): Promise<boolean> {
     let hasCome = false
     let wake = () => {}

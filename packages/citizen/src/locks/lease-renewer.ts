@@ -25,67 +25,67 @@ import { PAUSE_MS_MAX } from '../retry-backoff.js'
 import type { Times } from '../scaled-timeouts.js'
 import { atMost } from '../signals.js'
 
-/** A lease that `Citizen.lease` has begun. The library renews it until it is ended or lost. */
+/** A lease created by `Citizen.lease`. The library renews it until it is ended or lost. */
 export interface Lease {
-  /** The number of the decree that began the lease. */
+  /** The number of the decree that created the lease. */
   readonly id: number
-  /** The lease ends when the parliament has not heard of this program for so long. Each new president counts anew. */
+  /** The lease expires after this many ms without a renewal. Each new president restarts the countdown. */
   readonly ttlMs: number
   /**
-   * Aborts when the lease is lost, or could not be renewed for four fifths of its time, so that the program has the
-   * last fifth to react. This is final, whatever is heard later. `signal.reason` is a `ParliamentError` that says why.
+   * Aborts when the lease is lost, or could not be renewed for four fifths of `ttlMs`, which leaves the program the
+   * last fifth to react. This is final, even if a renewal succeeds later. `signal.reason` is a `ParliamentError` with
+   * the cause.
    */
   readonly signal: AbortSignal
   /**
-   * Ends the lease and deletes its keys. If no majority can be reached for that, they are deleted after `ttlMs`.
-   * @returns whether the lease went on until now
+   * Ends the lease and deletes its keys. If no majority can be reached, they are deleted after `ttlMs`.
+   * @returns whether the lease was still alive
    * @throws ParliamentError as `put`
    */
   end(options?: CallOptions): Promise<boolean>
-  /** Ends the lease where the block of `await using` ends. It never rejects, and goes on trying after an outage. */
+  /** Ends the lease at the end of an `await using` block. Never rejects, and keeps retrying through an outage. */
   [Symbol.asyncDispose](): Promise<void>
 }
 
 /** Options of `lease`. */
 export interface LeaseOptions extends CallOptions {
   /**
-   * How long the lease goes on when nothing is heard of this program. Default 10,000 ms; from 1,000 to 86,400,000 (a
-   * day). A longer one outlasts longer interruptions of the network. With `roundTripMs` the default and the least
-   * value grow.
+   * How long the lease lasts without a renewal. Default 10,000 ms; from 1,000 to 86,400,000 (a day). A longer lease
+   * survives longer network outages. The default and the minimum grow with `roundTripMs`.
    */
   readonly ttlMs?: number | undefined
 }
 
 /** A lock that a lease holds or waits for. */
 export interface Claim {
-  /** Names the kind of call that has made it. */
+  /** The kind of call that requested the lock, such as "a lock". */
   readonly call: string
-  /** A renewal has shown that the lease holds the lock. */
+  /** Called when a renewal shows that the lease holds the lock. */
   held(token: number): void
   /**
-   * A renewal has shown that the lease does not hold the lock as of this decree.
-   * @param isQueued whether it waits for the lock; undefined where the parliament does not tell
+   * Called when a renewal shows that the lease does not hold the lock as of `decree`.
+   * @param isQueued whether the lease waits for the lock; undefined if the parliament does not report that
    */
   notHeld(decree: number, isQueued: boolean | undefined): void
-  /** This decree has taken the lock from all who held it before. */
+  /** Called when `decree` has stolen the lock from all earlier holders. */
   stolen(decree: number): void
-  /** The lease is lost, and everything with it. */
+  /** Called when the lease is lost. */
   lost(why: ParliamentError): void
 }
 
-/** A lease is renewed when this part of its time is over, so three renewals may fail before it counts as lost. */
+/** A lease is renewed after this fraction of its TTL, so three renewals may fail before it counts as lost. */
 const RENEWED_AFTER = 1 / 4
-/** A short lease is renewed earlier, and on time, since what is left of it must outlast an election. */
+/** A short lease is renewed earlier and by an exact timer, since its remaining time must outlast an election. */
 const SHORT = { belowMs: 5_000, renewedAfter: 1 / 5 }
-/** Leases of which this part is over are renewed along with others. */
+/** When any lease is due, leases past this fraction of their TTL join the same renewal. */
 const RENEWED_ALONG_AFTER = 1 / 6
-/** A lease counts as lost when this part is over. The rest is for the program to stop, and for clocks that differ. */
+/** A lease counts as lost after this fraction of its TTL. The rest lets the program stop, and covers clock drift. */
 export const LOST_AFTER = 4 / 5
-/** An idle lease is given up when this part is over. */
+/** An idle lease is dropped after this fraction of its TTL. */
 const IDLE_UNTIL = 1 / 2
-/** How many leases a call begins before it gives up. An election may explain the loss of one or two. */
+/** How many leases a call starts before it gives up. An election may explain the loss of one or two. */
 export const BEGINNINGS_MAX = 3
-/** Timers stand still while the machine sleeps, so the wall clock is read this often within one TTL. */
+/** Timers stop while the machine sleeps, so the wall clock is checked this many times per TTL. */
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
 const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
@@ -93,20 +93,20 @@ const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
 /**
  * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
  *
- * The time of a lease runs from when its last answered renewal was sent. The parliament counts from a later time, so it
- * never gives anything to somebody else before this citizen knows that it has lost it.
+ * The citizen counts a lease's TTL from when it sent the last acknowledged renewal. The parliament counts from a later
+ * time, so the citizen knows that the lease is lost before its locks can go to somebody else.
  */
 export class LeaseRenewer {
   readonly #calls: LawCalls
   readonly #clock: Clock
   readonly #alarm: SharedTimer
   readonly #kept = new Set<KeptLease>()
-  /** Those whose end was asked for, and has no answer yet. */
+  /** Leases whose end request has not been answered yet. */
   readonly #ending = new Set<KeptLease>()
   #isClosed = false
-  /** When all leases were last looked at. */
+  /** When `#checkAll` last ran. */
   #checkedAt: Moment | null = null
-  /** A renewal has shown that a lease holds a lock without a claim to it. */
+  /** Called when a renewal shows that a lease holds a lock that no caller has claimed. */
   readonly #onUnclaimed: (lease: KeptLease, lock: string) => void
 
   constructor(calls: LawCalls, clock: Clock, onUnclaimed: (lease: KeptLease, lock: string) => void) {
@@ -116,12 +116,11 @@ export class LeaseRenewer {
     this.#onUnclaimed = onUnclaimed
   }
 
-  /** Of the leases that are kept alive. */
   get ids(): number[] {
     return [...this.#kept].map(({ id }) => id)
   }
 
-  /** Begins a lease and keeps it alive. */
+  /** Starts a lease and keeps it alive. */
   async begin(ttlMs: number, limits: CallOptions): Promise<KeptLease> {
     const deadlineMs = this.#calls.deadlineMs(limits.deadlineMs)
     const until = this.#clock.now() + deadlineMs
@@ -138,7 +137,7 @@ export class LeaseRenewer {
         this.end(lease).catch(() => {})
         throw closedError('unknown')
       }
-      // The lease may have run out before its answer arrived. Nobody relies on it yet, so another one is begun.
+      // The lease may have expired before the answer arrived. Nobody relies on it yet, so start another.
       if (this.#ageOf(lease) >= LOST_AFTER * ttlMs) continue
       this.#kept.add(lease)
       this.check(lease)
@@ -151,22 +150,22 @@ export class LeaseRenewer {
     return this.#whileEnding(lease, () => this.#askToEnd(lease, options))
   }
 
-  /** Ends a lease that nobody relies on any more, however long the parliament is away. It never rejects. */
+  /** Ends a lease that is not needed any more, retrying through any outage. Never rejects. */
   abandon(lease: KeptLease): Promise<void> {
     return this.#whileEnding(lease, () => this.untilAnswered(lease, (limits) => this.#askToEnd(lease, limits)))
   }
 
-  /** Abandons a lease, and waits for that as long as a call would. */
+  /** Calls `abandon`, and waits for it no longer than a call's deadline. */
   dispose(lease: KeptLease, deadlineMs?: number): Promise<void> {
     return atMost(this.#clock, this.#calls.deadlineMs(deadlineMs), this.abandon(lease))
   }
 
   /**
-   * Repeats a request that gives back what a lease holds, until it is answered or refused for good. The age of the
-   * lease is no reason to stop, since each new president counts its time anew. It never rejects.
+   * Retries a request that releases a lock or ends a lease until it is answered or permanently refused. It continues
+   * past the TTL, since each new president restarts the lease's countdown. Never rejects.
    */
   async untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
-    // In another parliament, the number of a lost lease may be that of somebody else's.
+    // Stop retrying for a lost lease if the citizen switches parliaments: there its id may belong to somebody else.
     const signal = lease.signal.aborted ? lease.parliamentSignal : this.#calls.parliamentSignal()
     const attempt = () => ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
     const pauseAfter = (error: ParliamentError) => (!signal.aborted && repeatsRelease(error) ? PAUSE_MS_MAX : null)
@@ -191,17 +190,17 @@ export class LeaseRenewer {
     )
   }
 
-  /** The parliament has refused something since the lease has ended. */
+  /** Marks a lease as lost after the parliament has refused a request for it. */
   ended(lease: KeptLease, why = 'the parliament has ended it'): void {
     this.#lose(lease, leaseLostError(why))
   }
 
-  /** How long the parliament keeps the lease at least if it is not renewed any more; more than 0. */
+  /** Returns the minimum time for which the parliament keeps the lease without another renewal; at least 1 ms. */
   leftMs(lease: KeptLease): number {
     return Math.max(1, lease.ttlMs - this.#ageOf(lease))
   }
 
-  /** Renews the lease again, if it is due. It may have been idle. */
+  /** Marks a possibly idle lease as in use, and renews it if it is due. */
   use(lease: KeptLease): void {
     lease.isIdle = false
     this.check(lease)
@@ -211,14 +210,15 @@ export class LeaseRenewer {
     return [...this.#kept].flatMap(({ claims }) => claims.get(lock) ?? [])
   }
 
-  /** Tells the claims of all leases to a lock that this decree has stolen it. */
+  /** Notifies every claim on `lock` that `decree` has stolen it. */
   stolen(lock: string, decree: number): void {
     for (const claim of this.claimsTo(lock)) claim.stolen(decree)
   }
 
   /**
-   * Call this before you rely on a lease, since its timer is late if the process stood still. It checks the other
-   * leases only now and then, so that a grant costs the same however many wait. The alarm renews those that are due.
+   * Checks whether `lease` has expired. Call this before relying on a lease, since timers fire late after a process
+   * pause. The other leases are checked only occasionally, so that a grant costs the same however many wait. The alarm
+   * renews those that are due.
    */
   check(lease: KeptLease): void {
     const moment = momentOf(this.#clock)
@@ -235,7 +235,7 @@ export class LeaseRenewer {
     void inBackground(() => this.renew([...this.#kept].filter(isNearlyDue)))
   }
 
-  /** Finds which of these are lost, and sets the alarm for the others. @returns whether one is due for a renewal */
+  /** Marks expired leases as lost, and sets the alarm for the others. @returns whether any is due for renewal */
   #check(leases: Iterable<KeptLease>, moment: Moment): boolean {
     let isAnyDue = false
     const { now } = moment
@@ -256,25 +256,25 @@ export class LeaseRenewer {
       if (dueInMs > 0 && isShort && !lease.isIdle) next = Math.min(next, dueInMs)
       next = Math.min(next, LOST_AFTER * ttlMs - age, ttlMs / CHECKS, CHECK_MS_MAX)
     }
-    // With less than a ms, rounding could set the alarm to the present time again and again.
+    // Wait at least 1 ms, or rounding could set the alarm to the current time in an endless loop.
     if (next < Number.POSITIVE_INFINITY) this.#alarm.setBy(now + Math.max(1, next))
     return isAnyDue
   }
 
-  /** Aborts the signals of all leases and locks, and begins no more. Those that there are are still renewed. */
+  /** Aborts the signals of all leases and locks, and refuses new leases. Existing leases are still renewed. */
   abortAll(why: ParliamentError): void {
     this.#isClosed = true
     for (const lease of this.#kept) lease.lose(why)
   }
 
-  /** No lease can be renewed any more. */
+  /** Stops renewing, and marks all leases as lost. */
   close(why: ParliamentError): void {
     this.#isClosed = true
     this.#alarm.stop()
     for (const lease of this.#kept) this.#lose(lease, why)
   }
 
-  /** Closes, and ends the leases so that nobody waits for their TTL. It never rejects. */
+  /** Calls `close`, and ends the leases so that nobody has to wait for them to expire. Never rejects. */
   async endAll(why: ParliamentError, deadlineMs: number): Promise<void> {
     const inUse = [...this.#kept, ...this.#ending].filter(({ isIdle, isInDoubt }) => !isIdle || isInDoubt)
     this.close(why)
@@ -293,7 +293,7 @@ export class LeaseRenewer {
     this.#checkAll()
   }
 
-  /** @returns how many of the leases were answered for */
+  /** Sends one renewal request. @returns how many of `leases`, from the start, the answer covered */
   async #renewFirst(leases: readonly KeptLease[], sentAt: Moment): Promise<number> {
     const eachLeftMs = leases.map((lease) => LOST_AFTER * lease.ttlMs - this.#ageOf(lease))
     const leftMs = Math.max(...eachLeftMs)
@@ -317,7 +317,7 @@ export class LeaseRenewer {
     } catch (error) {
       const { code, message } = error as ParliamentError
       if (endsCall(code)) for (const lease of leases) lease.refusal = message
-      // The next renewal is sent in time, whether or not this one was answered. Without any answer the lease is lost.
+      // No retry is needed: the next renewal is sent on schedule anyway. If none is answered, the lease is lost.
       return 0
     }
   }
@@ -345,7 +345,10 @@ export class LeaseRenewer {
   }
 }
 
-/** Why a lease was not renewed. A program that runs sends a renewal after each quarter of its time. */
+/**
+ * Explains why a lease was not renewed. A running program renews every quarter of the TTL, so a much longer gap means
+ * that it was paused.
+ */
 function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: number): string {
   if (refusal !== null) return `that was refused (${refusal})`
   return askedAt <= renewedAt.now || now - askedAt > 2 * RENEWED_AFTER * ttlMs
@@ -353,7 +356,7 @@ function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: numb
     : 'the parliament did not answer in time'
 }
 
-/** Also a copy made by `{ ...lease }` has it, while a program's own object with `id` and `ttlMs` has not. */
+/** Brands a lease. The brand survives `{ ...lease }`, and a program's own object with `id` and `ttlMs` lacks it. */
 const IS_LEASE = Symbol.for('paxon.lease')
 
 export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
@@ -362,17 +365,20 @@ export class KeptLease implements Lease {
   readonly [IS_LEASE] = true
   readonly id: number
   readonly ttlMs: number
-  /** By the names of the locks. */
+  /** The locks that this lease holds or waits for, by name. */
   readonly claims = new Map<string, Claim>()
-  /** Nobody uses the lease at present. It is not renewed then. */
+  /** Whether the lease is unused. An idle lease is not renewed. */
   isIdle = false
-  /** A request of this lease may still pass. So it takes no other lock, and is ended with its last one. */
+  /**
+   * Whether an unanswered request of this lease may still pass. If so, the lease takes no new lock, and is ended with
+   * its last one.
+   */
   isInDoubt = false
-  /** When the last renewal was sent that was answered. */
+  /** When the last acknowledged renewal was sent. */
   renewedAt: Moment
   /** When the last renewal was sent, by the monotonic clock. */
   askedAt: number
-  /** Why a renewal was refused since the last one that was answered. */
+  /** The error message of a refused renewal. Reset by the next successful one. */
   refusal: string | null = null
   /** Aborts when the citizen leaves the parliament that has last confirmed this lease. */
   parliamentSignal: AbortSignal
@@ -392,7 +398,10 @@ export class KeptLease implements Lease {
     return this.#loss.signal
   }
 
-  /** Aborts the lease before its locks, so that a listener which asks for another lock does not get this lease. */
+  /**
+   * Aborts the lease's signal before those of its locks, so that an abort listener that requests another lock does not
+   * get this lease.
+   */
   lose(why: ParliamentError): void {
     this.#loss.abort(why)
     for (const claim of this.claims.values()) claim.lost(why)
@@ -420,7 +429,7 @@ export function leaseWishFrom(
   return { ttlMs: ttlFrom(times, ttlMs), limits: { signal, deadlineMs, failFast } }
 }
 
-/** Checks the time of a lease, or gives the default. @throws ParliamentError BAD_REQUEST */
+/** Validates `ttlMs`, or returns the default. @throws ParliamentError BAD_REQUEST */
 export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs: unknown = leaseTtlMs): number {
   if (Number.isSafeInteger(ttlMs) && Number(ttlMs) >= leaseTtlMsMin && Number(ttlMs) <= LEASE_TTL_MS_MAX)
     return Number(ttlMs)
@@ -429,7 +438,10 @@ export function ttlFrom({ leaseTtlMs, leaseTtlMsMin, roundTripMs }: Times, ttlMs
   throw badRequest(`ttlMs is ${nameValue(ttlMs)}, and must be ${range}${why}.`)
 }
 
-/** Takes a lease or its id, given as the argument `name`. @throws ParliamentError BAD_REQUEST */
+/**
+ * Returns the id from a lease or a lease id. `name` is the argument's name in errors. @throws ParliamentError
+ * BAD_REQUEST
+ */
 export function leaseId(name: string, given: unknown): number {
   const id: unknown = typeof given === 'object' && given !== null && 'id' in given ? given.id : given
   if (Number.isSafeInteger(id) && Number(id) >= 1) return Number(id)

@@ -5,20 +5,20 @@ import { type CallOptions, checkCall, OF_EVERY_CALL } from '../options.js'
 import type { Times } from '../scaled-timeouts.js'
 import { ttlFrom } from './lease-renewer.js'
 
-/** A lock is held by many readers, whose mode is `shared`, or by those whose mode is `exclusive`; never by both. */
+/** `shared` is for readers, who can hold a lock together. A lock is never held in both modes at the same time. */
 export type LockMode = 'exclusive' | 'shared'
 
 /** Options of `lock` and `acquire`. */
 export interface LockOptions extends CallOptions {
   /**
-   * If this program dies, the lock becomes free after this time, which each new president begins again. Default
-   * 10,000 ms; from 1,000 to 86,400,000 (a day). A longer one outlasts longer interruptions of the network. With
-   * `roundTripMs` the default and the least value grow.
+   * If this program dies, the lock becomes free after this time. Each new president restarts the countdown. Default
+   * 10,000 ms; from 1,000 to 86,400,000 (a day). A longer time survives longer network outages. The default and the
+   * minimum grow with `roundTripMs`.
    */
   readonly ttlMs?: number | undefined
   /**
-   * How long to wait while others hold the lock. Default: as long as it takes, until `signal` aborts. With 0 it is
-   * only tried. If the parliament fails meanwhile, the call may end up to `deadlineMs` later, but no more than 10 s.
+   * How long to wait while others hold the lock. Default: forever, or until `signal` aborts. With 0 the call does not
+   * wait. If the parliament fails meanwhile, the call may end up to `deadlineMs` later, but no more than 10 s.
    */
   readonly waitMs?: number | undefined
   /**
@@ -31,22 +31,24 @@ export interface LockOptions extends CallOptions {
   readonly mode?: LockMode | undefined
   /** How many may hold the lock at the same time. Default 1. All who use the lock must give the same number. */
   readonly permits?: number | undefined
-  /** A text that others see while this program holds the lock or waits for it, such as its address. Default: empty. */
+  /**
+   * A string that others see while this program holds the lock or waits for it, such as its address. Default: empty.
+   */
   readonly value?: string | undefined
 }
 
-/** What a caller wants, checked and with the defaults. */
+/** A validated lock request, with defaults applied. */
 export interface Wish {
   readonly name: string
   readonly ttlMs: number
   readonly waitMs: number
   readonly holdMs: number | undefined
-  /** The operation of the law that asks for it. */
+  /** The law's operation that requests the lock. */
   readonly op: 'lock' | 'share' | 'steal'
   readonly permits: number
   readonly value: string
   readonly limits: CallOptions
-  /** The call that lasts, if the lock is for one. It hears when it has to wait. */
+  /** Set if the lock is for a long-running call such as `lead`. `onQueued` is called when the request has to wait. */
   readonly lasting?: { readonly call: string; onQueued(): void }
 }
 
@@ -103,7 +105,7 @@ export function checkLockName(name: unknown): void {
 
 function checkLockText(what: 'name' | 'value', text: unknown): void {
   checkText(what === 'value' ? 'value of the lock' : what, text)
-  // JSON has at most six bytes for a code unit.
+  // Fast path: JSON needs at most six bytes per UTF-16 code unit.
   if (6 * text.length <= LOCK_TEXT_BYTES_MAX) return
   const bytes = utf8(JSON.stringify(text)).length - 2
   if (bytes > LOCK_TEXT_BYTES_MAX)

@@ -18,13 +18,13 @@ import type { ListInquiry, ListReader } from '../keys/list.js'
 import { type CallOptions, checkCall, type InquiryOptions, OF_INQUIRY } from '../options.js'
 import { checkLockName, type LockMode } from './lock-option-checks.js'
 
-// Looking at locks, and freeing those of others.
+// Inspecting locks, and freeing locks that others hold.
 
 /** A program that waits for a lock. */
 export interface LockWaiter {
-  /** The lease by which it waits for the lock or holds it. */
+  /** The id of the lease with which the program holds or waits for the lock. */
   readonly lease: number
-  /** What it gave as `value`. */
+  /** The `value` option of the program's lock request. */
   readonly value: string
   /** `shared` for a reader, otherwise `exclusive`. */
   readonly mode: LockMode
@@ -32,9 +32,9 @@ export interface LockWaiter {
 
 /** A program that holds a lock. */
 export interface LockHolder extends LockWaiter {
-  /** Its fencing token. */
+  /** The holder's fencing token. */
   readonly token: number
-  /** How long it has held the lock, in ms. */
+  /** How long the lock has been held, in ms. */
   readonly heldMs: number
 }
 
@@ -44,15 +44,15 @@ export interface LockStatus {
   readonly decree: number
   /** The name of the priest that answered. */
   readonly by: string
-  /** How many may hold the lock. Null while nobody does. */
+  /** How many programs may hold the lock at the same time. Null while nobody holds it. */
   readonly permits: number | null
-  /** Those who hold the lock, in the order of their tokens. */
+  /** The holders, sorted by token. */
   readonly holders: readonly LockHolder[]
-  /** What the first 500 of those who wait gave as `value`, in the order in which they will get the lock. */
+  /** The `value` of each of the first 500 waiters, in queue order. */
   readonly waiting: readonly string[]
-  /** How many wait. Null if they are 500 or more and the parliament is below feature level 4. */
+  /** The number of waiters. Null if there are 500 or more and the parliament is below feature level 4. */
   readonly waitingCount: number | null
-  /** True if more may wait than `waiting` names. */
+  /** True if there may be more waiters than `waiting` lists. */
   readonly moreMayWait: boolean
 }
 
@@ -60,27 +60,27 @@ export interface LockStatus {
 export interface ListedLock {
   /** The name of the lock. */
   readonly name: string
-  /** Those who hold the lock. */
+  /** The holders of the lock. */
   readonly holders: readonly LockHolder[]
-  /** All who wait, in the order in which they will get the lock. */
+  /** All waiters, in queue order. */
   readonly waiting: readonly LockWaiter[]
 }
 
-/** Whom `freeLock` takes a lock from. */
+/** Identifies the holder from which `freeLock` takes a lock. */
 export interface WhoseLock {
   /** The holder's token. */
   readonly token: number
-  /** The holder's lease. It is needed where several readers hold the lock with this token. */
+  /** The holder's lease. Required if several readers hold the lock with this token. */
   readonly lease?: number | undefined
-  /** Instead of `lease`: all readers with this token. */
+  /** Selects all readers with this token. Use it instead of `lease`. */
   readonly all?: boolean | undefined
 }
 
 /** The result of `freeLock`. */
 export interface Freed {
-  /** As of this decree those who were named do not hold the lock. */
+  /** As of this decree, the specified holders do not hold the lock. */
   readonly decree: number
-  /** From how many holders this call has taken the lock. It is 0 where they did not hold it any more. */
+  /** How many holders this call removed. 0 if they had already released or lost the lock. */
   readonly freed: number
 }
 
@@ -109,7 +109,7 @@ export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptio
   })
 }
 
-/** Checks the arguments at the call, since a generator would only do so when it is read. */
+/** Not itself a generator, so that bad arguments throw at the call and not at the first iteration. */
 export function listLocks(
   { list: ask, clock }: ListReader,
   what: { readonly prefix?: string | undefined } = {},
@@ -121,7 +121,7 @@ export function listLocks(
   return locksIn(new LockPages(ask, what.prefix, limitsIn(options)), clock)
 }
 
-/** The holders and waiters of all locks with a prefix, as of one decree. Nothing of a page is kept here. */
+/** Pages through the holders and waiters of all locks with a prefix, as of one decree. Retains no page. */
 export class LockPages {
   readonly #ask: ListInquiry
   readonly #prefix: string
@@ -139,13 +139,13 @@ export class LockPages {
     return this.#range !== null
   }
 
-  /** The state that the priest keeps for the later pages. */
+  /** Access to the copy of the state that the priest keeps for later pages. */
   readonly view: Pick<View, 'ask' | 'beginning'> = {
     ask: (question, limits) => this.#ask(question, limits, this.#copy, () => {}),
     beginning: () => locksQuestion({ prefix: this.#prefix }),
   }
 
-  /** The holders of a lock come before its waiters, and both may go on in the next page. */
+  /** Fetches the next page. A lock's holders precede its waiters, and both may continue on the following page. */
   next(): Promise<(readonly [name: string, place: LockHolder | LockWaiter])[]> {
     const question = () => encode(() => locksQuestion({ ...this.#range, prefix: this.#prefix }), {})
     return this.#ask(question, this.#limits, this.#copy, ({ decree, by, body }) => {
@@ -160,7 +160,10 @@ export class LockPages {
   }
 }
 
-/** A list of locks has no limit, so a refresh can cost a whole page. */
+/**
+ * How often a slow reader asks the priest to keep its copy of the state. Lock queries take no limit, so each refresh
+ * can cost a whole page.
+ */
 const REFRESH_MS = 15_000
 
 async function* locksIn(pages: LockPages, clock: ListReader['clock']): AsyncGenerator<ListedLock, undefined> {

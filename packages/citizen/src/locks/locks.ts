@@ -17,12 +17,15 @@ import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 
 type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
 
-/** Why to try again. `behind others`: it waited in the queue. `taken away`: stolen before the caller had it. */
+/**
+ * Why an attempt must be repeated. `behind others`: the request was still queued. `taken away`: the lock was stolen
+ * before the caller received it.
+ */
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
 /**
- * The locks of a citizen. They share leases, since a lease for each would cost one more decree. A lease can hold or
- * wait for a lock only once, so callers that want the same lock at the same time get different leases.
+ * Acquires and releases a citizen's locks. Locks share leases, since a lease per lock would cost an extra decree. A
+ * lease can hold or wait for a given lock only once, so concurrent callers of the same lock get different leases.
  */
 export class LockTaker {
   readonly leaders: Leaders
@@ -30,9 +33,9 @@ export class LockTaker {
   readonly #clock: Clock
   readonly #leases: LeaseRenewer
   readonly #watches: LockWatches
-  /** The leases that a request may join, the oldest first. */
+  /** The leases that a new request may share, oldest first. */
   readonly #shared = new Set<SharedLease>()
-  /** The releases that have no answer yet, with the names of their locks. None of them rejects. */
+  /** Releases in flight, with their lock names. These promises never reject. */
   readonly #releases = new Map<Promise<unknown>, string>()
 
   constructor(calls: LawCalls, clock: Clock, leases: LeaseRenewer, watches: LockWatches) {
@@ -49,13 +52,14 @@ export class LockTaker {
   }
 
   /**
-   * @param turn the law is asked in this turn, which ends with its answer. If the wish is aborted, this then settles
-   * only when the lease has left the lock, so that later calls can wait for that.
+   * Acquires a lock. Resolves to null after `waitMs`.
+   * @param turn orders the request among other calls, and ends when the request is answered. After an abort, `take`
+   * then settles only once the request is withdrawn, so that later calls can wait for that.
    */
   async take(wish: Wish, turn?: Turn): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
-    // A lost lease also loses its place in the queue, so the request begins again. Even with `waitMs: 0` there is a
-    // second attempt, since the first may have used an idle lease that had ended unnoticed.
+    // A lost lease loses its position in the queue, so the request starts over. Even `waitMs: 0` gets a second attempt,
+    // since the first may have used an idle lease that had expired unnoticed.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
       const outcome = await this.#try(wish, giveUpAt, turn)
@@ -69,20 +73,20 @@ export class LockTaker {
     }
   }
 
-  /** A lease holds a lock that nobody wants any more: it was granted after its caller had given up. */
+  /** Handles a lock that was granted to `lease` after its caller had given up. */
   unclaimed(lease: KeptLease, name: string): void {
     // A renewal's answer may predate our unlock. Unlock again only if that may have failed.
     if (lease.isInDoubt) this.#unlock(lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
   }
 
   /**
-   * Waits briefly until the parliament has answered this citizen's releases of a lock. A program that exits before that
-   * may stay in the queue, get the lock when it is dead, and keep it for a TTL.
+   * Waits briefly until this citizen's releases of a lock are answered. A program that exits earlier may stay in the
+   * queue, be granted the lock after its death, and block it for a TTL.
    */
   async whenLeft(name: string, deadlineMs: number | undefined): Promise<void> {
     const open = () => [...this.#releases].flatMap(([release, lock]) => (lock === name ? [release] : []))
     const answered = async () => {
-      // A release that fails is followed by its repetition.
+      // Loop, since a failed release adds its retry to `#releases`.
       for (let releases = open(); releases.length > 0; releases = open()) await Promise.all(releases)
     }
     await atMost(
@@ -110,13 +114,14 @@ export class LockTaker {
     let waits: boolean
     try {
       if (turn !== undefined) await abortable(turn.begun, signal)
-      // The lease may have been lost while this call waited for its turn, and a new claim would never hear of that.
+      // The lease may have been lost while this call waited for its turn, and a claim added after the loss is not
+      // notified.
       if (lease.signal.aborted) {
         this.#leave(shared, name)
         return 'lease lost'
       }
       waits = this.#clock.now() < giveUpAt
-      // In a turn the request is not aborted, since it might then pass after the requests of later turns.
+      // Do not abort an ordered request (one with a `turn`): it might still pass, after the requests of later turns.
       await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
@@ -129,7 +134,7 @@ export class LockTaker {
     turn?.end()
     if (place.token === null && waits) wish.lasting?.onQueued()
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
-    // The grant may be read after the process stood still for longer than the lease lives.
+    // The process may have been paused for longer than the TTL before it read the grant.
     this.#leases.check(lease)
     const release = () =>
       this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
@@ -145,7 +150,7 @@ export class LockTaker {
     }
     // After a steal, renewals over HTTP report this lease as ended, so it is not used again.
     if (place.isTaken) lease.isInDoubt = true
-    // One decree leaves the queue, or gives the lock back if it was granted meanwhile.
+    // A single unlock either leaves the queue, or releases the lock if it was granted meanwhile.
     const released = release()
     this.#track(name, released)
     if (signal?.aborted && turn !== undefined) await released
@@ -172,10 +177,11 @@ export class LockTaker {
     })
   }
 
-  /** Waits until the lock is granted or its lease is lost, the time is over, or the signal aborts. */
+  /** Waits until the lock is granted, the lease is lost, `ms` has elapsed, or `signal` aborts. */
   async #wait(place: Place, ms: number, signal: AbortSignal | undefined): Promise<void> {
     if (signal?.aborted || place.isLost) return
-    // Waiting has no deadline: with a long lease, the next renewal may be hours away.
+    // Give the watch the maximum deadline: without the watch, a grant is noticed only at the next renewal, which may be
+    // hours away.
     const events = this.#watches.watchPlace(place.name, place.lease.id, { deadlineMs: DEADLINE_MS_MAX })
     const endings: (() => void)[] = []
     const over = new Promise<void>((resolve) => {
@@ -183,7 +189,7 @@ export class LockTaker {
       if (ms < Number.POSITIVE_INFINITY) endings.push(this.#clock.after(ms, resolve))
       if (signal !== undefined) endings.push(onAbort(signal, resolve))
     })
-    // If this fails, the renewals still say what the lease holds, only later.
+    // If the watch fails, the renewals still report the grant, only later.
     this.#follow(place, events).catch(() => {})
     await over
     for (const end of endings) end()
@@ -193,7 +199,7 @@ export class LockTaker {
   async #follow(place: Place, events: AsyncIterable<PlaceEvent>): Promise<void> {
     for await (const { decree, holders, isQueued, mayBeOld } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
-      // The grant may have been freed since, which a renewal shows.
+      // A follower may report a grant that has been freed since, so verify it with a renewal.
       if (mine !== undefined && mayBeOld) await this.#leases.renew([place.lease])
       if (mine === undefined) place.notHeld(decree, isQueued)
       else place.held(mine.token)
@@ -202,7 +208,7 @@ export class LockTaker {
 
   async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
     const { name, lease } = place
-    // If the process stood still, the lock may be lost without a timer having said so.
+    // After a process pause, the lease may have expired before its timer could fire.
     this.#leases.check(lease)
     const wasHeld = !place.isLost
     place.isLeaving = true
@@ -224,7 +230,7 @@ export class LockTaker {
     }
   }
 
-  /** Repeats an unlock that got no answer. Otherwise a short outage could block others for a TTL of hours. */
+  /** Retries an unanswered unlock in the background. Otherwise a short outage could block others for a TTL of hours. */
   #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
     lease.isInDoubt = true
     // With no other lock, `#leave` ends the whole lease, which frees this one too.
@@ -244,8 +250,8 @@ export class LockTaker {
   }
 
   /**
-   * Finds or begins a lease without a place in this lock. Each call ends by its own deadline, however many locks are
-   * asked for together while the parliament is down.
+   * Finds or starts a lease that neither holds nor waits for this lock. Each call keeps its own deadline, however many
+   * locks are requested concurrently during an outage.
    */
   async #join(wish: Wish): Promise<{ readonly shared: SharedLease; readonly lease: KeptLease }> {
     const { name, limits } = wish
@@ -256,13 +262,16 @@ export class LockTaker {
         return { shared, lease: await abortable(shared.opened, limits.signal) }
       } catch (error) {
         this.#leave(shared, name)
-        // Somebody else had begun the lease, and their deadline may have been earlier.
+        // Try again if another call had started the lease, since that call's deadline may have been earlier.
         if (isOwn || limits.signal?.aborted || until - this.#clock.now() < AGAIN_MS_MIN) throw error
       }
     }
   }
 
-  /** Reserves the lease for this lock before it has begun, so that a second caller gets another one. */
+  /**
+   * Picks or starts a lease, and reserves it for this lock immediately, so that a second caller of the lock gets
+   * another lease.
+   */
   #leaseFor({ name, ttlMs, limits }: Wish, until: number): { readonly shared: SharedLease; readonly isOwn: boolean } {
     for (const shared of this.#shared) {
       if (shared.lease?.signal.aborted) this.#shared.delete(shared)
@@ -271,7 +280,7 @@ export class LockTaker {
         return { shared, isOwn: false }
       }
     }
-    // Others share the lease, so the signal of this call must not end it.
+    // Omit this call's `signal`: other calls share the lease, so an abort must not cancel it.
     const step = stepOf(
       { failFast: limits.failFast, deadlineMs: this.#calls.deadlineMs(limits.deadlineMs) },
       until - this.#clock.now(),
@@ -283,7 +292,10 @@ export class LockTaker {
     return { shared, isOwn: true }
   }
 
-  /** Keeps only the newest leases, since each waiter has its own, and a request must not search thousands. */
+  /**
+   * Makes a lease available for sharing. Only the newest are kept, since each waiter has its own lease and a request
+   * must not search thousands.
+   */
   #offer(shared: SharedLease): void {
     this.#shared.add(shared)
     if (this.#shared.size <= OFFERED_MAX) return
@@ -291,7 +303,7 @@ export class LockTaker {
     if (oldest !== undefined) this.#shared.delete(oldest)
   }
 
-  /** Forgets that the lease holds or waits for this lock, and ends a lease in doubt once it has no other lock. */
+  /** Detaches a lock from the lease. If that was its last lock and the lease `isInDoubt`, ends the lease. */
   #leave(shared: SharedLease, name: string): void {
     const { names, lease } = shared
     names.delete(name)
@@ -300,36 +312,36 @@ export class LockTaker {
     if (names.size > 0 || lease === null) return
     lease.isIdle = true
     if (!lease.isInDoubt) return
-    // Ending the lease also frees a lock that an unanswered request may have got.
+    // Ending the lease also frees any lock that an unanswered request has acquired.
     this.#shared.delete(shared)
     this.#track(name, this.#leases.abandon(lease))
   }
 }
 
-/** If leases keep being lost within so many TTLs, the parliament is too slow for them, and the call gives up. */
+/** If leases are repeatedly lost within this many TTLs, the parliament is too slow for them, and the call gives up. */
 const SHORT_LIVED_TTLS = 10
 
-/** With less time than this, another attempt to begin a lease would only hide why the first one has failed. */
+/** With less time left than this, another attempt to start a lease would only hide the first attempt's error. */
 const AGAIN_MS_MIN = 100
 
-/** The answer to a renewal names the locks of each lease, so it would become long with more. */
+/** The maximum number of locks per lease. Renewal answers list each lease's locks, and must stay short. */
 const SHARING_LOCKS_MAX = 100
 
-/** Among so many leases a request looks for one that it can join. */
+/** The maximum number of leases that a request searches for one to share. */
 const OFFERED_MAX = 64
 
-/** A lease for locks. While it has no lock, it is not renewed. */
+/** A lease that several locks share. It is not renewed while it has no lock. */
 class SharedLease {
   readonly ttlMs: number
-  /** The locks in which it has a place, or is about to get one. */
+  /** The locks that the lease holds, waits for, or is about to request. */
   readonly names = new Set<string>()
   readonly opened: Promise<KeptLease>
-  /** Null until it has begun. */
+  /** Null until `opened` resolves. */
   lease: KeptLease | null = null
   readonly #openedBy: number
   readonly #failFast: boolean | undefined
 
-  /** @param openedBy when `opened` has settled at the latest */
+  /** @param openedBy the time by which `opened` will have settled */
   constructor(ttlMs: number, openedBy: number, { failFast }: CallOptions, opened: Promise<KeptLease>) {
     this.ttlMs = ttlMs
     this.#openedBy = openedBy
@@ -341,7 +353,7 @@ class SharedLease {
     })
   }
 
-  /** Whether it takes another lock, and a caller with this deadline can wait for it. */
+  /** Whether the lease accepts new locks and will be ready by the caller's `deadline`. */
   isThereBy(deadline: number, { failFast }: CallOptions): boolean {
     return this.lease === null ? this.#openedBy <= deadline && this.#failFast === failFast : !this.lease.isInDoubt
   }

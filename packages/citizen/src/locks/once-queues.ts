@@ -1,33 +1,41 @@
 import type { Clock } from '@paxon/messenger'
 import { settleable, whenAborted } from '../signals.js'
 
-/** What a caller of `runOnce` tells the others of its citizen when it leaves. */
+/** The outcome that a finishing `runOnce` call reports to the calls queued behind it in this citizen. */
 export type Parting =
-  /** Only the next one looks for the note. If all did, work that always throws would have a quadratic cost. */
+  /**
+   * The work is not done. Only the next call wakes: waking all would make work that always throws cost quadratic time.
+   */
   | 'still to do'
-  /** All read the note. */
+  /** The work is recorded as done. All calls wake and read the record. */
   | 'noted'
-  /** Each goes on by itself. In turn, the last would fail only after the deadlines of all others. */
+  /**
+   * The parliament is unreachable. All calls proceed concurrently, or the last would fail only after all others had
+   * timed out.
+   */
   | 'unreachable'
 
-/** The place of a call of `runOnce` among those of its citizen with the same name. */
+/** A `runOnce` call's position among this citizen's calls with the same name. */
 export interface OncePlace {
   /** Whether it is this call's turn to ask for the lock. */
   isDue(): boolean
-  /** Resolves when there is a reason to read the note, after this time, or when the signal aborts. */
+  /** Resolves when the call should check again whether the work is done, after `ms`, or when `signal` aborts. */
   wait(ms: number, signal: AbortSignal | undefined): Promise<void>
-  /** Only the first call of it counts. */
+  /** Leaves the queue. Further calls have no effect. */
   leave(parting: Parting): void
 }
 
 interface Queue {
-  /** In the order of the calls. */
+  /** In call order. */
   readonly places: Set<OncePlace>
-  /** Those that wait, with the functions that wake them. */
+  /** The waiting calls, each with the function that wakes it. */
   readonly waiting: Map<OncePlace, () => void>
 }
 
-/** Lets one call for each name ask for the lock. Each of the others would need four decrees only to read the result. */
+/**
+ * Queues `runOnce` calls so that only one per name requests the lock. Each of the others would spend four decrees just
+ * to read the result.
+ */
 export class OnceQueues {
   readonly #queues = new Map<string, Queue>()
   readonly #clock: Clock

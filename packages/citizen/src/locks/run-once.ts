@@ -31,8 +31,9 @@ export interface RanOnce<T> {
 }
 
 /**
- * An earlier call of `runOnce` has done the work, which is not run again, but its result could not be stored. The code
- * says why: `BAD_REQUEST` if it was not JSON, `TOO_LARGE`, or `REFUSED_BY_LAW` if the store was full.
+ * Thrown when an earlier `runOnce` call did the work but could not store its result. The work is not run again. The
+ * code gives the cause: `BAD_REQUEST` if the result was not JSON, `TOO_LARGE`, or `REFUSED_BY_LAW` if the store was
+ * full.
  */
 export class ResultNotKept extends ParliamentError {
   /** The work is done. No other error has this field. */
@@ -52,17 +53,22 @@ const OF_RUN_ONCE: OptionNames<RunOnceOptions> = {
 }
 
 const PREFIX = 'once/'
-/** The note of work that is done begins with this. The JSON of its result follows, unless that is `undefined`. */
+/**
+ * Prefix of the completion record ("note") stored in `once/NAME`. The result follows as JSON, unless it is `undefined`.
+ */
 const DONE = 'done:'
-/** The notes of work that is done and whose result could not be kept, with what later callers are told. */
+/** Completion records for work whose result could not be stored, each with the error that later callers get. */
 const WITHOUT_RESULT = {
   'done, no JSON': ['BAD_REQUEST', 'it was not JSON'],
   'done, too large': ['TOO_LARGE', 'it was too large'],
   'done, no room': ['REFUSED_BY_LAW', 'the store or its prefix was full'],
 } as const
-/** The note while the work runs. None of those above is longer, so a full store lets them take its place. */
+/**
+ * The key's value while the work runs. No `WITHOUT_RESULT` record is longer, so one can replace it even in a full
+ * store.
+ */
 const RESERVED = 'not yet finished'
-/** A reservation must outlast the work, however short `rememberMs` is. */
+/** The minimum TTL of the `RESERVED` value, which must outlast the work however short `rememberMs` is. */
 const RESERVED_MS_MIN = 7 * 86_400_000
 
 export async function runOnce<T>(
@@ -87,7 +93,7 @@ export async function runOnce<T>(
       parting = 'noted'
       return resultIn(name, turn)
     }
-    // Work that has lost its lock may never end, and must not hold up the others.
+    // Work that has lost its lock may never finish, and must not block the queued calls.
     whenAborted(turn.signal, () => place.leave('still to do'))
     const ranOnce = await runUnder(parts, wish, turn, work, rememberMs)
     parting = 'noted'
@@ -97,13 +103,16 @@ export async function runOnce<T>(
   }
 }
 
-/** @returns null if the work is still to do */
+/** Reads the completion record. @returns null if the work is not done yet */
 async function noteOf(calls: LawCalls, { name, limits }: Wish): Promise<string | null> {
   const { value } = await get(calls, PREFIX + name, limits)
   return value === RESERVED ? null : value
 }
 
-/** Waits behind the other callers of this citizen, and then for the lock. @returns null if `waitMs` is over */
+/**
+ * Waits behind this citizen's other callers, and then for the lock.
+ * @returns the lock, the completion record if the work was done meanwhile, or null after `waitMs`
+ */
 async function lockOrNote(
   { calls, locks, clock }: OnceParts,
   wish: Wish,
@@ -120,7 +129,7 @@ async function lockOrNote(
   return (await locks.take({ ...wish, waitMs: leftMs() })) ?? (await noteOf(calls, wish))
 }
 
-/** Runs the work unless it is noted by now, and releases the lock. */
+/** Runs the work unless it has been recorded as done meanwhile, and releases the lock. */
 async function runUnder<T>(
   parts: OnceParts,
   wish: Wish,
@@ -153,11 +162,12 @@ async function runUnder<T>(
       })
       await allOf(result)
     } catch (error) {
-      // A reservation that stays behind stops nobody.
+      // Removing the reservation is best effort, since a leftover one blocks nobody.
       if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
       throw signal.aborted ? lockLostError(held, error) : error
     }
-    // Work may return early when its signal aborts, so it is not noted then even if the lock is still ours.
+    // Work that has read its signal may have returned early on the abort. Do not record it as done, even if we still
+    // hold the lock.
     if (knowsSignal && signal.aborted) throw lockLostError(held)
     const write = (value: string) =>
       writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
@@ -173,10 +183,10 @@ async function runUnder<T>(
 }
 
 /**
- * Tries for as long as the lock is held, and once more, since the parliament keeps a lock for longer than its signal
- * says. The caller's signal has no say any more.
- * @param reservedIn the version of the reservation, which each rival replaces before its work
- * @returns false if the lock was freed, or somebody else may have begun the work
+ * Writes the completion record. Retries while the lock is held and once more, since the parliament keeps a lock for a
+ * while after its signal aborts. Ignores the caller's signal.
+ * @param reservedIn the version of our reservation. Any other caller overwrites it before running the work.
+ * @returns false if the lock was freed, or somebody else may have started the work
  */
 async function writeNote(
   { calls, locks, clock, chance }: OnceParts,
@@ -196,7 +206,7 @@ async function writeNote(
   const pauseAfter = (error: ParliamentError, failures: number) =>
     !isLast && repeatsRelease(error) ? retryPauseMs(failures, chance()) : null
   if (await repeating(clock, attempt, pauseAfter)) return true
-  // The lease may have run out while the work blocked the event loop. The release finds that out.
+  // The lease may have expired while the work blocked the event loop. `release` detects that.
   await held.release()
   const hasRunOut = held.signal.aborted && !(held.signal.reason instanceof LockTakenError)
   const again = hasRunOut ? await locks.take({ ...wish, waitMs: 0, limits }) : null
@@ -222,7 +232,7 @@ function checked(calls: LawCalls, name: string, work: unknown, options: RunOnceO
   }
 }
 
-/** Notes the work as done, with its result if that can be kept. @returns whether the lock was still held */
+/** Records the work as done, with its result if that can be stored. @returns whether the lock was still held */
 async function note(name: string, result: unknown, write: (note: string) => Promise<boolean>): Promise<boolean> {
   const without = async (why: keyof typeof WITHOUT_RESULT, { message }: Error) => {
     const isNoted = await write(why)
@@ -246,7 +256,7 @@ async function note(name: string, result: unknown, write: (note: string) => Prom
   })
 }
 
-/** Whether `runOnce` has written this. */
+/** Reports whether a key and value are a completion record or reservation of `runOnce`. */
 export const isNote = (key: string, value: string): boolean =>
   key.startsWith(PREFIX) && (value.startsWith(DONE) || value === RESERVED || Object.hasOwn(WITHOUT_RESULT, value))
 

@@ -12,13 +12,13 @@ import type { LockTaker } from './locks.js'
 import { givenName, storedName } from './web-lock-names.js'
 
 /**
- * The `LockManager` of the Web Locks API, as `navigator.locks` is one. Its locks hold for all machines. An empty
+ * The `LockManager` of the Web Locks API, like `navigator.locks`, but with locks that apply across machines. An empty
  * name, or one with a lone surrogate, is stored as `-` followed by its JSON. A name of more than 1,024 bytes is stored,
  * and shown, as `-#` followed by its hash.
  */
 export interface WebLocks {
   /**
-   * Calls back while this program holds the lock, and gives the lock back when the callback's promise has settled.
+   * Acquires the lock, runs `callback`, and releases the lock when the callback's promise has settled.
    * @returns what the callback returned
    * @throws DOMException `AbortError` as soon as the lock is lost, even if the callback succeeds later;
    * `NotSupportedError` for options that exclude each other, and for a name that begins with `-`. `TypeError` for a
@@ -32,8 +32,8 @@ export interface WebLocks {
   ): Promise<Awaited<T>>
   request<T>(name: string, options: WebLockOptions, callback: (lock: WebLock | null) => T): Promise<Awaited<T>>
   /**
-   * Who holds locks and who waits for them, in the whole parliament.
-   * @param what with `prefix` only the locks whose names begin with it
+   * Lists the holders and waiters of locks in the whole parliament.
+   * @param what with `prefix`, only the locks whose names begin with it
    * @throws ParliamentError as `listLocks`
    */
   query(what?: { readonly prefix?: string | undefined }): Promise<{ held: WebLockInfo[]; pending: WebLockInfo[] }>
@@ -43,16 +43,16 @@ export interface WebLocks {
 export interface WebLockOptions {
   /** Default `exclusive`. */
   readonly mode?: LockMode | undefined
-  /** Does not wait: the callback gets null unless the lock can be had at once. */
+  /** If true, the request does not wait: the callback gets null unless the lock is available immediately. */
   readonly ifAvailable?: boolean | undefined
   /**
-   * Takes the lock from all who hold it, ahead of all who wait. They get no time to stop: they hear of it with their
-   * next renewal at the latest, and work on until then.
+   * Takes the lock from its holders, ahead of all waiters. The holders get no time to stop: they keep working until
+   * they notice, by their next renewal at the latest.
    */
   readonly steal?: boolean | undefined
-  /** Ends the wait when it aborts. It has no effect once the lock is granted. */
+  /** Cancels the wait when it aborts. It has no effect once the lock is granted. */
   readonly signal?: AbortSignal | undefined
-  /** If this program dies, the lock becomes free after this time, which each new president begins again. */
+  /** If this program dies, the lock becomes free after this time. Each new president restarts the countdown. */
   readonly ttlMs?: number | undefined
 }
 
@@ -65,7 +65,7 @@ export interface WebLock extends Pick<HeldLock, 'name' | 'token' | 'signal'> {
 export interface WebLockInfo {
   name: string
   mode: LockMode
-  /** The same for all requests of one citizen. For those who use `lock` or `acquire`, it is their `value`. */
+  /** Identifies the citizen that made the request. For callers of `lock` or `acquire`, it is their `value`. */
   clientId: string
 }
 
@@ -115,7 +115,10 @@ export class WebLockManager implements WebLocks {
     return { held, pending }
   }
 
-  /** @param rejectNow rejects the request while this goes on: it still has to leave the queue, or give the lock back */
+  /**
+   * @param rejectNow rejects the caller's promise early, while this method goes on to leave the queue or release the
+   * lock
+   */
   async #run(request: Request, rejectNow: (why: unknown) => void): Promise<unknown> {
     const { name, mode, signal, callback } = request
     const taking = this.#inTurn((turn) => this.#take(request, turn))
@@ -123,7 +126,7 @@ export class WebLockManager implements WebLocks {
       signal &&
       onAbort(signal, () => {
         rejectNow(signal.reason)
-        // Later calls wait until it has left the queue.
+        // Make later calls wait until the aborted request has left the lock's queue.
         this.#inTurn(() => taking).catch(() => {})
       })
     const held = await taking.finally(stopWaiting)
@@ -136,7 +139,7 @@ export class WebLockManager implements WebLocks {
     } finally {
       const wasHeld = await this.#release(held)
       stopHolding()
-      // This also takes the place of what the callback has returned or thrown.
+      // This rejection overrides whatever the callback returned or threw.
       if (!wasHeld) rejectNow(lostError(held, name))
     }
   }
@@ -153,7 +156,7 @@ export class WebLockManager implements WebLocks {
     return await locks.take(steal ? { ...wish, op: 'steal' } : wish, turn)
   }
 
-  /** Requests that were made while the lock was held find it held, as the standard says. */
+  /** Releases in call order, so that requests made while the lock was held find it held, as the standard requires. */
   #release(held: HeldLock): Promise<boolean> {
     return this.#inTurn(async ({ begun }) => {
       await begun.catch(() => {})
@@ -177,7 +180,7 @@ export class WebLockManager implements WebLocks {
 const lostError = (held: HeldLock, name: string): DOMException =>
   new DOMException(`The lock ${quoted(name)} was lost. ${whyLost(held)}`, 'AbortError')
 
-/** Reads the arguments as the standard does, with its errors and in its order. */
+/** Parses the arguments of `request`, with the standard's errors and order of checks. */
 function requestFrom(args: readonly unknown[]): Request {
   const name = `${args[0]}`
   const [given, callback] = args.length > 2 ? args.slice(1) : [undefined, args[1]]

@@ -16,7 +16,7 @@ import type { LockTaker } from './locks.js'
 export interface HeldLocks {
   /** The fencing token of each lock, by its name. */
   readonly tokens: Readonly<Record<string, number>>
-  /** Aborts as soon as one of them is lost. */
+  /** Aborts as soon as any of the locks is lost. */
   readonly signal: AbortSignal
 }
 
@@ -29,10 +29,13 @@ export interface LockParts {
 
 export type Work<Held, T> = (held: Held) => T | Promise<T>
 
-/** Only a name of the type `any` fits. It may be a string or a list, so its work may use what either one gives. */
+/**
+ * Matches only a name of type `any`. That may be a string or a list, so the work may use both `HeldLock` and
+ * `HeldLocks`.
+ */
 export type UntypedName = string & readonly string[]
 
-/** The work for such a name. With `& object`, an override of `lock` need not declare this form. */
+/** The work for an `UntypedName`. `& object` lets an override of `lock` omit this overload. */
 export type UntypedWork<T> = ((held: HeldLock & HeldLocks) => T | Promise<T>) & object
 
 export async function underLock<T>(
@@ -58,7 +61,7 @@ export async function underLocks<T>(
   const distinct = new Set(names)
   if (distinct.size === 0 || distinct.size > LOCKS_AT_ONCE_MAX)
     throw badRequest(`The list has ${distinct.size} locks, and must have 1 to ${LOCKS_AT_ONCE_MAX}.`)
-  // All programs take them in the same order, so no two wait for each other.
+  // All programs acquire locks in sorted order, which prevents deadlock.
   const wishes = [...distinct]
     .map((name) => wishFrom(parts.calls.times(), name, options))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
@@ -73,12 +76,15 @@ export async function underLocks<T>(
 }
 
 /**
- * With less time to wait, a list asks for its locks in order. Two equal lists that ask at once may each get a part, and
- * then one needs the time to wait until the other has given its part back.
+ * With a `waitMs` below this, the locks of a list are requested one by one. With concurrent requests, two callers may
+ * each get some of the locks, and one then needs time to wait until the other releases its share.
  */
 const AT_ONCE_MS = 1_000
 
-/** @returns null if one was lost before the last was granted. To take only that one again would break the order. */
+/**
+ * Acquires all locks. Returns null if one was lost before the last was granted: the caller must start over, since
+ * retaking only that lock would break the lock order.
+ */
 async function takeAll(
   { calls, locks, leases, clock }: LockParts,
   wishes: readonly Wish[],
@@ -101,7 +107,8 @@ async function takeAll(
       if (held === null) throw lockedError(wish.name, waitMs)
       all.push(held)
     }
-    // Somebody may have freed an earlier one during the wait, which the next renewal would show too late.
+    // Somebody may have freed an earlier lock during the wait. Check now, since the next renewal would show that too
+    // late.
     const earlier = rest.length > 0 ? all.slice(0, -1) : clock.now() - askedAt < AT_ONCE_MS ? [] : all
     await Promise.all(
       earlier.map(async (held) => {
@@ -123,14 +130,14 @@ async function takeAll(
 }
 
 /**
- * Asks for all locks at once, and waits in no queue. Those after the first that is taken are released again, since to
- * wait for a lock while holding a later one could deadlock.
- * @returns the locks before that one
+ * Tries all locks concurrently, without queueing. Locks after the first unavailable one are released again, since
+ * waiting for a lock while holding a later one could deadlock.
+ * @returns the locks before the first unavailable one
  */
 async function takeFree(locks: LockTaker, wishes: readonly Wish[]): Promise<OwnLock[]> {
   const errors: unknown[] = []
   const failed = (error: unknown) => {
-    // A lease that was lost twice is no reason to give up while there is time to wait.
+    // Ignore a lost lease: there is still time to wait for this lock in the ordinary way.
     if ((error as Partial<ParliamentError>).code !== 'LEASE_ENDED') errors.push(error)
     return null
   }
@@ -154,7 +161,10 @@ export async function endingOf<Held, T>(work: Work<Held, T>, held: Held): Promis
   }
 }
 
-/** @param lost a lock that was not held until the work had ended */
+/**
+ * Returns the work's result or rethrows its error. @param lost a lock that was lost during the work; its error is
+ * thrown instead
+ */
 export function resultOf<T>(ending: Ending<T>, lost?: HeldLock): T {
   if (lost !== undefined) throw lockLostError(lost, 'error' in ending ? ending.error : undefined)
   if ('error' in ending) throw ending.error

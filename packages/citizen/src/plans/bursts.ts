@@ -5,9 +5,10 @@ import type { Watched } from '../watches/watch.js'
 import type { Span } from './own-writes.js'
 import { type PlanOptions, progressKind } from './plan.js'
 
-// The history does not say which decrees belong to one command, so this guesses it from their authors and dates.
+// The history does not record which decrees belong to one command (a "burst"), so this module guesses that from their
+// authors and timestamps.
 
-/** Changes of one author with less time between them may be parts of one import or deletion. */
+/** Changes by one author that are closer together than this may belong to one import or deletion. */
 const BURST_SECONDS = 2
 
 export const isInOneBurst = (earlier: HistoryChange | undefined, later: HistoryChange | undefined): boolean =>
@@ -26,19 +27,25 @@ function secondsOf(change: HistoryChange | undefined): number {
   return ((days * 24 + hour) * 60 + minute) * 60 + second
 }
 
-/** A history is only read forwards. So the search goes back by so many decrees, and then by so many times as far. */
+/**
+ * History can only be read forwards, so the backward search steps back this many decrees, and multiplies the step by
+ * this each time.
+ */
 const STEP = 16
-/** If so many decrees have no change of these keys, the burst is taken to begin after them. */
+/** The backward search stops after this many decrees without a change to the keys. */
 const GAP_MAX = 4_096
 
-/** The decrees from `first` to `last`, with those beside them that have done the same in quick succession. */
+/** Extends the range `first` to `last` by adjacent decrees with the same author and operation in quick succession. */
 export async function burstBeside(
   citizen: Pick<Citizen, 'history'>,
   what: Watched,
   [first, last]: readonly [HistoryChange, HistoryChange],
   { signal }: PlanOptions = {},
 ): Promise<Span> {
-  /** The first change of each decree, without those of consumers and of the ends of keys, which go on all the time. */
+  /**
+   * Yields the first change of each decree. Skips expiries and progress records such as consumer cursors, which occur
+   * all the time.
+   */
   async function* decreesAfter(after: number) {
     let decree = after
     for await (const change of citizen.history(what, { after, signal })) {
@@ -68,7 +75,7 @@ export async function burstBeside(
       end = start
     }
   } catch (error) {
-    // The history was cut meanwhile.
+    // The history was truncated meanwhile, so return what was found.
     if (!(error instanceof ParliamentError && error.code === 'STATE_GONE')) throw error
   }
   return { from: oldest.decree, to: latest.decree }

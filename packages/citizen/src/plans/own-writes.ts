@@ -2,33 +2,33 @@ import type { ParliamentError } from '@paxon/wire'
 import { abortedError } from '../errors.js'
 import type { Watched } from '../watches/watch.js'
 
-/** The first and the last of some decrees. */
+/** An inclusive range of decree numbers. */
 export interface Span {
   readonly from: number
   readonly to: number
 }
 
-/** The option under which `putAll` and `deletePrefix` take an {@link OwnWrites}. Only the command line gives it. */
+/** The option key by which `putAll` and `deletePrefix` accept an {@link OwnWrites}. Only the CLI sets it. */
 export const OWN_WRITES = Symbol('own writes')
 
 export interface NotingOptions {
   readonly [OWN_WRITES]?: OwnWrites | undefined
 }
 
-/** What an action on many keys has written, so that exactly this can be undone, also if it fails halfway. */
+/** Records the writes of a bulk operation, so that exactly those can be undone, even if it fails halfway. */
 export class OwnWrites {
-  /** Those that have changed a key, in any order. */
+  /** The decrees that changed a key, in any order. */
   readonly decrees: number[] = []
-  /** What the writes whose outcome is unknown may have changed. */
+  /** The keys and prefixes affected by writes whose outcome is unknown. */
   readonly unknown: Watched[] = []
   readonly #interrupt: AbortSignal | undefined
 
-  /** @param interrupt lets no further write begin. Unlike the signal of a call, it leaves those that are under way. */
+  /** @param interrupt prevents further writes. Unlike a call's `signal`, it lets writes in flight finish. */
   constructor(interrupt?: AbortSignal) {
     this.#interrupt = interrupt
   }
 
-  /** Why no further write may begin; null if one may. */
+  /** The error to fail further writes with, or null if not interrupted. */
   get interruption(): ParliamentError | null {
     return this.#interrupt?.aborted ? abortedError(this.#interrupt, 'none') : null
   }
@@ -38,7 +38,7 @@ export class OwnWrites {
   }
 }
 
-/** The same decrees in their order, in as few spans as possible. */
+/** Sorts spans, and merges those that overlap or touch. */
 export function joined(spans: readonly Span[]): Span[] {
   const all: { from: number; to: number }[] = []
   for (const { from, to } of spans.toSorted((a, b) => a.from - b.from)) {

@@ -5,16 +5,16 @@ import type { Got } from '../keys/results.js'
 import { progressIn } from '../lasting/backlog.js'
 import { isNote } from '../locks/run-once.js'
 
-// A plan says how keys become equal to a wanted state. `import --sync`, `undo` and the console make one, show it, and
-// write it. These functions use only the public calls of a citizen.
+// A plan lists the changes that bring keys to a target state. `import --sync`, `undo` and the console compute one, show
+// it, and write it. These functions use only a citizen's public API.
 
-/** A key as it was read. The version null means that it does not exist. */
+/** A key and the version that was read. `version` is null if the key does not exist. */
 export interface SeenKey {
   readonly key: string
   readonly version: number | null
 }
 
-/** A write or a deletion, which holds only while the key has this version. */
+/** A write or deletion that is conditional on the key still having `version`. */
 export interface PlannedChange extends SeenKey {
   /** Null for a key that is added. */
   readonly before: string | null
@@ -22,7 +22,7 @@ export interface PlannedChange extends SeenKey {
   readonly after: string | null
 }
 
-/** Why a plan leaves a key as it is, in words that follow the key. */
+/** The reasons why a plan skips a key, phrased to follow the key's name in a message. */
 export const LEFT_OUT = {
   expiring: 'has a lease or a TTL',
   wasExpiring: 'had a lease or a TTL',
@@ -35,7 +35,7 @@ export const LEFT_OUT = {
 
 export interface Plan {
   readonly changes: readonly PlannedChange[]
-  /** The keys that are as wanted already. */
+  /** The keys that already have the target value. */
   readonly unchanged: readonly SeenKey[]
   readonly leftOut: readonly { readonly key: string; readonly why: keyof typeof LEFT_OUT }[]
 }
@@ -48,11 +48,12 @@ export const isExpiring = ({ lease, ttlMs }: Got): boolean => lease !== undefine
 
 export type ProgressKind = 'cursor' | 'note'
 
-/** No cursor is longer, even with quotation marks and its count. */
+/** The maximum length of a stored consumer cursor, including quotation marks and its count. */
 const CURSOR_CHARS_MAX = 80
 
 /**
- * Tells the keys in which programs note how far they are. If one is deleted or moved, work is skipped or done twice.
+ * Recognizes keys that record progress: consumer cursors and `runOnce` records. Deleting or changing one would skip or
+ * repeat work.
  * @returns null for any other key
  */
 export function progressKind(key: string, value: string | null): ProgressKind | null {
@@ -61,7 +62,7 @@ export function progressKind(key: string, value: string | null): ProgressKind | 
   return value.length <= CURSOR_CHARS_MAX && progressIn(value) !== null ? 'cursor' : null
 }
 
-/** The longest text with which all these keys begin. It ends with a whole character. */
+/** Returns the longest common prefix of `keys` that does not split a surrogate pair. */
 export function commonPrefix(keys: Iterable<string>): string {
   let common: string | undefined
   for (const key of keys) {
@@ -71,14 +72,14 @@ export function commonPrefix(keys: Iterable<string>): string {
   return common?.replace(/[\uD800-\uDBFF]$/, '') ?? ''
 }
 
-/** So much is read together. */
+/** Limits on how much `readEach` reads concurrently. */
 const GROUP_KEYS = 512
 const GROUP_CHARS = 2 * 1024 * 1024
 
 /**
- * Reads each key by itself, since only `get` tells of a lease or a TTL.
- * @param lengths the keys, and about how long their values are
- * @throws ParliamentError BAD_REQUEST where it does not, since a key with a lease would pass for a permanent one
+ * Reads each key individually, since only `get` reports a lease or a TTL.
+ * @param lengths the keys, with the approximate lengths of their values
+ * @throws ParliamentError BAD_REQUEST if the feature level is too low for that, since a leased key would look permanent
  */
 export async function* readEach(
   citizen: Pick<Citizen, 'get' | 'status'>,

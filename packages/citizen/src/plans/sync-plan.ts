@@ -10,14 +10,14 @@ import {
 } from './plan.js'
 
 /**
- * A key that has the wanted value is asked for its lease or TTL only to tell of it. That takes several times as long as
- * the list, so it is left out if there are more such keys than this.
+ * Keys that already have the target value are read individually only to report their lease or TTL. That takes several
+ * times as long as listing them, so it is skipped if there are more such keys than this.
  */
 export const EQUAL_KEYS_READ_MAX = 10_000
 
 /**
- * Plans to make the permanent keys with a prefix equal to the input. It leaves cursors and the notes of `runOnce`, both
- * in the store and in the input.
+ * Plans the changes that make the permanent keys under `prefix` equal to `input`. Skips consumer cursors and `runOnce`
+ * records, both in the store and in the input.
  * @param input all of its keys begin with the prefix
  */
 export async function planSync(

@@ -18,43 +18,46 @@ import {
 } from './plan.js'
 
 export interface UndoPlan extends Plan {
-  /** The first and the last change that it undoes; null if there is none. */
+  /** The first and the last change that the plan undoes; null if there is none. */
   readonly ends: readonly [HistoryChange, HistoryChange] | null
-  /** A decree between those was not given, and looks like a part of the same action. */
+  /** Whether a decree between the selected ones was omitted, although it looks like part of the same operation. */
   readonly hasGap: boolean
-  /** A key keeps the value of the given decrees for good, since its earlier lease or TTL cannot come back. */
+  /**
+   * Whether some key permanently keeps the value that the undone decrees wrote, because its earlier lease or TTL cannot
+   * be restored.
+   */
   readonly keepsValue: boolean
 }
 
 interface UndoOptions extends PlanOptions {
-  /** Another one of these was read. They come in this order. */
+  /** Progress callback, called for each item read. The three phases run in this order. */
   readonly onRead?: (what: 'changes' | 'earlier keys' | 'present keys') => void
 }
 
-/** A key that the given decrees have changed. */
+/** A key that was changed by the selected decrees, that is, those to undo. */
 interface Touched {
-  /** The first of them that has changed it. */
+  /** The first selected decree that changed the key. */
   readonly first: number
-  /** The last other decree that changed it before that one; 0 if none has since the given decrees began. */
+  /** The last unselected decree that changed the key before `first`; 0 if none did since the selection's start. */
   readonly since: number
-  /** As they have left it. Null: deleted. */
+  /** The value that the selected decrees left; null if deleted. */
   value: string | null
-  /** Of the last value that is known. */
+  /** The length of the key's last known value. */
   length: number
-  /** Another decree has changed it after `first`. */
+  /** Whether an unselected decree changed the key after `first`. */
   isChangedLater: boolean
-  /** One of the given decrees has then changed it again. */
+  /** Whether a selected decree changed the key again after an unselected one had. */
   isChangedBetween: boolean
-  /** As it was just before `first`. Undefined: absent. */
+  /** The key just before decree `first`; undefined if it did not exist. */
   earlier?: Pick<PastEntry, 'value' | 'lifetime'> | undefined
 }
 
-/** Each earlier state costs a priest a reading of its snapshot and of its ledger. */
+/** The most past states that one undo reads. Each makes a priest read its snapshot and its ledger. */
 export const PAST_STATES_MAX = 32
 
 /**
- * Plans to put each key that these decrees have changed back to what it was before the first of those changes. Over a
- * prefix, it brings a cursor or a note of `runOnce` back as it was deleted, and otherwise leaves it.
+ * Plans to restore each key that `decrees` changed to its value before the first of those changes. For a prefix, a
+ * consumer cursor or `runOnce` record is restored if it was deleted, and otherwise skipped.
  * @throws ParliamentError STATE_GONE if the history does not reach so far back; BAD_REQUEST if a decree has not passed
  */
 export async function planUndo(
@@ -83,7 +86,7 @@ export async function planUndo(
     const own = touched.get(key)
     const { value: after = null, lifetime = 'permanent' } = own?.earlier ?? {}
     const { value: before, version } = got
-    // A key that is back already counts as unchanged, so that an undo can be repeated after an interruption.
+    // An already restored key counts as unchanged, so that an interrupted undo can be repeated.
     if (before === after && lifetime === 'permanent' && !isExpiring(got)) unchanged.push({ key, version })
     else if (isExpiring(got)) leftOut.push({ key, why: 'expiring' })
     else if (own?.isChangedBetween) leftOut.push({ key, why: 'changedBetween' })
@@ -98,13 +101,16 @@ export async function planUndo(
 }
 
 /**
- * Values are compared, so that decrees can be undone one after another. A key that has come and gone again may be work
- * that is done, which must not come back.
+ * Whether a key is still as the undone decrees left it. Compares values, not versions, so that decrees can be undone
+ * one after another. A key that was recreated and deleted again may be finished work, and must not be restored.
  */
 const isAsLeft = (touched: Touched | undefined, value: string | null): boolean =>
   touched?.value === value && (value !== null || !touched.isChangedLater)
 
-/** It reads on to the present, since no version tells that a deleted key was written and deleted again. */
+/**
+ * Finds the keys that `spans` changed. Reads the history up to the present, since no version reveals that a deleted key
+ * was recreated and deleted again.
+ */
 async function touchedBy(
   citizen: Pick<Citizen, 'history'>,
   what: Watched,
@@ -112,7 +118,7 @@ async function touchedBy(
   { signal, onRead }: UndoOptions,
 ) {
   const touched = new Map<string, Touched>()
-  /** The cursors and notes that the given decrees have written. Those writes count like those of other decrees. */
+  /** Consumer cursors and `runOnce` records written by the selected decrees. These writes are treated as unselected. */
   const moved = new Map<string, ProgressKind>()
   const lastByOthers = new Map<string, number>()
   let ends: UndoPlan['ends'] = null
@@ -146,8 +152,8 @@ async function touchedBy(
 }
 
 /**
- * Fills in `earlier`. The state before the first decree has it for most keys. What others have written since then must
- * come from a later state, because the history does not tell whether it had a lease or a TTL.
+ * Fills in `earlier`, for most keys from the state before decree `from`. A key that others wrote after `from` needs a
+ * later state, because the history does not show whether a value had a lease or a TTL.
  */
 async function readEarlier(
   citizen: Pick<Citizen, 'past'>,
@@ -164,7 +170,7 @@ async function readEarlier(
     }
   }
   await read(what, from)
-  // The map has the keys in the order of `first`, so each state serves as many of them as possible.
+  // `touched` is ordered by `first`, so each past state that is read covers as many keys as possible.
   let open = [...touched].filter(([, { since }]) => since > 0)
   for (let states = 1; open[0] !== undefined && states < PAST_STATES_MAX; states++) {
     const before = open[0][1].first

@@ -5,33 +5,33 @@ import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { OwnWrites, Span } from './own-writes.js'
 import type { Plan, PlannedChange, PlanOptions, SeenKey } from './plan.js'
 
-/** What one decree of a plan does. */
+/** One transaction of a plan. */
 export interface PlanPart {
   readonly changes: readonly PlannedChange[]
-  /** The keys of the changes, and those unchanged ones that fit. */
+  /** The keys whose versions the transaction checks: the changed keys, and as many unchanged ones as fit. */
   readonly checks: readonly SeenKey[]
 }
 
-/** How far a plan is written. */
+/** The progress of `writePlan`. */
 export interface PlanWritten {
   /** The changes that have passed. */
   readonly changes: readonly PlannedChange[]
   /** Null while none has passed. */
   readonly decrees: Span | null
-  /** Somebody has changed a key since the plan was made, so the rest is not written. The key may be unknown. */
+  /** Set if somebody changed a key after planning, so the rest was not written. `key` is null if unknown. */
   readonly conflict: { readonly key: string | null } | null
 }
 
 export interface WritePlanOptions extends PlanOptions {
-  /** Called after each decree, so that it has also told what is written if a later one fails. */
+  /** Called after each decree, so that the caller knows what was written even if a later one fails. */
   readonly onProgress?: ((written: PlanWritten) => void) | undefined
-  /** Gets each decree that passes, and the keys of one whose outcome is unknown. */
+  /** Records each decree that passes, and the keys of one whose outcome is unknown. */
   readonly own?: OwnWrites | undefined
 }
 
 /**
  * Divides a plan into as few transactions as its order allows. Deletions come last, so that a reader never misses both
- * the old and the new name of a setting. Values that shrink come first, and make room for the others.
+ * the old and the new name of a setting. Values that shrink come first, to free space for the others.
  * @throws ParliamentError TOO_LARGE
  */
 export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
@@ -68,7 +68,7 @@ const placeOf = ({ before, after }: PlannedChange): number =>
   after === null ? 2 : after.length < (before?.length ?? 0) ? 0 : 1
 
 /**
- * Passes the parts one after the other, and stops at the first conflict.
+ * Writes the parts one after the other, and stops at the first conflict.
  * @throws ParliamentError, with the outcome `unknown` if some keys may have changed
  */
 export async function writePlan(
@@ -107,22 +107,25 @@ const transactionOf = ({ changes, checks }: PlanPart) => ({
   then: changes.map(({ key, after }) => (after === null ? { delete: key } : { put: key, value: after })),
 })
 
-/** A transaction has fewer bytes than its items have as transactions of their own. */
+/** The encoded size of a part. The sum over single items is an upper bound for their combined transaction. */
 const bytesOf = (part: PlanPart): number => attachedTransaction(transactionOf(part)).length
 
-/** A short text that JSON writes as it is. */
+/** Matches a short ASCII string that needs no escaping in JSON. */
 const PLAIN = /^[ !#-[\]-~]{0,200}$/
-/** The condition and the step of a change take fewer bytes than this beside its key and its value. */
+/** An upper bound on the encoded size of a change's condition and step, excluding its key and value. */
 const CHANGE_BYTES_MAX = 96
 
-/** Most changes are short, and need not be encoded to be measured. */
+/** Returns an upper bound on a change's size. Most changes are short, and can be measured without encoding. */
 function bytesOfChange(change: PlannedChange): number {
   const [key, value] = [change.key, change.after ?? '']
   if (PLAIN.test(key) && PLAIN.test(value)) return 2 * key.length + value.length + CHANGE_BYTES_MAX
   return bytesOf({ changes: [change], checks: [change] })
 }
 
-/** The law does not say which condition has failed. An outage must not hide the conflict. */
+/**
+ * Finds the key that caused a conflict, since the law does not report which condition failed. Returns null if a read
+ * fails, so that an outage does not hide the conflict.
+ */
 async function firstChanged(citizen: Pick<Citizen, 'get'>, checks: readonly SeenKey[], signal?: AbortSignal) {
   try {
     for (const { key, version } of checks) if ((await citizen.get(key, { signal })).version !== version) return key

@@ -4,40 +4,44 @@ import { UNCONFIRMED_AFTER_MS } from '../defaults-and-limits.js'
 export interface FirstStateOptions {
   readonly clock: Clock
   readonly deadlineMs: number
-  /** Asks a majority for the last decree. */
+  /** Returns the latest decree number, by a linearizable read. */
   readonly latest: (signal: AbortSignal) => Promise<number>
 }
 
 /**
- * Judges the first state of a watch, which may come from a priest that lags or refills its disk. A majority is asked
- * beside the watch and not before it, so that a write which the program makes next is usually seen as a change.
+ * Checks that a watch's initial state is current, since it may come from a priest that lags or is refilling its disk.
+ * The linearizable read for this runs alongside the watch request, not before it, so that the program's next write
+ * usually appears as a change.
  */
 export class FirstState {
   readonly #options: FirstStateOptions
   readonly #onNews: () => void
   readonly #asking = new AbortController()
-  /** The last decree, once a majority has named it. */
+  /** The status of the linearizable read, or the decree number that it returned. */
   #majority: 'unasked' | 'asked' | 'silent' | number = 'unasked'
-  /** The last decree as of which the state is known to be right. */
+  /** The last decree at which the initial state is known to be current. */
   #decree = 0
-  /** The last request was for an unconfirmed state, which only a voting priest gives. */
+  /** Whether the last request was for an unconfirmed state, which only a voting priest serves. */
   #isOfVoter = false
   #stopTimer = () => {}
 
-  /** @param onNews called when a majority has answered, or has been silent for too long */
+  /** @param onNews called when the linearizable read is answered or times out */
   constructor(options: FirstStateOptions, onNews: () => void) {
     this.#options = options
     this.#onNews = onNews
   }
 
-  /** The watch is being requested. @returns the fields that the request needs for this */
+  /** Called when the watch request is sent. @returns the extra request fields for confirming the state */
   requested(after: number | null): { readonly unconfirmed?: true; readonly checks?: true } {
     this.#isOfVoter = this.#majority === 'silent'
     if (this.#isOfVoter) return { unconfirmed: true }
     return after === null && typeof this.#majority !== 'number' ? { checks: true } : {}
   }
 
-  /** The state has arrived, or the priest has shown that nothing in it has changed up to this decree. */
+  /**
+   * Records that the state is current as of `decree`: it has just arrived, or the priest has shown that it is
+   * unchanged.
+   */
   noteRightAsOf(decree: number): void {
     this.#decree = decree
   }
@@ -52,11 +56,13 @@ export class FirstState {
       this.#onNews()
     }
     this.#stopTimer = clock.after(Math.min(deadlineMs / 2, UNCONFIRMED_AFTER_MS), () => learn('silent'))
-    // Whatever refuses this read for good also refuses the watch.
+    // Errors can be ignored: any permanent refusal of this read also fails the watch.
     latest(this.#asking.signal).then(learn, () => {})
   }
 
-  /** Asks the majority, if a state has come that was not expected. */
+  /**
+   * Decides whether the initial state may be delivered. Starts the linearizable read if the state arrived unexpectedly.
+   */
   judge(): 'wait' | 'ask again' | 'confirmed' | 'unconfirmed' {
     this.ask()
     if (typeof this.#majority === 'number') return this.#decree >= this.#majority ? 'confirmed' : 'ask again'

@@ -1,12 +1,11 @@
 import type { Times } from '../scaled-timeouts.js'
 
-/** So many changes in quick succession make a flow. */
+/** This many changes in quick succession count as a steady flow. */
 const CHANGES_MIN = 2
 
 /**
- * Notices that a steady flow of changes has stopped, as it does when the priest freezes. The regular check of the
- * watches is then made early. Mostly the writer has only paused, so that happens at most once in the time between two
- * regular checks.
+ * Detects that a steady flow of changes has stopped, as when the priest freezes, so that the watches' periodic check
+ * can run early. Usually the writer has merely paused, so this happens at most once per check interval.
  */
 export class Flow {
   readonly #times: Times
@@ -25,7 +24,7 @@ export class Flow {
     return Math.max(this.#lastAt + this.#times.probeMs, this.#restsUntil)
   }
 
-  /** A decree counts once, however many watches get it. */
+  /** Records a change. A decree counts once, however many watches receive it. */
   changed(decree: number, now: number): void {
     if (decree === this.#decree) return
     this.#changes = now - this.#lastAt < this.#times.probeMs ? this.#changes + 1 : 1
@@ -33,7 +32,7 @@ export class Flow {
     this.#lastAt = now
   }
 
-  /** A check that was made at this time has its answer. */
+  /** Records that the check sent at time `at` was answered. */
   checked(at: number): void {
     if (at < this.#lastAt + this.#times.probeMs) return
     if (this.#changes >= CHANGES_MIN) this.#restsUntil = at + this.#times.inTouchMs / 2

@@ -10,7 +10,7 @@ export interface HistoryChange {
   readonly decree: number
   /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
   readonly time: string | null
-  /** The account or entry of the rights file; null for the main secret, and when a TTL or a lease has run out. */
+  /** The author: an account or entry of the rights file. Null for the main secret, and for an expired TTL or lease. */
   readonly who: string | null
   /** `put`, `delete`, `cas`, `increment`, `deletePrefix`, `transact`, `ttl` or `leaseEnd`. */
   readonly operation: string
@@ -21,7 +21,7 @@ export interface HistoryChange {
 
 /** Which decrees a history covers. */
 export interface HistoryReach {
-  /** The oldest decree whose changes the priest that was read knows. If it is 1, nothing is missing. */
+  /** The oldest decree whose changes the answering priest has. If it is 1, nothing is missing. */
   readonly from: number
   /** The last decree that is read. */
   readonly to: number
@@ -31,7 +31,7 @@ export interface HistoryReach {
 
 /** What `history` returns. It can be iterated once. */
 export interface KeyHistory extends AsyncIterable<HistoryChange> {
-  /** How far back it reaches. Call it before, in or after the loop. */
+  /** Returns how far back the history reaches. It may be called before, during or after the loop. */
   reach(): Promise<HistoryReach>
 }
 
@@ -44,7 +44,7 @@ export interface HistoryOptions {
   readonly after?: number | string | undefined
   /** When it aborts, the loop throws `ABORTED`. */
   readonly signal?: AbortSignal | undefined
-  /** How long the reading may make no progress, in ms. */
+  /** How long the read may go without progress, in ms. */
   readonly deadlineMs?: number | undefined
 }
 
@@ -55,7 +55,8 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
   const changes = yieldingItems(options.clock, reading.changes())
   async function reach(): Promise<HistoryReach> {
     if (reading.hasBegun) return await reading.waitForReach()
-    // The loop may never follow, so this leaves no watch open. If it follows, it must reach as far as was said.
+    // Use a temporary reading, so that no watch stays open if the caller never iterates. A later iteration must start
+    // where this result says.
     const told = await new HistoryReading(options, place).waitForReach()
     if (!reading.hasBegun) reading.after ??= told.from - 1
     return told
@@ -64,8 +65,9 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
 }
 
 /**
- * Without a place it begins with the oldest history. If that of its own priest is cut, it asks the others for theirs,
- * and takes the oldest as its place. Its own priest lacks those changes, so it gets them elsewhere like any watch.
+ * Reads the changes after `place`, or from the oldest available history. In the latter case, if the connected priest's
+ * history is truncated, it asks the other priests how far back theirs go and starts at the oldest. It then fetches the
+ * missing changes from them like any watch.
  */
 class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   readonly kind = KINDS.history
@@ -74,9 +76,9 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   readonly #place: CountedPlace | undefined
   #reach: HistoryReach | null = null
   #upTo = Number.POSITIVE_INFINITY
-  /** Null until the other priests are asked for their reach. */
+  /** Cancels the query of how far back the other priests' histories go. Null until that query starts. */
   #stopAsking: (() => void) | null = null
-  /** The place that one of them has named, which it may have cut by the time that it is asked. */
+  /** The starting decree that another priest offered. That priest may truncate its history before we read it. */
   #offered: number | null = null
 
   constructor(options: ReadingOptions, place: CountedPlace | undefined) {
@@ -162,7 +164,7 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
     this.wake()
   }
 
-  /** Whether no priest so far has had the first changes that are wanted. */
+  /** Whether no priest has yet reported a history that includes the first wanted change. */
   get #needsReach(): boolean {
     return this.#reach === null || (!this.#isComplete && this.#reach.from > (this.after ?? 0) + 1)
   }

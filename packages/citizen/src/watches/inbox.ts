@@ -2,27 +2,27 @@ import { EVENT_ROOM_BYTES } from '@paxon/wire'
 import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
- * What has arrived for a watch and waits for the program. The priest has credit for as many bytes as still fit, and
- * gets more as the program reads. So a slow reader costs a bounded amount of memory, and never stops the connection.
+ * Buffers a watch's events until the program reads them. The priest has credit for as many bytes as still fit, and gets
+ * more as the program reads. So a slow reader uses bounded memory, and never blocks the connection.
  */
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
   readonly #mayGrow: () => boolean
-  /** A reader keeps up if it has needed more credit, and has read everything since. */
+  /** Set when credit is granted. If the reader then drains the buffer, it is keeping up, and the buffer may grow. */
   #growsWhenEmpty = false
   #room = WATCH_ROOM_BYTES
   #slots: { readonly item: Item; readonly bytes: number }[] = []
   #bytes = 0
-  /** How many more bytes the priest was allowed to send than have arrived. A large event can make it negative. */
+  /** How many more bytes the priest may send. A large event can make this negative. */
   #credit = 0
 
-  /** @param grant tells the priest of more credit; null for a watch that names none */
+  /** @param grant sends more credit to the priest; null for a watch without flow control */
   constructor(grant: ((bytes: number) => void) | null, mayGrow = () => false) {
     this.#mayGrow = mayGrow
     this.#grant = grant
   }
 
-  /** How many bytes of events wait. */
+  /** The total size of the buffered events. */
   get bytes(): number {
     return this.#bytes
   }
@@ -35,13 +35,16 @@ export class Inbox<Item> {
     return this.#slots.some(({ item }) => isSought(item))
   }
 
-  /** A new request takes the place of the last one, whose credit is void. @returns the credit that it names */
+  /**
+   * Resets the credit for a new watch request, which voids the previous request's. @returns the credit to put in the
+   * request
+   */
   renewCredit(): number {
     this.#credit = Math.max(0, this.#room - this.#bytes)
     return this.#credit
   }
 
-  /** @param body of the event that it was made of, for which the priest has used credit */
+  /** @param body the raw event behind `item`, whose size is charged against the credit */
   add(item: Item, body?: Uint8Array): void {
     const bytes = body === undefined ? 0 : EVENT_ROOM_BYTES + body.length
     this.#slots.push({ item, bytes })
@@ -49,7 +52,7 @@ export class Inbox<Item> {
     this.#credit -= bytes
   }
 
-  /** Takes the place of the last item if that is outdated by this one. Neither has used credit. */
+  /** Adds `item`, replacing the last item if `isOutdated` is true of it. Neither counts against the credit. */
   addInstead(item: Item, isOutdated: (last: Item) => boolean): void {
     const last = this.#slots.at(-1)
     if (last !== undefined && isOutdated(last.item)) this.#slots.pop()
@@ -60,7 +63,7 @@ export class Inbox<Item> {
     this.#slots.unshift({ item, bytes: 0 })
   }
 
-  /** Gives the first item. Credit is granted once half of the room is free, so that it takes few messages. */
+  /** Removes and returns the first item. Grants credit only once half of the buffer is free, to save messages. */
   take(): Item | undefined {
     const slot = this.#slots.shift()
     if (slot === undefined) return undefined

@@ -11,7 +11,7 @@ import { type Piece, StatePages } from './state-pages.js'
 import { confirms, type Kind, notPassed, notServed, type Subscriber, type WatchRequest } from './subscriber.js'
 import type { WatchFeed } from './watch-feed.js'
 
-/** Makes events of what arrives. Whatever it throws ends the iteration. */
+/** Converts a priest's replies into events. An exception ends the iteration. */
 export interface EventMaker<E> {
   state(state: State): Piece<E>
   change(decree: number, body: Uint8Array): E
@@ -25,52 +25,55 @@ export interface LiveWatchOptions<E> {
   readonly place: Place
   readonly events: EventMaker<E>
   readonly signal: AbortSignal | undefined
-  /** How long it may take until a priest serves it. After that it goes on whatever happens. */
+  /** How long to wait for a priest to serve the watch. Once served, the watch has no deadline. */
   readonly deadlineMs: number
   readonly clock: Clock
   readonly feed: WatchFeed
-  /** Asks a majority for the last decree. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a later one. */
+  /**
+   * Returns the latest decree number, by a linearizable read. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a
+   * later one.
+   */
   readonly latest: (signal?: AbortSignal) => Promise<number>
   readonly lastSeen: LastSeen
-  /** Those that end when the citizen is closed. */
+  /** The open watches, which are ended when the citizen closes. */
   readonly open: Set<{ end(): void }>
 }
 
 type Phase =
   /** The program has not asked for an event yet, so nothing was sent. */
   | { readonly is: 'new' }
-  /** It is subscribed, and holds its first state back until `first` lets that pass. */
+  /** Subscribed, but withholding the initial state until `first` accepts it. */
   | { readonly is: 'confirming'; readonly first: FirstState }
-  /** It is subscribed, and gives what arrives. */
+  /** Subscribed, and delivering events as they arrive. */
   | { readonly is: 'following' }
-  /** Too much is unread, so it has left the feed. It subscribes again when the program has read everything. */
+  /** Unsubscribed because too much is unread. Resubscribes when the program has read everything. */
   | { readonly is: 'paused'; readonly first: FirstState | null }
-  /** `error` is given to the program once. It is null after that, and after an orderly end. */
+  /** Ended. `error` is thrown to the program once. It is null after that, and after a normal end. */
   | { readonly is: 'over'; readonly error: unknown }
 
 /**
- * A watch *starts over* when it gives up its place, or a state that it holds, and goes on from a new state. This table
- * has all reasons for that, and `#startOver` carries them out. Nothing else is one: after a lost connection, at another
- * priest, or with a slow reader of each change, the watch goes on after the last decree that has arrived.
+ * All reasons for a watch to *start over*, that is, to abandon its position or a state that it holds, and continue from
+ * a new full state. `#startOver` applies this table. After a lost connection, a switch of priests, or a slow reader
+ * that wants every change, the watch instead resumes after the last decree received.
  *
- * A watch *begins* with a state if it has no place that a priest can use: without `after`, or with a cursor of an
- * unfinished state or of another parliament (`#afterIn`). It has nothing to give up then.
+ * A watch without a usable position *begins* with a state, and has nothing to abandon. That is the case without
+ * `after`, or with a cursor of an unfinished state or of another parliament (`#afterIn`).
  *
- * - `unread`: whether the events that wait for the program stay. An unfinished state among them never does.
+ * - `unread`: whether buffered events are kept. An unfinished state among them never is.
  * - `next`: where the new state comes from.
  */
 const STARTS_OVER = {
-  /** No priest that can be reached has the changes. A mirror does not ask the others, and takes the state at once. */
+  /** No reachable priest has the changes. A mirror does not ask other priests, and takes the state immediately. */
   'changes are lost': { unread: 'stay', next: 'it has arrived' },
-  /** The priest has rebuilt its law and may have told wrong things, or the state is cheaper for a mirror or a lock. */
+  /** The priest has rebuilt its law, so earlier events may be wrong; or the state is cheaper for a mirror or a lock. */
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
-  /** The priest no longer keeps the rest of a long state, or is gone. */
+  /** The priest has discarded the remaining pages of a large state, or is unreachable. */
   'a page is lost': { unread: 'go', next: 'ask now' },
-  /** A majority is further than the first state, or is silent so that a voter has to give one. It was held back. */
+  /** The withheld initial state is behind the majority, or no majority answered and a voter must supply the state. */
   'the first state is stale': { unread: 'go', next: 'ask now' },
-  /** The program reads too slowly, and does not want each change. */
+  /** The program reads too slowly, and does not need every change. */
   'too much is unread': { unread: 'go', next: 'ask after the pause' },
-  /** The client follows a restored parliament. */
+  /** The client has switched to a restored parliament. */
   'the parliament is replaced': { unread: 'go', next: 'the feed asks' },
   'an assertion has failed': { unread: 'go', next: 'ask now' },
 } as const
@@ -85,11 +88,11 @@ interface Waiting<E> {
 }
 
 /**
- * One iteration over what changes, for `watch`, `mirror` and locks. It begins with the first `next`, and ends without
- * an error by `return` (as `break` calls it), when its signal aborts, and when the citizen is closed.
+ * The async iterator behind `watch`, `mirror` and lock watches. It starts with the first `next`, and ends without an
+ * error on `return` (as `break` calls it), when its signal aborts, and when the citizen is closed.
  *
- * News from the feed become events in the inbox, where they wait until the program asks. {@link Phase} says what it is
- * doing, and {@link STARTS_OVER} when the program gets the state again.
+ * Updates from the feed become events in the inbox, where they wait for the program. {@link Phase} lists the watch's
+ * phases, and {@link STARTS_OVER} the cases in which the program gets the full state again.
  */
 export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefined> {
   readonly kind: Kind
@@ -97,13 +100,13 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   readonly #inbox: Inbox<Unread<E>>
   readonly #waiting: Waiting<E>[] = []
   #phase: Phase = { is: 'new' }
-  /** Everything up to here has arrived. It names a parliament only while no priest serves the watch. */
+  /** The position up to which everything has arrived. Its `parliament` is set only while no priest serves the watch. */
   #place: Place
-  /** Of the last state. A page that is due comes before the inbox. */
+  /** The remaining pages of the latest state. A due page is delivered before the inbox. */
   #pages: StatePages<E> | null = null
-  /** A state was lost before its end. Later ones are fetched at once, or a slow reader might never finish any. */
+  /** Set once a state was lost midway. Later states are prefetched, or a slow reader might never finish one. */
   #readsAhead = false
-  /** The program is reading a first state that no majority has confirmed. */
+  /** Whether the program is reading an initial state that no majority has confirmed. */
   #isUnconfirmed = false
   #stopListening = () => {}
   #stopDeadline = () => {}
@@ -118,7 +121,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     )
   }
 
-  // What the program calls.
+  // Methods that the program calls.
 
   next(): Promise<IteratorResult<E, undefined>> {
     return new Promise((resolve, reject) => {
@@ -141,7 +144,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     this.fail(null)
   }
 
-  // What the feed calls.
+  // Methods that `WatchFeed` calls.
 
   get after(): number | null {
     return this.#afterIn(this.#options.lastSeen.parliament)
@@ -172,7 +175,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     }
   }
 
-  /** From any phase to `over`. */
+  /** Ends the watch from any phase. `error` is null for a normal end. */
   fail(error: unknown): void {
     if (this.#phase.is === 'over') return
     const first = this.#first
@@ -186,9 +189,9 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     this.#give()
   }
 
-  // The transitions.
+  // Phase transitions.
 
-  /** From `new` to `confirming` or `following`. */
+  /** Starts the watch: moves from `new` to `confirming` or `following`. */
   #begin(): void {
     const { signal, clock, deadlineMs, feed, lastSeen, open } = this.#options
     if (signal?.aborted) return this.end()
@@ -200,13 +203,15 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     if (this.after === null) this.#first?.ask()
   }
 
-  /** To `confirming` or `following`. A request that was sent before is taken back. */
+  /** Sends the watch request, cancelling any earlier one, and moves to `confirming` or `following`. */
   #subscribe(first = this.#first): void {
     this.#phase = first === null ? { is: 'following' } : { is: 'confirming', first }
     inBackground(() => this.#options.feed.follow(this))
   }
 
-  /** From `confirming` to `following`, unless the first event is a state that may be old. @returns whether it went */
+  /**
+   * Moves from `confirming` to `following`, unless the first event is a possibly stale state. @returns whether it moved
+   */
   #confirm(first: FirstState): boolean {
     const verdict = this.#inbox.first?.kind === 'state' ? first.judge() : 'confirmed'
     if (verdict === 'ask again') this.#startOver('the first state is stale')
@@ -218,7 +223,10 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     return true
   }
 
-  /** From `confirming` or `following` to `paused`. A priest that honours credit never sends so much. */
+  /**
+   * Unsubscribes because too much is unread. Only a watch without flow control gets here, such as a mirror, or any
+   * watch at an older priest.
+   */
   #pause(): void {
     const { feed, lastSeen } = this.#options
     this.#phase = { is: 'paused', first: this.#first }
@@ -233,13 +241,16 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     const { unread, next } = STARTS_OVER[why]
     const hasState = this.#pages?.isDue || this.#inbox.has(({ kind }) => kind === 'state')
     if (unread === 'go' || hasState) this.#dropUnread()
-    // A cursor that no priest has served yet may be of the new parliament.
+    // Keep a cursor that no priest has served yet, since it may belong to the new parliament.
     const keepsPlace = next === 'it has arrived' || (next === 'the feed asks' && this.#place.parliament !== null)
     if (!keepsPlace) this.#place = { parliament: null, decree: null }
     if (next === 'ask now') this.#subscribe()
   }
 
-  /** To throw would end the user's program. A state is right whatever has gone wrong before, so the watch gets one. */
+  /**
+   * Handles a violated invariant by restarting from a fresh state, which is correct whatever went wrong. Throwing would
+   * crash the user's program.
+   */
   #broken(rule: string): void {
     const { is } = this.#phase
     if (this.#isSubscribed) this.#startOver('an assertion has failed')
@@ -250,14 +261,14 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     )
   }
 
-  // From the feed into the inbox.
+  // Moving updates from the feed into the inbox.
 
   #served(news: Exclude<Served, { is: 'too old' }>): void {
     const { after } = this
     if (!this.#isSubscribed) return this.#broken('replies come only while it is subscribed')
     if (news.is === 'change' && news.decree <= (after ?? 0)) return this.#broken('each change comes once and in order')
     if (news.is === 'gap') {
-      // This priest serves the watch, and knows of nothing wrong up to the gap.
+      // A gap still shows that this priest serves the watch, and knows of nothing wrong before the gap.
       this.#arrived('progress', after ?? 0)
       if (this.#options.feed.searchElsewhere(this)) return
     }
@@ -266,14 +277,14 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     try {
       if (news.is === 'change') this.#addChange(news.decree, news.body)
       else if (news.is !== 'progress') this.#addState(news)
-      // In a long replay of a quiet prefix, nothing else tells the program that the watch gets on.
+      // Emit `seen`, or the program would see no progress during a long replay of a quiet prefix.
       else if (after !== null && news.decree > after && !holdsState) this.#seen(news.decree)
     } catch (error) {
       this.fail(error)
     }
   }
 
-  /** Moves the place, and ends the deadline if nothing more is needed for a first event. */
+  /** Advances the position, and cancels the deadline if the first event needs nothing more. */
   #arrived(what: 'progress' | 'change' | 'state', decree: number): void {
     const first = this.#first
     if (what === 'state') first?.noteRightAsOf(decree)
@@ -296,7 +307,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   #addChange(decree: number, body: Uint8Array): void {
     this.#inbox.add({ kind: 'change', event: this.#options.events.change(decree, body), more: null }, body)
     this.#give()
-    // A long state takes time to read, and that is no lag. So as many changes may wait in addition.
+    // A large state takes time to read, which is not lag, so its size is added to the limit.
     if (this.#inbox.bytes > WATCH_LAG_BYTES_MAX + (this.#pages?.size ?? 0)) this.#pause()
   }
 
@@ -305,14 +316,20 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     this.#addSeen(this.#options.events.seen?.(decree))
   }
 
-  /** Only the latest of consecutive such events is kept, so that an unread watch does not grow. */
+  /**
+   * Queues a `seen` or `confirmed` event. Of consecutive ones only the latest is kept, so that an unread watch does not
+   * grow.
+   */
   #addSeen(event: E | undefined): void {
     if (event === undefined || !this.#isSubscribed) return
     this.#inbox.addInstead({ kind: 'seen', event, more: null }, ({ kind }) => kind === 'seen')
     this.#give()
   }
 
-  /** A priest would wait for ever for an `after` that never passes, as after a restore. So a majority is asked. */
+  /**
+   * Fails the watch if a linearizable read shows that `after` has not passed, as after a restore. The priest would wait
+   * for that decree forever.
+   */
   #checkPlace(): void {
     const { after } = this
     this.#options.latest().then(
@@ -325,7 +342,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     )
   }
 
-  // From the inbox to the program.
+  // Delivering events from the inbox to the program.
 
   #give(): void {
     while (this.#waiting.length > 0) {
@@ -382,7 +399,10 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     return this.#first !== null && this.#inbox.first?.kind === 'state'
   }
 
-  /** A place in another parliament means nothing, so the state is asked for. */
+  /**
+   * Returns the decree to resume after. Null requests the full state, as when the position belongs to another
+   * parliament.
+   */
   #afterIn(parliament: string | null): number | null {
     const own = this.#place.parliament
     return own === null || parliament === null || own === parliament ? this.#place.decree : null

@@ -9,7 +9,7 @@ import type { WatchEvent } from './watch-event.js'
 /** Options of `mirror`. */
 export interface MirrorOptions extends CallOptions {
   /**
-   * With `local`, a mirror that no majority answers within 3 s begins with what one voting priest has, and is not
+   * With `local`, if no majority answers within 3 s, the mirror starts from one voting priest's state, and is not
    * `inTouch` until a majority confirms it. Default `linearizable`; other levels are ignored.
    */
   readonly level?: Level | undefined
@@ -23,14 +23,14 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
    */
   readonly ready: Promise<void>
   /**
-   * Resolves when the mirror is closed. Rejects with what a listener has thrown, or when the mirror cannot go on, as
-   * with `WRONG_PARLIAMENT` after a restore. Unless you handle that, it ends a Node program.
+   * Resolves when the mirror is closed. Rejects if a listener throws or the mirror cannot continue, as with
+   * `WRONG_PARLIAMENT` after a restore. An unhandled rejection ends a Node program.
    */
   readonly done: Promise<void>
   /**
-   * Whether a majority has confirmed that the map has everything that had passed 5 s ago. Otherwise it keeps its
-   * values, which may be stale, and catches up by itself. That time grows with `roundTripMs`. A mirror is also out of
-   * touch while it reads a state of more than 1 MiB anew.
+   * Whether a majority has confirmed that the map has everything that had passed 5 s ago (longer with `roundTripMs`).
+   * While false, the map keeps its values, which may be stale, and catches up by itself. It is also false while the
+   * mirror reloads a state of more than 1 MiB.
    */
   readonly inTouch: boolean
   /** The map shows the state as of this decree; 0 before it is ready. */
@@ -38,16 +38,16 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
    * Calls the listener after each change of the map. Keys that were written together change together. A listener that
    * is added before the mirror is ready is first called with all keys, even if there are none. After an interruption,
-   * several decrees may come as one change.
-   * @returns removes the listener
+   * several decrees may arrive as one change.
+   * @returns a function that removes the listener
    */
   onChange(listener: (changes: readonly MirrorChange<Value>[]) => void): () => void
   /**
    * Calls the listener each time that `inTouch` changes, except when the mirror is closed.
-   * @returns removes the listener
+   * @returns a function that removes the listener
    */
   onTouch(listener: (inTouch: boolean) => void): () => void
-  /** Stops following. The map keeps its last values. */
+  /** Stops updating the map, which keeps its last values. */
   close(): void
 }
 
@@ -55,18 +55,18 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
 export interface MirrorChange<Value = string> {
   /** The key that has changed. */
   readonly key: string
-  /** Null if the key was deleted. Where `null` is a value, ask `has` of the mirror. */
+  /** Null if the key was deleted. If `null` is a valid value, check with the mirror's `has`. */
   readonly value: Value | null
   /** Null if the key is new. */
   readonly previous: Value | null
 }
 
-/** The events before this one have everything that had passed at that moment. */
+/** Signals that the preceding events include everything that had passed at `asOf`. */
 export interface Confirmed {
   readonly kind: 'confirmed'
   readonly asOf: Moment
 }
-/** A change of a typed key says whether it is a deletion, since `null` may be its value. */
+/** A watch event with typed values. Deletions are marked with `deleted`, since `null` may be a valid value. */
 export type KeysEvent<Value> = WatchEvent<
   Value,
   { readonly key: string; readonly value: Value | null; readonly deleted?: boolean }
@@ -78,15 +78,15 @@ export interface KeyMirrorOptions<Value> {
   readonly clock: Clock
   readonly signal: AbortSignal | undefined
   readonly deadlineMs: number
-  /** For how long after a confirmation the mirror is in touch. */
+  /** How long `inTouch` stays true after a confirmation. */
   readonly inTouchMs: number
-  /** It may begin with a state that no majority has confirmed. */
+  /** Whether the mirror may start from a state that no majority has confirmed. */
   readonly isLocal: boolean
   /** The error at the deadline if no priest has served the watch. */
   readonly notServed: () => ParliamentError
 }
 
-/** Makes a map of the events of a watch. */
+/** Maintains a map from the events of a watch. */
 export class KeyMirror<Value> implements Mirror<Value> {
   readonly ready: Promise<void>
   readonly done: Promise<void>
@@ -97,14 +97,16 @@ export class KeyMirror<Value> implements Mirror<Value> {
   /** What the program sees. */
   #shown = new Map<string, Value>()
   #shownDecree = 0
-  /** What the events go into. It is the map that is shown, except before the mirror is ready and while a state comes. */
+  /**
+   * The map that events are applied to. It is `#shown`, except before the mirror is ready and while a state is loading.
+   */
   #values: Map<string, Value> | null = null
   #decree = 0
-  /** No page of the last state is missing. */
+  /** Whether all pages of the latest state have arrived. */
   #isWhole = false
   #confirmedAsOf: Moment | null = null
   #toldInTouch = false
-  /** Of the deadline, and once the mirror is ready, of the last confirmation. */
+  /** Cancels the deadline timer or, once the mirror is ready, the timer that resets `inTouch`. */
   #stopTimer: () => void
   readonly #changeListeners = new Set<(changes: readonly MirrorChange<Value>[]) => void>()
   readonly #touchListeners = new Set<(inTouch: boolean) => void>()
@@ -114,7 +116,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
     this.#stopTimer = options.clock.after(options.deadlineMs, () =>
-      // The majority may have gone just after it had confirmed the first state.
+      // A local mirror starts with the complete state that it has: the majority may have failed just after confirming
+      // it.
       options.isLocal && this.#isWhole ? this.#begin(null) : this.#fail(this.#lateError()),
     )
     inBackground(() => this.#follow()).then(
@@ -143,7 +146,7 @@ export class KeyMirror<Value> implements Mirror<Value> {
     if (this.#state === 'over') return
     this.#end()
     const { signal } = this.#options
-    // The program has ended it, so it need not wait for `ready` any more.
+    // The program closed the mirror and may never await `ready`, so avoid an unhandled rejection.
     this.ready.catch(() => {})
     this.#readiness.reject(
       signal?.aborted
@@ -207,7 +210,7 @@ export class KeyMirror<Value> implements Mirror<Value> {
       for (const { key, value } of event.entries) values.set(key, value)
       this.#isWhole = !event.more
       if (this.#state !== 'ready') return event.unconfirmed && !event.more ? this.#begin(null) : undefined
-      // Changes were left out, and nobody knows how long the rest of the state takes.
+      // Changes were skipped and the remaining pages may take long, so clear `inTouch` meanwhile.
       if (event.more) this.#setConfirmed(null)
       else this.#show(values)
       return
@@ -234,11 +237,11 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.#confirmedAsOf = confirmedAsOf
     this.#readiness.resolve()
     this.#show(this.#values)
-    // A listener may have closed it.
+    // A listener may have closed the mirror.
     if (this.#state === 'ready') this.#setConfirmed(confirmedAsOf)
   }
 
-  /** Puts a whole state in the place of the one that is shown, and tells how they differ. */
+  /** Replaces the visible map with a complete state, and reports the differences to the listeners. */
   #show(values: Map<string, Value>): void {
     const changes: MirrorChange<Value>[] = []
     for (const [key, previous] of this.#shown) if (!values.has(key)) changes.push({ key, value: null, previous })
@@ -270,7 +273,10 @@ export class KeyMirror<Value> implements Mirror<Value> {
     }
   }
 
-  /** One promise reports the error if the program awaits neither: `ready` before it has resolved, then `done`. */
+  /**
+   * Ends the mirror with an error. At most one rejection goes unhandled: that of `ready` if it is still pending,
+   * otherwise that of `done`.
+   */
   #fail(error: unknown): void {
     if (this.#state === 'over') return
     if (this.#state === 'new') this.done.catch(() => {})

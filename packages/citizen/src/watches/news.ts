@@ -3,43 +3,43 @@ import type { Ability } from '../connection/abilities.js'
 import type { PriestConnection } from '../connection/priest-connection.js'
 import type { Moment } from '../moment.js'
 
-/** What a subscriber is told. */
+/** An update that the feed delivers to a subscriber. */
 export type News = Served | Noticed
 
-/** What a priest has sent for this very watch. Each brings it up to `decree`, except a gap. */
+/** A priest's reply to one particular watch. Each kind except `gap` advances the watch to `decree`. */
 export type Served =
-  /** The watch has begun there, or has got so far while it catches up. */
+  /** The watch has started at `decree`, or has reached it while catching up. */
   | (Pick<Reply<'watching'>, 'decree' | 'reach' | 'past' | 'isLast'> & { readonly is: 'progress'; readonly by: string })
   | { readonly is: 'change'; readonly decree: number; readonly body: Uint8Array }
-  /** It was asked for, or the priest's law was rebuilt, or it is cheaper than the changes. */
+  /** A full state, sent on request, after the priest rebuilt its law, or because it is cheaper than the changes. */
   | ({ readonly is: 'state' } & State)
   /** The priest lacks the changes that are wanted, and offers this state instead. Another priest may have them. */
   | ({ readonly is: 'gap' } & State)
-  /** The priest's release does not know this kind of watch, and serves another. */
+  /** The priest's release does not support this kind of watch, and has served another kind. */
   | { readonly is: 'too old'; readonly decree: number; readonly by: string }
 
 export interface State {
   readonly decree: number
   readonly body: Uint8Array
-  /** The priest that keeps its further pages. */
+  /** The priest that holds the remaining pages. */
   readonly by: string
-  /** Its pages make one event. */
+  /** Whether the pages are to be joined into one event. */
   readonly isSplit: boolean
-  /** The changes before it are right. Otherwise they may come from a law that had to be rebuilt. */
+  /** Whether the changes before this state are valid. If false, they may come from a law that had to be rebuilt. */
   readonly followsGap: boolean
-  /** The gap was not cut from the ledger, but cannot be read. */
+  /** Whether the changes are missing because the ledger is unreadable there, and not because it was truncated. */
   readonly isDamaged: boolean
 }
 
-/** What the feed has found out about all of its watches. */
+/** An update that the feed derives itself, not from a reply to one watch. */
 export type Noticed =
   /** All events up to this decree have arrived. */
   | { readonly is: 'seen'; readonly decree: number }
-  /** A majority has confirmed that all which had passed at this moment has arrived. */
+  /** A majority has confirmed that everything that had passed at `asOf` has arrived. */
   | { readonly is: 'confirmed'; readonly asOf: Moment }
   /** The priest waits for the decree `after`, which a majority did not have a moment ago. */
   | { readonly is: 'delayed' }
-  /** Another parliament is followed from now on, as after a restore. */
+  /** The citizen has switched to another parliament, as after a restore. */
   | { readonly is: 'replaced' }
 
 type Reply<Type> = Extract<CitizenReply, { type: Type }>
@@ -48,15 +48,15 @@ type Reply<Type> = Extract<CitizenReply, { type: Type }>
 export interface Asked {
   /** Whether the subscriber needs each change from some decree on, so that a state would leave a gap. */
   readonly needsChanges: boolean
-  /** What the first reply has to show, since older priests ignore the fields that ask for it. */
+  /** The capability that the first reply must prove, since older priests ignore the request fields for it. */
   readonly needs: Ability | undefined
-  /** Whether the priest has replied to it before. */
+  /** Whether the priest has already replied to this request. */
   readonly hasBegun: boolean
 }
 
 /**
- * Interprets a reply that has the id of a watch, from its usual priest or from another.
- * @returns an error if the priest refuses or ends the watch; null for a reply that no watch gets
+ * Interprets a reply to a watch, from its usual priest or from another.
+ * @returns an error if the priest refuses or ends the watch; null for a reply of an unrelated type
  */
 export function newsIn(
   reply: CitizenReply,
@@ -72,7 +72,7 @@ export function newsIn(
   const { body } = reply
   if (reply.type === 'event') return { is: 'change', decree, body }
   const { lacks = false, isSplit = false, isDamaged = false } = reply
-  // A priest before 0.6 does not say that it lacks changes. Neither does one that has no history to begin with.
+  // Priests before 0.6, and those with no history at all, do not set `lacks`, so infer the gap.
   const isGap = needsChanges && (lacks || !hasBegun || !priest.can('pace changes'))
   return { is: isGap ? 'gap' : 'state', decree, body, by, isSplit, followsGap: isGap || lacks, isDamaged }
 }

@@ -4,10 +4,10 @@ import { PriestSearch, type SearchOptions } from '../connection/priest-search.js
 import { newsIn } from './news.js'
 import { askedBy, type Subscriber } from './subscriber.js'
 
-/** A priest that is starting may have the changes. It is asked so many times, with so many ms between. */
+/** A priest that is still starting may have the changes, so it is asked up to this many times, `ASK_AGAIN_MS` apart. */
 export const ASKED_MAX = 30
 const ASK_AGAIN_MS = 1_000
-/** Where a majority always answers slowly, the priests are asked so many times after it has. */
+/** If the majority always answers slowly, the search repeats its pass over the priests this many times. */
 const CONFIRMED_MAX = 3
 
 /** The search for the changes after one decree. */
@@ -16,12 +16,12 @@ interface Search {
   readonly after: number | null
   readonly urls: readonly string[]
   untried: string[]
-  /** How many have said in this pass that they lack the changes. */
+  /** How many priests have reported in this pass that they lack the changes. */
   lacking: number
   /** How often a majority has answered. */
   confirmed: number
   round: number
-  /** A priest could not tell yet whether it has them. */
+  /** Whether some priest could not yet say if it has the changes. */
   isOpen: boolean
   at: { readonly visit: Visit; readonly id: number; hasBegun: boolean } | null
   cancelPause?: () => void
@@ -31,19 +31,19 @@ interface Visit {
   readonly url: string
   readonly connection: PriestConnection
   readonly searches: Map<number, Search>
-  /** Of the priest; null before its welcome. */
+  /** The priest's name; null until the handshake completes. */
   name: string | null
   cancelSilence?: () => void
 }
 
 /**
- * Where a watch catches up if its priest lacks the changes, as one does that has got a snapshot. The others are asked
- * in turn, over connections of their own. The watch takes the state only once none that can be reached has had them
- * while a majority worked.
+ * Catches a watch up from other priests when its own lacks the changes, for example after installing a snapshot. They
+ * are asked in turn, over separate connections. The watch falls back to the full state only if no reachable priest had
+ * the changes while a majority was working.
  */
 export class OtherPriests {
   readonly #options: SearchOptions
-  /** The subscriber goes on at its usual priest. */
+  /** Returns a subscriber to its usual priest. */
   readonly #giveBack: (subscriber: Subscriber) => void
   readonly #askMajority: () => Promise<unknown>
   readonly #visits = new Map<string, Visit>()
@@ -61,7 +61,10 @@ export class OtherPriests {
     return [...this.#searches.keys()]
   }
 
-  /** @returns false if nobody is left to ask, so that the subscriber must take the state */
+  /**
+   * Searches `urls` for the subscriber's missing changes. @returns false if the search is exhausted, so that the
+   * subscriber must take the state
+   */
   take(subscriber: Subscriber, urls: readonly string[]): boolean {
     const { after } = subscriber
     const last = this.#ended.get(subscriber)
@@ -110,8 +113,8 @@ export class OtherPriests {
   }
 
   /**
-   * Nobody has had the changes. A priest that was not reached may be a part of the majority that answers now, so it
-   * only counts as gone if a majority has answered before it was tried, and at once after that.
+   * Runs after a pass in which no priest had the changes. An unreached priest may have come back since, so it counts as
+   * gone only if a majority answered both before it was tried and promptly afterwards.
    */
   async #confirm(search: Search): Promise<void> {
     const { clock, times } = this.#options
@@ -121,7 +124,7 @@ export class OtherPriests {
       ({ code }) => code === 'REFUSED_BY_LAW',
     )
     if (this.#searches.get(search.subscriber) !== search) return
-    // An outage does not use up the rounds that are meant for priests that start.
+    // Reset `round`, so that an outage does not use up the retries meant for starting priests.
     if (!hasAnswered) return this.#end(Object.assign(search, { isOpen: true, round: 0 }))
     const needed = clock.now() - askedAt < times.firstTimeoutMs ? 1 : CONFIRMED_MAX
     if (search.lacking === search.urls.length || search.confirmed >= needed) return this.#end(search)
@@ -167,7 +170,7 @@ export class OtherPriests {
     }
     const heard = () => {
       visit.cancelSilence?.()
-      // It has answered, so it may only lack a president.
+      // The priest has answered before, so its silence may only mean that it has no president.
       visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
     const owner: PriestConnectionOwner = {

@@ -8,39 +8,39 @@ import { KINDS, type WatchRequest } from './subscriber.js'
 export interface PastEntry {
   readonly key: string
   readonly value: string
-  /** The decree that had written it. */
+  /** The decree that wrote this value. */
   readonly version: number
   /**
-   * Whether it was to end with a lease, or after a time to live. A key with both has `lease`. It is `unknown` in rare
-   * cases, as when both branches of a transaction write the same value, and only one of them with a TTL.
+   * Whether the key was attached to a lease or had a TTL. A key with both has `lease`. It is `unknown` in rare cases,
+   * as when both branches of a transaction write the same value, and only one of them with a TTL.
    */
   readonly lifetime: 'permanent' | 'lease' | 'ttl' | 'unknown'
 }
 
 /** Options of `past`. */
 export interface PastOptions {
-  /** The keys are as they were just before this decree. It may be the one after the last, for the present. */
+  /** Read the keys as they were just before this decree. The last decree plus one gives the present state. */
   readonly before: number
   /** When it aborts, the loop throws `ABORTED`. */
   readonly signal?: AbortSignal | undefined
-  /** How long the reading may make no progress, in ms. */
+  /** How long the read may go without progress, in ms. */
   readonly deadlineMs?: number | undefined
 }
 
 const LIFETIMES: Partial<Record<Life, PastEntry['lifetime']>> = { p: 'permanent', l: 'lease', b: 'lease', t: 'ttl' }
 
 /**
- * A priest names the snapshot that it starts from, sends the changes after it, then that snapshot's keys in order, and
- * says that it has finished. Another priest may have another snapshot, so there all begins again, and the keys that the
- * program has got are skipped.
+ * Reads a past state. The priest names its base snapshot, and sends the changes after it, then the snapshot's keys in
+ * order, then an end marker. Another priest may have a different snapshot, so after a switch the read restarts and
+ * skips the keys already yielded.
  */
 export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'change' }>> {
   readonly kind = KINDS.past
-  /** The state is that after this decree. */
+  /** The last decree that the requested state includes. */
   readonly after: number
-  /** The lowest `before` that any priest has said it can tell. */
+  /** The lowest `before` that any priest has reported it can serve. */
   #oldest = Number.POSITIVE_INFINITY
-  /** How far the present request has got, and the furthest that any has got at each priest. */
+  /** The progress of the current request. `#mostReplies` holds the best progress so far at each priest. */
   #attempt = { by: '', replies: 0, decree: -1 }
   readonly #mostReplies = new Map<string, number>()
 
@@ -72,7 +72,7 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
             if (this.error !== null) throw this.error
             if (!isBefore(last, key)) continue
             last = key
-            // The program's time does not count.
+            // Stop the deadline timer: time spent in the program does not count.
             this.wake()
             yield { key, value, version, lifetime: LIFETIMES[life] ?? 'unknown' }
           }
@@ -103,7 +103,10 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
     this.wake(this.#advances(news))
   }
 
-  /** A priest that keeps failing at the same point sends the same replies, which must not put off the deadline. */
+  /**
+   * Whether a reply is new progress. A priest that keeps failing at the same point repeats its replies, which must not
+   * extend the deadline.
+   */
   #advances(news: Extract<Served, { is: 'progress' | 'change' }>): boolean {
     if (news.is === 'progress' && news.past !== undefined) this.#attempt = { by: news.by, replies: 0, decree: -1 }
     const attempt = this.#attempt

@@ -11,27 +11,27 @@ import type { WatchFeed } from './watch-feed.js'
 export interface ReadingOptions {
   readonly topic: Topic
   readonly signal: AbortSignal | undefined
-  /** How long it may make no progress. */
+  /** How long the read may go without progress. */
   readonly deadlineMs: number
   readonly clock: Clock
   readonly feed: WatchFeed
   readonly lastSeen: LastSeen
-  /** Asks a majority for the last decree. */
+  /** Returns the latest decree number, by a linearizable read. */
   readonly latest: () => Promise<number>
-  /** Those that end when the citizen is closed. */
+  /** The open watches, which are ended when the citizen closes. */
   readonly open: Set<{ end(): void }>
 }
 
 /**
- * A watch that ends, for `history` and `past`. It never starts over, and never ends early without an error, since a
- * part would pass for all.
+ * A finite watch, for `history` and `past`. It never restarts from a new state, and never ends early without an error,
+ * since a partial result would look complete.
  */
 export abstract class Reading<Item> implements Subscriber {
   abstract readonly kind: Kind
   abstract readonly after: number | null
   protected readonly options: ReadingOptions
   protected readonly inbox: Inbox<Item>
-  /** Why it has ended; null until then. */
+  /** Why the read has ended; null until then. */
   protected error: ParliamentError | null = null
   readonly #deadline: SharedTimer
   readonly #waiting: (() => void)[] = []
@@ -59,7 +59,7 @@ export abstract class Reading<Item> implements Subscriber {
     this.fail(closedError('none'))
   }
 
-  /** @param check gets the last decree, and throws if the reading makes no sense with it */
+  /** Starts the read. @param check gets the latest decree number, and throws if the request is invalid for it */
   protected async begin(check: (latest: number) => void): Promise<void> {
     const { latest, signal, open } = this.options
     try {
@@ -85,14 +85,17 @@ export abstract class Reading<Item> implements Subscriber {
     await new Promise<void>((resolve) => this.#waiting.push(resolve))
   }
 
-  /** @param hasAdvanced false for a reply that tells nothing new, as from a priest whose disk is stuck */
+  /**
+   * Wakes the callers of `progress`. @param hasAdvanced false keeps the deadline running, for a reply with nothing new,
+   * as from a priest whose disk is stuck
+   */
   protected wake(hasAdvanced = true): void {
     if (hasAdvanced) this.#deadline.stop()
     for (const resolve of this.#waiting.splice(0)) resolve()
   }
 }
 
-/** @param what is wanted, such as "the changes after decree 7" */
+/** @param what the requested data, such as "the changes after decree 7" */
 export const damaged = (name: string, what: string): ParliamentError =>
   new ParliamentError(
     'STATE_GONE',

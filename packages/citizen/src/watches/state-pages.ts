@@ -1,24 +1,24 @@
 import type { Clock } from '@paxon/messenger'
 import { KEEP_STATE_MS } from '@paxon/wire'
 
-/** An event, and how to get the rest if it is a part of something longer. */
+/** An event and, if it is one page of a larger state, a function that fetches the next. */
 export interface Piece<E> {
   /** Null if a later piece includes this one. */
   readonly event: E | null
-  /** Its approximate size in bytes. */
+  /** The approximate size in bytes. */
   readonly size: number
   readonly more: Rest<E> | null
 }
 
-/** Fetches the next piece, with so many entries at most. */
+/** Fetches the next piece, with at most `limit` entries. */
 export type Rest<E> = (limit?: number) => Promise<Piece<E>>
 
-/** The pages of one state after its first. The priest keeps that state, and each is fetched when the program asks. */
+/** Fetches the later pages of one state as the program asks for them. The priest keeps that state meanwhile. */
 export class StatePages<E> {
   /** How many bytes of the state have arrived. */
   size = 0
   readonly #clock: Clock
-  /** The program has got the page before this one. */
+  /** Fetches the next page. Set once the program has received the previous one. */
   #due: Rest<E> | null = null
   #isFetching = false
   #isDropped = false
@@ -29,8 +29,8 @@ export class StatePages<E> {
   }
 
   /**
-   * @param readsAhead all pages are fetched at once, and wait in memory
-   * @returns the first page as the program is to get it
+   * @param readsAhead whether to prefetch all pages into memory
+   * @returns the first page, to deliver to the program
    */
   begin(first: Piece<E>, readsAhead: boolean): Piece<E> {
     const page = readsAhead ? this.#ahead(first) : first
@@ -39,17 +39,17 @@ export class StatePages<E> {
     return page
   }
 
-  /** Whether the program has begun with the state, and its next page has not arrived. */
+  /** Whether the program has started reading the state, and its next page has not arrived. */
   get isDue(): boolean {
     return this.#due !== null
   }
 
-  /** The program has got a page, which this rest follows. */
+  /** Records that the program has received a page. `rest` fetches the next one. */
   given(rest: Rest<E> | null): void {
     this.#due = rest
   }
 
-  /** Fetches the page that is due, unless that has begun. Neither function is called after {@link drop}. */
+  /** Fetches the due page, unless a fetch is in flight. Neither callback is called after {@link drop}. */
   fetch(onPage: (page: Piece<E>) => void, onLost: (error: unknown) => void): void {
     if (this.#due === null || this.#isFetching) return
     this.#isFetching = true
@@ -82,10 +82,10 @@ export class StatePages<E> {
     return { ...piece, more: () => next }
   }
 
-  /** Shows the priest that the rest of the state is still wanted. */
+  /** Periodically requests one entry, so that the priest does not discard the rest of the state. */
   #keep(rest: Rest<E> | null): void {
     this.#stopKeeping()
-    // The cancelled timer would keep the last page in memory.
+    // Drop the cancelled timer's closure, which would keep the last page in memory.
     this.#stopKeeping = NOTHING
     if (rest === null) return
     this.#stopKeeping = this.#clock.after(KEEP_STATE_MS, () => {

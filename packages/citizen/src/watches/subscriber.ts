@@ -4,40 +4,42 @@ import type { Asked, News } from './news.js'
 
 /** The kinds of watches. A priest tells them apart by their requests, in `priest/src/store/watch-kinds.ts`. */
 export const KINDS = {
-  /** `watch`, which `consume` reads too. */
+  /** Used by `watch` and `consume`. */
   changes: { wantsEachChange: true, confirms: 'first state', keepsPace: true },
-  /** A watch of the door for HTTP, whose unread changes take the memory of a priest. */
+  /** A watch on behalf of an HTTP caller. Its unread changes use a priest's memory. */
   relayed: { wantsEachChange: true, confirms: 'first state' },
   mirror: { wantsEachChange: false, confirms: 'regularly' },
   'local mirror': { wantsEachChange: false, confirms: 'both' },
-  /** Who holds a lock, as for `leaders`. */
+  /** Watches who holds a lock, as for `leaders`. */
   lock: { wantsEachChange: false, confirms: 'first state' },
-  /** Whether a lock has been granted to a lease that waits. */
+  /** Watches whether a waiting lease has been granted a lock. */
   place: { wantsEachChange: false, confirms: 'nothing' },
   history: { wantsEachChange: true, confirms: 'nothing', needs: 'tell a history' },
   past: { wantsEachChange: true, confirms: 'nothing', needs: 'tell the past' },
 } as const satisfies Record<string, Kind>
 
 export interface Kind {
-  /** The state is no substitute for the changes that have led to it, so they come only as fast as they are read. */
+  /**
+   * Whether a state cannot replace the changes that led to it. If so, changes are sent only as fast as they are read.
+   */
   readonly wantsEachChange: boolean
   /** What a majority has to confirm, since one priest may lag without knowing it. */
   readonly confirms: 'first state' | 'regularly' | 'both' | 'nothing'
-  /** It may spend more memory and checks to keep up with many changes. */
+  /** Whether the watch may use more memory and extra checks to keep up with many changes. */
   readonly keepsPace?: boolean
-  /** What a priest has to be able to do, beyond serving watches. */
+  /** A capability that the priest needs beyond serving watches. */
   readonly needs?: Ability
 }
 
 /** The reader of a watch, as the feed sees it. */
 export interface Subscriber {
   readonly kind: Kind
-  /** Where to go on: after this decree; null for the state. */
+  /** The decree to resume after; null to request the full state. */
   readonly after: number | null
-  /** What a priest of this parliament is asked, to go on where the subscriber is. */
+  /** Builds the request that resumes this watch at a priest of `parliament`. */
   request(id: number, parliament: string | null): WatchRequest
   receive(news: News): void
-  /** No other attempt can help. */
+  /** Ends the watch with an error that no retry can fix. */
   fail(error: ParliamentError): void
 }
 

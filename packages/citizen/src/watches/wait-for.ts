@@ -14,13 +14,16 @@ export interface WaitForOptions extends CallOptions {
   readonly deadlineMs?: number | undefined
 }
 
-/** Names under which a program may try to limit the wait. Ignored, they would let it wait for ever. */
+/**
+ * Option names with which a program might try to limit the wait. They are rejected, since ignoring them could make it
+ * wait forever.
+ */
 const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
 
 /**
- * Waits until the keys of a new mirror satisfy a condition. A mirror of the program would not do: a condition that
- * throws would end it, and listening to its `done` would hide its failure from the program.
- * @returns that mirror, closed in the state that satisfies the condition
+ * Opens a mirror, and waits until its keys satisfy `condition`. Reusing the program's own mirror would not work: a
+ * condition that throws would end it, and handling its `done` would hide its failure from the program.
+ * @returns the new mirror, closed in the state that satisfies the condition
  */
 export async function waitFor<Value>(
   open: (options: CallOptions) => Mirror<Value>,
@@ -46,7 +49,7 @@ export async function waitFor<Value>(
     holds = Boolean(verdict)
     if (holds) mirror.close()
   })
-  // `done` has the same error.
+  // `done` rejects with the same error.
   mirror.ready.catch(() => {})
   await mirror.done
   if (holds) return mirror

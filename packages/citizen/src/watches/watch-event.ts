@@ -1,22 +1,22 @@
 import type { KeyChange } from '@paxon/law'
 import type { Entry } from '../keys/list.js'
 
-/** What a watch yields. Each event shows the keys as of its `decree`, and `after` takes its `cursor`. */
+/** An event of a watch, as of its `decree`. To resume after it, give its `cursor` as the option `after`. */
 export type WatchEvent<Value = string, Change = KeyChange> =
-  /** What there is as of a decree. A long state comes in several events. */
+  /** All watched keys as of a decree. A large state is split over several events. */
   | {
       readonly kind: 'state'
       readonly decree: number
       readonly cursor: string
       readonly entries: readonly Entry<Value>[]
-      /** Here a state begins. Forget what you knew: some changes may have been left out. */
+      /** True for the first event of a state. Discard what you knew: some changes may have been skipped. */
       readonly first: boolean
-      /** More of this state follows. */
+      /** True if more events of this state follow. */
       readonly more: boolean
-      /** No majority has confirmed this first state in time, so it may be old. The changes since then follow. */
+      /** Set if no majority confirmed this initial state in time, so it may be stale. The changes since then follow. */
       readonly unconfirmed?: true
     }
-  /** All that one decree has changed. The `value` of a deleted key is null. */
+  /** All changes that one decree made. The `value` of a deleted key is null. */
   | { readonly kind: 'change'; readonly decree: number; readonly cursor: string; readonly changes: readonly Change[] }
-  /** Nothing else has changed up to this decree. It comes every 5 s. */
+  /** Reports that nothing else has changed up to this decree. Sent every 5 s. */
   | { readonly kind: 'seen'; readonly decree: number; readonly cursor: string }

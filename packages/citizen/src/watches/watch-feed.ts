@@ -27,27 +27,30 @@ interface Followed {
   /** Calls and watches are numbered together, so a call with a higher id was made after the watch began. */
   readonly id: number
   readonly subscriber: Subscriber
-  /** The decree up to which the present priest has sent it everything. */
+  /** The decree up to which the current priest has sent everything for this watch. */
   reached: number | 'unasked' | 'asked'
-  /** The id of the last call whose answer has confirmed it. */
+  /** The id of the last call whose answer confirmed that the watch is up to date. */
   confirmedBy: number
-  /** When it began, or was last confirmed or checked; null if it needs a check at once. */
+  /** When the watch started, or was last confirmed or checked; null if it needs a check immediately. */
   checked: Moment | null
 }
 
 /**
- * All that a citizen watches. It arrives over the link of the calls, and when that moves to another priest, each watch
- * goes on there from where it was. The link's regular check shows whether the priest has sent everything.
+ * Multiplexes a citizen's watches over the connection that its calls use. When the citizen moves to another priest,
+ * each watch resumes there from its position. A periodic linearizable read checks that the priest has sent everything.
  */
 export class WatchFeed implements Watching {
   readonly #options: SearchOptions
   readonly #main: PendingCalls
-  /** A second link at priests before 0.6, which queue up to 4 MiB of changes ahead of the answer to a renewal. */
+  /**
+   * The connection for the watches: `#main`, or a separate one for priests before 0.6, which would queue up to 4 MiB of
+   * changes ahead of a renewal's answer.
+   */
   #calls: PendingCalls
   readonly #others: OtherPriests
   readonly #followed = new NumberMap<Followed>()
   readonly #ids = new Map<Subscriber, number>()
-  /** Asks again for the watches that the priest has refused, or ends a second link that is not needed any more. */
+  /** Retries the watches that the priest refused, or closes a separate connection that is not needed any more. */
   readonly #alarm: SharedTimer
   readonly #flow: Flow
   #connection: PriestConnection | null = null
@@ -76,7 +79,7 @@ export class WatchFeed implements Watching {
     return this.#followed.size > 0
   }
 
-  /** Whether so few watches keep pace that each may have more room. */
+  /** Whether there are few enough `keepsPace` watches that their buffers may grow. */
   get hasFewWatches(): boolean {
     let count = 0
     for (const { kind } of this.#ids.keys()) if (kind.keepsPace && ++count > GROWING_WATCHES_MAX) return false
@@ -92,7 +95,7 @@ export class WatchFeed implements Watching {
     return this.#calls.link.lastError ?? this.#refusal
   }
 
-  /** Begins to follow, or begins again where the subscriber wants to go on. */
+  /** Starts a watch, or restarts it from the subscriber's position. */
   follow(subscriber: Subscriber): void {
     if (this.#isClosed) return subscriber.fail(closedError('none'))
     this.leave(subscriber)
@@ -105,28 +108,28 @@ export class WatchFeed implements Watching {
     this.#ask([followed])
   }
 
-  /** The subscriber has room for so many more bytes. */
+  /** Grants the priest `room` more bytes of credit for this subscriber. */
   more(subscriber: Subscriber, room: number): void {
     const id = this.#ids.get(subscriber)
     if (id === undefined) this.#others.more(subscriber, room)
     else if (this.#current?.can('pace changes')) this.#current.send([{ type: 'more', id, room }])
   }
 
-  /** The priest lacks the next changes. @returns false if all others have lacked them too */
+  /** Looks for missing changes at the other priests. @returns false if they all lacked them too */
   searchElsewhere(subscriber: Subscriber): boolean {
     const isSearching = this.#others.take(subscriber, this.#calls.link.elsewhere)
     if (isSearching) this.#forget(subscriber)
     return isSearching
   }
 
-  /** Finds out how far back the histories of the other priests go. @returns cancels that */
+  /** Calls `done` with the oldest decree in the other priests' histories. @returns a function that cancels the query */
   askForReach(done: (from: number) => void): () => void {
     const { times } = this.#options
     const asking = new AbortController()
     // Each priest gets one attempt, so that a frozen one costs no more than that.
     const how = { ms: times.firstTimeoutMs + times.graceMs, signal: asking.signal, isFinal: () => true }
     void askStatuses(this.#options, this.#calls.link.elsewhere, how).then((statuses) => {
-      // Priests name their release from 0.7 on, and earlier ones cannot tell a history.
+      // Skip priests that report no release: they are older than 0.7, and cannot serve a history.
       const starts = statuses.flatMap(({ release, historyFrom }) => (release === undefined ? [] : (historyFrom ?? [])))
       if (!asking.signal.aborted) done(Math.min(...starts))
     })
@@ -156,7 +159,7 @@ export class WatchFeed implements Watching {
 
   connected(connection: PriestConnection): void {
     if (connection === this.#connection || !this.isWanted) return
-    // Events do not name their parliament. A priest that has not named it yet does so when it answers a check.
+    // Events carry no parliament id. If the priest has not reported it yet, trigger a check, whose answer will.
     if (connection.parliament === null) return this.#calls.link.touch.wake(0)
     if (this.#calls === this.#main && !connection.can('pace changes'))
       return this.#use(new PendingCalls({ ...this.#options, objectionTo }))
@@ -167,7 +170,9 @@ export class WatchFeed implements Watching {
     this.#ask(this.#followed.values())
   }
 
-  /** A watch has the time to wait until a priest has room. */
+  /**
+   * Fails all watches when the connection is rejected. On `OVERLOADED` they wait instead until a priest has capacity.
+   */
   rejected(why: ParliamentError): void {
     if (why.code !== 'OVERLOADED') for (const { subscriber } of this.#followed.values()) subscriber.fail(why)
   }
@@ -179,7 +184,7 @@ export class WatchFeed implements Watching {
     if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
     const followed = 'id' in reply ? this.#followed.get(reply.id) : undefined
     if (followed === undefined) return false
-    // The first reply names the parliament, on which it depends whether the subscriber's cursor counts.
+    // Record the reply first: it establishes the parliament, which decides whether the subscriber's cursor is valid.
     if ('decree' in reply) this.#calls.link.answered(connection, reply.decree)
     const news = newsIn(reply, askedBy(followed.subscriber, followed.reached !== 'asked'), connection)
     if (news instanceof ParliamentError) this.#refused(connection, followed, news)
@@ -216,7 +221,10 @@ export class WatchFeed implements Watching {
     if (Number.isFinite(this.#flow.dueAt)) touch.wake(this.#flow.dueAt - now)
   }
 
-  /** A watch cannot say that it is out of touch, so it is checked sooner than a mirror. */
+  /**
+   * Returns when the next check is due. A watch has no `inTouch` to report staleness, so it is checked sooner than a
+   * mirror.
+   */
   dueAt(latest: Confirmation | null, everyMs: number): number {
     const moment = momentOf(this.#options.clock)
     let ms = this.isWanted && this.#calls.link.current?.parliament === null ? AT_ONCE : Number.POSITIVE_INFINITY
@@ -254,7 +262,7 @@ export class WatchFeed implements Watching {
     if (confirms(followed.subscriber.kind, 'regularly')) followed.subscriber.receive({ is: 'confirmed', asOf })
   }
 
-  /** Null from when the link has lost or left a priest until the watches are sent to the next one. */
+  /** The connection that serves the watches. Null after leaving a priest, until the watches are sent to the next. */
   get #current(): PriestConnection | null {
     return this.#connection === this.#calls.link.current ? this.#connection : null
   }
@@ -300,5 +308,5 @@ const AT_ONCE = Number.NEGATIVE_INFINITY
 const objectionTo = (priest: PriestConnection): ParliamentError | null =>
   priest.can('serve watches') ? null : badRequest(`${priest.name} runs a release that knows no watches`)
 
-/** With keys of the greatest length, so many requests fit into a frame. */
+/** This many requests fit into a frame, even with keys of the maximum length. */
 const REQUESTS_PER_FRAME = 256

@@ -34,7 +34,7 @@ import { KINDS, type Kind, notServed } from './subscriber.js'
 import type { WatchEvent } from './watch-event.js'
 import type { WatchFeed } from './watch-feed.js'
 
-/** What `watch` follows: one key, or all keys that begin with a text. */
+/** What `watch` follows: one key, or all keys with a prefix. */
 export type Watched =
   | { readonly key: string; readonly prefix?: undefined }
   | { readonly prefix: string; readonly key?: undefined }
@@ -42,8 +42,9 @@ export type Watched =
 /** Options of `watch`. */
 export interface WatchOptions {
   /**
-   * Where to go on: the `cursor` of the last handled event. The state comes first without it, and if the cursor is of
-   * another parliament, of an unfinished state, or older than the history. A number means after that decree.
+   * Where to resume: the `cursor` of the last handled event, or a decree number. The watch starts with the full state
+   * if this is omitted, or if the cursor is from another parliament, from an unfinished state, or older than the
+   * history.
    */
   readonly after?: number | string | undefined
   /** Ends the iteration when it aborts, without an error. */
@@ -56,15 +57,15 @@ export interface WatchOptions {
 export interface LockEvent {
   readonly decree: number
   readonly holders: readonly Pick<Holder, 'lease' | 'token' | 'value'>[]
-  /** No majority has confirmed this first state. */
+  /** Set if no majority has confirmed this initial state. */
   readonly unconfirmed?: true
 }
 
-/** The same for one who waits. Unless the priest is of an older release, `holders` has no other than its own lease. */
+/** A `LockEvent` for a waiting lease. `holders` lists at most that lease, unless the priest runs an older release. */
 export interface PlaceEvent extends LockEvent {
-  /** Whether the lease waits for the lock, where the priest tells it. */
+  /** Whether the lease waits for the lock; undefined if the priest does not report it. */
   readonly isQueued?: boolean | undefined
-  /** It is the state of a follower, which hears of decrees late while nobody watches there. */
+  /** Whether the state came from a follower, which learns of decrees late while it has no watchers. */
   readonly mayBeOld?: boolean
 }
 
@@ -78,7 +79,10 @@ export interface WatchesOptions {
   readonly lastSeen: LastSeen
 }
 
-/** All that a citizen watches. `STARTS_OVER` in live-watch.ts says when a watch gives the state again. */
+/**
+ * Creates and tracks a citizen's watches. `STARTS_OVER` in live-watch.ts lists when a watch delivers the full state
+ * again.
+ */
 export class OpenWatches {
   readonly #options: WatchesOptions
   readonly #open = new Set<{ end(): void }>()
@@ -118,7 +122,7 @@ export class OpenWatches {
     return yieldingItems(this.#options.clock, new PastReading(this.#reading(topic, options), before).entries())
   }
 
-  /** @param convert makes typed values of the texts */
+  /** @param convert parses an event's string values into typed values */
   mirror<Value = string>(
     what: Watched,
     options: MirrorOptions = {},
@@ -162,10 +166,11 @@ export class OpenWatches {
     return this.#follow(KINDS.lock, { lock: name }, options, eventsOfLock())
   }
 
-  /** Tells of the place of one lease in a lock: how it is now, and when the lock is granted to it. */
+  /** Watches one lease's request for a lock: yields its current status, and then the grant. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
     const events = eventsOfLock(({ waiting, waitingCount }) => ({
-      // Below feature level 4 the answer names the first who wait, whichever lease has asked.
+      // Below feature level 4 (no `waitingCount`), `waiting` lists the first waiters and not this lease, so `isQueued`
+      // is unknown.
       isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
       mayBeOld: !this.#options.feed.isAtPresident,
     }))
@@ -225,9 +230,9 @@ export class OpenWatches {
   }
 
   /**
-   * Renewals wait behind a page, so the next one has what the link carries in the time of one attempt. States that
-   * are read at once share the least size.
-   * @param held the earlier pages of a state that is short enough to be one event; null for a longer one
+   * Turns a page of a state into a `Piece`. Renewals queue behind a page, so the next page is sized to what the
+   * connection transfers within one attempt's timeout. States that are read concurrently share the minimum size.
+   * @param held the earlier pages of a state that is small enough to be one event; null for a larger one
    */
   #piece(topic: Watched, page: Page, held: readonly Entry[] | null, tookMs?: number): Piece<WatchEvent> {
     const { clock, list, times } = this.#options
@@ -237,7 +242,7 @@ export class OpenWatches {
     const size = page.entries.reduce((size, { key, value }) => size + key.length + value.length, 0)
     const carried = tookMs === undefined ? 0 : (size * times.firstTimeoutMs) / Math.max(1, tookMs)
     const room = Math.ceil(Math.max(carried, WINDOW_BYTES / 2 / (1 + this.#pagesAwaited)))
-    // Priests before 0.6 know only the limit.
+    // Priests before 0.6 ignore the byte budget `room`, so also estimate an entry limit.
     const rest = async (limit = Math.ceil((room / size) * page.entries.length)) => {
       const askedAt = clock.now()
       this.#pagesAwaited += 1
@@ -251,7 +256,7 @@ export class OpenWatches {
   }
 }
 
-/** Asks a majority for the last decree. */
+/** Returns the latest decree number, by a linearizable read. */
 export const latestDecree = (
   inquiry: LawCalls['inquiry'],
   options: Parameters<typeof inquiry>[1] = { failFast: false },
@@ -262,7 +267,7 @@ export const latestDecree = (
     ({ decree }) => decree,
   )
 
-/** A generator would not do here: it cannot end while it waits for the next event. */
+/** Maps events through `convert`. Not a generator, since that cannot be ended while it awaits the next event. */
 export function converted<From, To>(
   events: AsyncIterableIterator<From, undefined>,
   convert: (event: From) => Promise<To>,

@@ -2,8 +2,8 @@ import { ALL_WATCHES, type CitizenRequest, EVENT_ROOM_BYTES, WINDOW_BYTES } from
 import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
- * Limits the changes that are on their way over one connection to what it carries in about `aheadMs`, since the answer
- * to a renewal waits behind them. The priest cannot tell that itself: the network takes megabytes at once.
+ * Limits the changes in flight on one connection to what it transfers in about `aheadMs`, since a renewal's answer
+ * queues behind them. The priest cannot measure that itself, because network buffers absorb megabytes.
  */
 export class Window {
   readonly #aheadMs: number
@@ -16,7 +16,7 @@ export class Window {
     this.#since = now
   }
 
-  /** An event or a state has arrived. @returns the request for more, once half of the window is used */
+  /** Accounts for a received event or state. @returns a request for more credit, once half of the window is used */
   took(body: Uint8Array, now: number): CitizenRequest | null {
     this.#left -= EVENT_ROOM_BYTES + body.length
     if (this.#left > this.#size / 2) return null
