@@ -2,43 +2,53 @@ import { decodeUtf8, encodeUtf8Into } from './encoding.js'
 import { byteCount, encodeJson, type JsonTail, jsonLength } from './plain-json.js'
 
 /**
- * JSON whose long strings follow it as their own bytes, so that nobody escapes, scans or parses them:
+ * The attached form: JSON whose long strings follow it as raw bytes, so that they need no escaping, scanning or
+ * parsing:
  *
- *     JSON | for each text: 0xff, its length in 3 bytes, its UTF-8 | 0xff
+ * ```
+ * JSON | for each string: 0xff, its length in 3 bytes, its UTF-8 | 0xff
+ * ```
  *
- * If any text is attached, each empty string among the values of the JSON stands for the next one. No UTF-8 has the
- * byte 0xff, so the last byte tells this form from JSON. Only a request in this form may get an answer in it.
+ * If any string is attached, each empty string among the JSON's values is a placeholder for the next one. UTF-8 never
+ * contains the byte 0xff, so the last byte distinguishes this form from plain JSON. Only a request in this form may get
+ * an answer in it.
  *
  * Priests compare the bytes of their answers, so a change in this file needs a new feature level.
  */
 
 const MARK = 0xff
 const HEAD_BYTES = 4
-/** No string of an operation, an answer or an event lies deeper. */
+/** The maximum nesting depth of a string in an operation, an answer or an event. */
 const DEPTH_MAX = 3
-/** From these lengths on it pays to attach any text, and one with quotes. */
+/** Minimum lengths at which attaching pays off: for any string, and for one that contains quotes. */
 const LONG_CHARS = 1_024
 const QUOTED_CHARS = 32
 
 export const isAttachedForm = (bytes: Uint8Array): boolean => bytes[bytes.length - 1] === MARK
 
-/** The JSON in bytes of either form. */
+/** Returns the JSON part of a message, whether or not strings are attached to it. */
 export const jsonPartOf = (bytes: Uint8Array): Uint8Array =>
   isAttachedForm(bytes) ? bytes.subarray(0, bytes.indexOf(MARK)) : bytes
 
-/** Half of a character has no UTF-8, so its text stays in the JSON. Browsers from before 2023 attach nothing. */
+/**
+ * A string with a lone surrogate has no UTF-8 form, so it stays in the JSON. Browsers from before 2023 lack
+ * `isWellFormed`, and attach nothing.
+ */
 const getsAttached = (text: string): boolean =>
   (text.length >= LONG_CHARS || (text.length >= QUOTED_CHARS && text.includes('"'))) &&
   (text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === true
 
-/** What a value takes in this form, apart from its mark and length. It is never more than in JSON. */
+/** Returns a value's size in the attached form, excluding its mark and length. It never exceeds the size in JSON. */
 export const attachedBytes = (text: string | null): number =>
   text !== null && getsAttached(text) ? byteCount(text) : jsonLength(text)
 
-/** Gives JSON if there is nothing to attach. @param json as for {@link encodeJson} */
+/**
+ * Encodes `json` in the attached form, or as plain JSON if there is nothing to attach.
+ * @param json as for {@link encodeJson}
+ */
 export const encodeAttached = (json: object): Uint8Array => encodeJson(json, new Texts(false))
 
-/** The same for a request that wants its answer in this form, even if it has nothing to attach itself. */
+/** Encodes a request in the attached form even if it has nothing to attach, to ask for an answer in that form. */
 export const encodeAsking = (json: object): Uint8Array => encodeJson(json, new Texts(true))
 
 class Texts implements JsonTail {
@@ -75,16 +85,16 @@ function writeText(bytes: Uint8Array, at: number, text: string): number {
 }
 
 /**
- * Puts the attached texts into their places.
+ * Replaces the placeholders (empty strings) in `json` with the attached strings.
  * @param json parsed from the bytes before `from`
- * @returns false unless there is one text in UTF-8 for each place, and their lengths fill the bytes
+ * @returns false unless each placeholder has one valid UTF-8 string, and no bytes are left over
  */
 export function fillIn(json: object, bytes: Uint8Array, from: number): boolean {
   const end = bytes.length - 1
   return from === end || fill(json as Record<string, unknown>, bytes, from, 1) === end
 }
 
-/** @returns the offset of the next text, or -1 */
+/** Fills the placeholders in `json` recursively. Returns the offset of the next attached string, or -1 if malformed. */
 function fill(json: Record<string, unknown>, bytes: Uint8Array, from: number, depth: number): number {
   let at = from
   for (const name of Array.isArray(json) ? json.keys() : Object.keys(json)) {
@@ -103,7 +113,7 @@ function fill(json: Record<string, unknown>, bytes: Uint8Array, from: number, de
   return at
 }
 
-/** Reads either form from a sender that is trusted. @throws SyntaxError */
+/** Parses plain JSON or the attached form from a trusted sender. @throws SyntaxError */
 export function parseAttached(bytes: Uint8Array): unknown {
   const part = jsonPartOf(bytes)
   const json = JSON.parse(decodeUtf8(part) ?? '')

@@ -17,12 +17,15 @@ import type { Shown } from './operations/row.js'
 
 /** Decrees as JSON and as short texts, for people and for tools that read ledgers. */
 
-/** Bytes for which there is no better form. */
+/** The fallback for bytes that have no readable form. */
 interface Base64 {
   readonly b64: string
 }
 
-/** What an envelope asks for. A body of another law, or one that the key-value law cannot read, is shown as base64. */
+/**
+ * The JSON form of the request in a decree. The body of a custom law's decree, or one that the key-value law cannot
+ * parse, is shown as base64.
+ */
 export type BodyJson =
   | Operation
   | Base64
@@ -42,7 +45,7 @@ export type BodyJson =
       readonly op: 'account'
       readonly after: number
       readonly name: string
-      /** Null for a removal. Salts are only counted, so that a printed ledger shows none. */
+      /** Null if the account is removed. `salts` is only a count, so that a printed ledger reveals no salt. */
       readonly terms: (AccountRights & { readonly salts: number }) | null
     }
   | { readonly op: 'raise'; readonly level: number }
@@ -57,8 +60,8 @@ export type BodyJson =
   | ({ readonly op: 'inquire' } & Base64)
 
 /**
- * A decree as a JSON value. Numbers that a kind of envelope does not have are null. Bytes that are no envelope are
- * shown as base64, and an olive-day decree is null.
+ * A decree as a JSON value. Numeric fields that its kind of envelope lacks are null. Bytes that are not a valid
+ * envelope are shown as base64, and an olive-day (no-op) decree is null.
  */
 export type DecreeJson =
   | {
@@ -66,16 +69,16 @@ export type DecreeJson =
       readonly seq: number | null
       readonly acked: number | null
       readonly time: number | null
-      /** The entry of the rights that asked for it; none for the shared secret. */
+      /** The account or rights-file entry that sent the request; absent for the shared secret. */
       readonly owner?: string
-      /** Where that is an account, its version. */
+      /** The version of the account, if `owner` is an account. */
       readonly stamp?: number
       readonly body: BodyJson
     }
   | Base64
   | null
 
-/** @param law the name of the law that the parliament was founded with */
+/** Converts a decree to a JSON value. @param law the name of the law that the parliament was founded with */
 export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
   if (decree.length === 0) return null
   const envelope = decodeEnvelope(decree)
@@ -87,12 +90,12 @@ export function decreeJson(decree: Uint8Array, law: string): DecreeJson {
   return { session, seq, acked, time, ...owned, ...stamped, body: bodyJson(envelope, law) }
 }
 
-/** {@link decreeJson} as JSON text. For the most frequent kind of decree it needs no parser. */
+/** Returns {@link decreeJson} as a JSON string. Plain puts, the most frequent decrees, skip the JSON parser. */
 export function decreeJsonString(decree: Uint8Array, law: string): string {
   return (law === KEY_VALUE ? plainPutJson(decree) : null) ?? JSON.stringify(decreeJson(decree, law))
 }
 
-/** Null unless the decree is a plain put without an owner. */
+/** Returns the JSON string of a plain put without an owner, or null for any other decree. */
 export function plainPutJson(decree: Uint8Array): string | null {
   const envelope = decodeEnvelope(decree)
   if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body)) return null
@@ -100,14 +103,17 @@ export function plainPutJson(decree: Uint8Array): string | null {
   return `{"session":${session},"seq":${seq},"acked":${acked},"time":${time},"body":${decodeUtf8(body)}}`
 }
 
-/** Whether a messagebook has the bytes of a decree, and not its JSON. Those of an account would show its salts. */
+/**
+ * Whether a messagebook (message trace) records a decree as raw bytes instead of JSON. Account decrees are excluded,
+ * because their bytes would reveal the salts.
+ */
 export const isBytesInBook = (decree: Uint8Array, law: string): boolean =>
   law !== KEY_VALUE && decree.length > 0 && decodeEnvelope(decree)?.kind !== 'account'
 
-/** A decree as a short text, such as `put KEY VALUE`, or `b64 …` where there is no better form. */
+/** Returns a short description of a decree, such as `put KEY VALUE`, or `b64 …` if it has no readable form. */
 export const decreeText = (decree: Uint8Array, law: string): string => decreeJsonText(decreeJson(decree, law))
 
-/** The same short text for a decree that is there as JSON. */
+/** Like {@link decreeText}, for a decree already converted to JSON. */
 export function decreeJsonText(json: DecreeJson): string {
   if (json === null) return 'olive-day'
   return bodyText('body' in json ? json.body : json)
@@ -162,13 +168,13 @@ function bodyJson(envelope: Envelope, law: string): BodyJson {
   }
 }
 
-/** As messagebooks show ballots. */
+/** Formats a ballot as messagebooks (message traces) do, such as `3:alpha`. */
 const ballotText = ([round, name, incarnation]: BallotNumber): string =>
   `${round}:${name}${incarnation === 1 ? '' : `.${incarnation}`}`
 
 const bodyText = (body: BodyJson): string => ('op' in body ? (ROWS.get(body.op)?.text(body) ?? '') : `b64 ${body.b64}`)
 
-/** Whether {@link decreeJsonText} can show a body that was read from a file. Only what it shows is checked. */
+/** Whether {@link decreeJsonText} can format a body read from a file. Checks only the fields that it prints. */
 export function isShowableBody(body: Readonly<Record<string, unknown>>): boolean {
   if (body.op === undefined) return typeof body.b64 === 'string'
   const row = ROWS.get(body.op)
@@ -178,12 +184,12 @@ export function isShowableBody(body: Readonly<Record<string, unknown>>): boolean
 
 interface TextRow<T> {
   readonly shown: Shown<T>
-  /** Checks what `shown` cannot say. */
+  /** Validates what the field types in `shown` cannot express. */
   isShowable?(body: Fields<T>): boolean
   text(body: T): string
 }
 
-/** The bodies that are no operation of the key-value law. */
+/** The bodies that are not operations of the key-value law. */
 type OtherBody = Exclude<BodyJson, Operation | Base64> | Extract<BodyJson, { op: 'inquire' }>
 
 const OTHERS: { readonly [Op in OtherBody['op']]: TextRow<Extract<OtherBody, { op: Op }>> } = {

@@ -1,9 +1,9 @@
 /**
- * Numbers, text and JSON as bytes. This package also runs in browsers and has the types of no platform, so what it uses
- * of a platform is declared here.
+ * Encodes numbers, strings and JSON as bytes. This package also runs in browsers and is compiled without Node or DOM
+ * types, so the globals that it uses are declared here.
  */
 
-/** An integer from 0 to 2^53 - 1 takes 7 bytes, the highest byte first. */
+/** The encoded size of an integer from 0 to 2^53 - 1, which is written big-endian. */
 export const INTEGER_BYTES = 7
 
 const TWO_TO_32 = 0x1_0000_0000
@@ -24,7 +24,7 @@ export function writeInteger(bytes: Uint8Array, at: number, value: number): void
 }
 
 /**
- * Reads back what {@link writeInteger} wrote. The 7 bytes must be there. Other bytes may give a number above 2^53 - 1.
+ * Reads what {@link writeInteger} wrote. The caller checks that 7 bytes are left. Arbitrary bytes may exceed 2^53 - 1.
  */
 export function readInteger(bytes: Uint8Array, at: number): number {
   const high = ((bytes[at] ?? 0) << 16) | ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -44,7 +44,7 @@ export class ByteWriter {
   }
 
   byte(value: number): void {
-    // In one expression the buffer would be read first, and reserve() may replace it.
+    // Call `reserve` first, because it may replace `this.buffer`.
     const at = this.reserve(1)
     this.buffer[at] = value
   }
@@ -77,7 +77,7 @@ export class ByteWriter {
   }
 }
 
-/** A large state is written in pieces of about this many bytes, so that none of them takes long. */
+/** The approximate chunk size for writing a large state, small enough that no chunk takes long. */
 export const PIECE_BYTES = 64 * 1024
 
 export function joined(pieces: Iterable<Uint8Array>): Uint8Array {
@@ -92,8 +92,7 @@ export function joined(pieces: Iterable<Uint8Array>): Uint8Array {
 }
 
 /**
- * Reads what a {@link ByteWriter} wrote, in the same order. Each method throws a RangeError where the bytes end too
- * early.
+ * Reads what a {@link ByteWriter} wrote, in the same order. Each method throws a RangeError if the input is truncated.
  */
 export class ByteReader {
   private readonly buffer: Uint8Array
@@ -111,7 +110,7 @@ export class ByteReader {
     return this.buffer[this.advance(1)] ?? 0
   }
 
-  /** @throws RangeError also for a number above `max` */
+  /** @throws RangeError if the input is truncated or the number exceeds `max` */
   integer(max = Number.MAX_SAFE_INTEGER): number {
     const value = readInteger(this.buffer, this.advance(INTEGER_BYTES))
     if (value > max) throw new RangeError(`${value} is above ${max}`)
@@ -145,10 +144,10 @@ declare const btoa: (binary: string) => string
 const encoder = new TextEncoder()
 const decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
 
-/** For texts up to this length a loop is faster than the platform's encoder. */
+/** For strings up to this length, a loop is faster than `TextEncoder`. */
 const SHORT_CHARS_MAX = 64
 
-/** A lone surrogate becomes U+FFFD. JSON text has none, since JSON.stringify escapes them. */
+/** Encodes a string as UTF-8. Lone surrogates become U+FFFD; JSON has none, since `JSON.stringify` escapes them. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > SHORT_CHARS_MAX) return encoder.encode(text)
   const bytes = new Uint8Array(text.length)
@@ -160,13 +159,11 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes
 }
 
-/** Writes as much of the text as there is room for. @returns how many code units and how many bytes that is */
+/** Encodes as much of `text` as fits into `to`. Returns the code units read and the bytes written. */
 export const encodeUtf8Into = (text: string, to: Uint8Array): { readonly read: number; readonly written: number } =>
   encoder.encodeInto(text, to)
 
-/**
- * Null where the bytes are not UTF-8. A decoder that replaces bad bytes would give the same text for different bytes.
- */
+/** Returns null for invalid UTF-8. Replacing bad bytes instead would map different inputs to the same string. */
 export function decodeUtf8(bytes: Uint8Array): string | null {
   try {
     return decoder.decode(bytes)
@@ -177,7 +174,7 @@ export function decodeUtf8(bytes: Uint8Array): string | null {
 
 /** The length of the text in bytes of UTF-8. A lone surrogate counts as 3. */
 export function utf8Length(text: string): number {
-  // The search is several times faster than the loop.
+  // Fast path for ASCII: the regular expression is several times faster than the loop.
   if (!/[\u0080-\uffff]/.test(text)) return text.length
   let length = 0
   for (let i = 0; i < text.length; i++) {
@@ -221,26 +218,26 @@ function writeDigits(target: Uint8Array, at: number, whole: number, digits: numb
   return at + digits
 }
 
-/** JSON up to this length is parsed in a fraction of a ms, whatever is in it. */
+/** JSON up to this length is parsed in a fraction of a ms, whatever it contains. */
 export const SHORT_JSON_BYTES = 4_096
-/** How deep lists and objects may be nested in longer JSON. */
+/** The maximum nesting depth of arrays and objects in JSON longer than `SHORT_JSON_BYTES`. */
 const DEPTH_MAX = 16
 
 const [QUOTE, BACKSLASH, COMMA, COLON] = [0x22, 0x5c, 0x2c, 0x3a]
 const [LIST, LIST_END, OBJECT, OBJECT_END] = [0x5b, 0x5d, 0x7b, 0x7d]
 
 /**
- * Whether JSON is too expensive to be parsed: it is long, and it is nested too deep or has too many values. A MiB of
- * brackets takes a parser fifty times as long as a MiB of text, and a peer or a citizen could block a priest with it.
- * For bytes that are no JSON the answer may be either.
- * @param valuesMax how many values all lists and objects may have together; an empty one counts as one value
- * @param text the same JSON decoded, if that is at hand. The answer is the same, and comes sooner for long ASCII
+ * Whether JSON is too expensive to parse: it is long, and is nested too deeply or has too many values. A MiB of
+ * brackets takes fifty times as long to parse as a MiB of text, so a peer or citizen could block a priest with it. The
+ * result is unspecified for invalid JSON.
+ * @param valuesMax the limit on values in all arrays and objects together; an empty one counts as one value
+ * @param text the decoded JSON, if available, which speeds up the check for long ASCII
  */
 export function isCostlyJson(json: Uint8Array, valuesMax = Number.POSITIVE_INFINITY, text = ''): boolean {
   return json.length > SHORT_JSON_BYTES && typeof countJsonFields(json, DEPTH_MAX, valuesMax, text) !== 'number'
 }
 
-/** The number of fields in all objects of JSON, or the first limit that it exceeds. Nothing is parsed for this. */
+/** Counts the fields of all objects in `json` without parsing it, or returns the first limit that it exceeds. */
 export function countJsonFields(
   json: Uint8Array,
   depthMax: number,
@@ -264,10 +261,10 @@ export function countJsonFields(
   return fields
 }
 
-/** The offset of the quote that ends a string. */
+/** Returns the offset of the closing quote of the JSON string whose content starts at `from`. */
 function textEnd(json: Uint8Array, from: number, text: string): number {
   const { length } = json
-  // Only ASCII has the same offsets in both. A text is searched a hundred times as fast as bytes are.
+  // Searching a string is a hundred times as fast as scanning bytes, but the offsets match only for ASCII.
   const quote = text.length === length ? text.indexOf('"', from) : -1
   if (quote >= 0 && json[quote - 1] !== BACKSLASH) return quote
   let at = from

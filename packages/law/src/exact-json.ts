@@ -1,11 +1,11 @@
-/** The limit is fixed, so that the size of a machine's stack never decides whether a value is refused. */
+/** A fixed nesting limit, so that a machine's stack size never decides whether a value is refused. */
 const DEPTH_MAX = 256
-/** No decree has room for so many. It ends the walk over a few objects that refer to each other again and again. */
+/** More values than fit in any decree. Bounds the walk over a few objects that reference each other many times. */
 const VALUES_MAX = 2_000_000
 
-/** JSON would change or drop a part of a value. */
+/** Thrown if JSON would change or drop part of a value. */
 export class InexactJson extends TypeError {
-  /** The names and indexes that lead to the part. It is empty for the value itself. */
+  /** The property names and indexes that lead to the offending part; empty for the value itself. */
   readonly path: readonly (string | number)[]
 
   constructor(message: string, path: readonly (string | number)[]) {
@@ -15,23 +15,25 @@ export class InexactJson extends TypeError {
 }
 
 /**
- * The JSON of a value that `JSON.parse` gives back as it was. Two changes are allowed, since `===` sees neither when
- * the field is read: `-0` becomes `0`, and a property that is `undefined` is left out. The answers of `defineLaw`
- * depend on what this accepts, and ledgers are carried out again, so that must never change.
- *
- * @param what begins the error's message, such as `the value of "flags/dark"`
- * @throws InexactJson for all else that JSON would change or drop
+ * Returns the JSON of a value, provided that `JSON.parse` would restore it exactly. Two changes are allowed, since
+ * `===` sees neither when the field is read: `-0` becomes `0`, and an `undefined` property is omitted. What this
+ * function accepts must never change, because `defineLaw` answers depend on it and ledgers are replayed.
+ * @param what the start of the error's message, such as `the value of "flags/dark"`
+ * @throws InexactJson for anything else that JSON would change or drop
  */
 export function exactJson(value: unknown, what: string): string {
   checkedLength(value, what)
   return JSON.stringify(value)
 }
 
-/** The same, or null if it surely has more characters than this. Such a value is checked, but never written. */
+/**
+ * Like {@link exactJson}, but returns null, without serialising, if the JSON is certain to exceed `lengthMax`
+ * characters.
+ */
 export const exactJsonUpTo = (lengthMax: number, value: unknown, what: string): string | null =>
   checkedLength(value, what) > lengthMax ? null : JSON.stringify(value)
 
-/** @returns how many characters the JSON has at least @throws InexactJson */
+/** Validates `value`, and returns a lower bound on the length of its JSON. @throws InexactJson */
 function checkedLength(value: unknown, what: string): number {
   const walk: Walk = { parents: [], path: [], valuesLeft: VALUES_MAX, length: 0 }
   const fault = faultOf(value, walk)
@@ -40,7 +42,7 @@ function checkedLength(value: unknown, what: string): number {
   throw new InexactJson(`${what} cannot be written as JSON: ${pathText(path) || 'it'} ${fault}`, path)
 }
 
-/** A path as a program would write it, such as `users[0].name`. A long one is cut. */
+/** Formats a path in JavaScript syntax, such as `users[0].name`. A long path is truncated. */
 export function pathText(path: readonly PropertyKey[]): string {
   const steps = path.slice(0, 12).map((step, i) => {
     if (typeof step !== 'string') return `[${String(step)}]`
@@ -53,13 +55,13 @@ export function pathText(path: readonly PropertyKey[]): string {
 
 interface Walk {
   readonly parents: object[]
-  /** It is filled only on the way back from a fault, so the last step comes first. */
+  /** The path to the offending value, in reverse, since it is filled while the recursion unwinds. */
   readonly path: (string | number)[]
   valuesLeft: number
   length: number
 }
 
-/** @returns the end of a sentence about the first part that JSON cannot hold, or null if there is none */
+/** Describes the first part of `value` that JSON cannot represent, such as "is undefined". Null if there is none. */
 function faultOf(value: unknown, walk: Walk): string | null {
   if (--walk.valuesLeft < 0) return `comes after ${VALUES_MAX} other values, which is too many`
   walk.length += typeof value === 'string' ? value.length + 2 : 1
@@ -80,7 +82,10 @@ function faultOf(value: unknown, walk: Walk): string | null {
   return fault
 }
 
-/** Prototypes are told by their shape, since another realm, such as a test under jest, has its own. */
+/**
+ * Recognises plain objects and arrays by their prototype's shape, since another realm, as under jest, has its own
+ * prototypes.
+ */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (Array.isArray(value)) return Array.isArray(prototype)

@@ -1,3 +1,38 @@
+/*
+ * Package law turns passed decrees (log entries) into replicated state. Package synod orders decrees as opaque bytes;
+ * this package defines what those bytes mean, and applies them to a law (state machine). Every priest (replica) must
+ * reach the same state and give the same answers, even across releases. So nothing here uses I/O, a clock or
+ * randomness, and any change to a format, limit or refusal message needs a new feature level (feature-level.ts).
+ *
+ * A `Law` applies decrees, answers questions (queries), and saves and restores snapshots. `KeyValueLaw` is the built-in
+ * one, and `defineLaw` makes one from a user's functions. `LawExecutor` wraps a law with the state that every
+ * parliament needs: sessions that deduplicate retries, the roll (membership), accounts, and checksums that detect
+ * divergence.
+ *
+ * To drive it:
+ *
+ * 1. The president wraps a request in an `Envelope`, encodes it with `encodeEnvelope`, and proposes the bytes.
+ * 2. Every priest calls `executor.apply(number, decree)` for each passed decree, in order, and gets a `DecreeOutcome`.
+ * 3. Reads call `executor.inquire(question)`. The caller makes sure that the state is recent enough.
+ * 4. `snapshotInPieces` and `restore` save and load the whole state.
+ *
+ * The folders:
+ *
+ * - executor/: envelopes, `LawExecutor`, and the state that it keeps beside the law
+ * - key-value/: the built-in store, with its leases, locks and TTLs
+ * - operations/: the JSON of the store's requests and answers, which clients use too
+ * - defined/: `defineLaw`
+ *
+ * Read law.ts first, then executor/envelope.ts, executor/law-executor.ts, executor/sessions.ts and
+ * key-value/key-value-law.ts. See also:
+ *
+ * - docs/internals/STORE.md: the store's requests and answers
+ * - docs/internals/PROTOCOL.md: retries, leases, key expiry and feature levels
+ * - docs/internals/LAWS.md: how a user's law is changed safely
+ * - docs/internals/ACCOUNTS.md: accounts, and how access is revoked
+ * - docs/internals/HACKING.md: how to add an operation
+ */
+
 export { attachedBytes, encodeAttached, isAttachedForm, jsonPartOf, parseAttached } from './attached-texts.js'
 export {
   escapeLineEnds,

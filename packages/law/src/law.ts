@@ -1,64 +1,67 @@
-/** The name of the built-in law. A page that only shows its decrees can compare this without loading the law. */
+/** The name of the built-in law. It is defined here so that a web page can check it without loading that law. */
 export const KEY_VALUE = 'key-value'
 
 /**
  * A deterministic state machine (the paper, section 4): the same decrees in the same order give the same answers and
- * the same snapshots on every priest. It must not use a clock, randomness or anything else outside of itself, since its
- * state must come from the decrees alone. Priests compare their answers to all decrees, and their snapshots. So a
- * difference between states is noticed when an answer differs, or else at the next snapshot.
+ * snapshots on every priest. Its state must come from the decrees alone, so it must not use a clock, randomness or any
+ * other outside input. Priests compare their answers and snapshots, so diverging states are detected when an answer
+ * differs, or else at the next snapshot.
  *
  * Pause the law before you change what an existing kind of decree does. Without a pause, add a new kind, and send it
  * only when all priests have it. In both cases, `restore()` must accept the snapshots of the old law.
  */
 export interface Law {
-  /** A parliament keeps the name and version that it was founded with. A priest with another law is refused. */
+  /**
+   * The law's name. A parliament keeps the name and version that it was founded with, and refuses a priest with others.
+   */
   readonly name: string
-  /** A whole number from 1. */
+  /** The law's version, an integer from 1. */
   readonly version: number
   /**
-   * Carries out a decree and answers it. It must answer any bytes: those that it cannot read are answered as refused.
-   * If it throws, its priest stops, and so does every other priest at that decree. The parliament then stands still
-   * until all priests have a law that carries the decree out.
+   * Applies a decree and returns its answer. It must answer any bytes, so return a refusal for those that it cannot
+   * parse. If it throws, every priest stops at that decree, and the parliament is unavailable until all priests have a
+   * law that can apply it.
    *
-   * The law may keep the bytes of the decree. Its answer is copied, so it may use the same buffer for each answer. The
-   * priest does nothing else meanwhile: if a decree takes more than 20 ms, a president may have to resign
+   * The law may keep the decree's bytes. Its answer is copied, so it may reuse one buffer for all answers. The call
+   * blocks the priest: if a decree takes more than 20 ms, a president may have to resign
    * (docs/programs/STATE-MACHINE.md).
    *
-   * @param number the number of the decree. It rises from call to call, and may skip numbers
-   * @param time parliament time in whole ms. It begins near 0 at the founding, never falls, and stands still while
-   *    nobody presides. It is not a wall clock, so compare it only with other parliament times
+   * @param number the decree number. It increases from call to call, and may skip numbers
+   * @param time parliament time in whole ms. It starts near 0 at the founding, never decreases, and stops while there
+   * is no president. It is not a wall clock, so compare it only with other parliament times
    */
   apply(decree: Uint8Array, number: number, time: number): Uint8Array
   /**
-   * Answers a question. It must not change the state. If it throws, whoever asked gets an error, and the priest goes
-   * on. The priest does nothing else meanwhile.
+   * Answers a question, and must not change the state. If it throws, the caller gets an error and the priest keeps
+   * running. The call blocks the priest.
    */
   query(question: Uint8Array): Uint8Array
   /**
-   * The whole state as bytes. Equal states must give equal bytes.
+   * Serialises the whole state. Equal states must give equal bytes.
    *
-   * A law with a large state can return the bytes in pieces. They are drawn one by one, with decrees in between, and
-   * must show the state as of the call, for instance from a copy. The first piece is drawn at once, so a generator can
-   * take the copy before its first `yield`. Each piece is copied, so the same buffer may be used for all of them. The
-   * pieces together must be what a single `Uint8Array` would be, since {@link restore} gets them as one.
+   * A law with a large state can return an iterable of chunks. Decrees are applied between chunks, but the chunks must
+   * show the state as of the call, for instance from a copy. The first chunk is requested immediately, so a generator
+   * can take the copy before its first `yield`. Each chunk is copied, so one buffer may be reused. {@link restore} gets
+   * the chunks concatenated, so together they must equal the single `Uint8Array`.
    *
-   * What it leaves out is lost at the next start. Mind the order of a `Map`, also after a {@link restore}.
+   * Anything omitted is lost at the next start. A `Map`'s order must be equal on all priests, also after a
+   * {@link restore}.
    */
   snapshot(): Uint8Array | Iterable<Uint8Array>
   /**
-   * Replaces the state. If it throws, the priest stops: correct the law, and start it with `--resume`.
+   * Replaces the state with a snapshot. If it throws, the priest stops: correct the law, and start it with `--resume`.
    * @throws RangeError if the bytes are not a snapshot of this law
    */
   restore(snapshot: Uint8Array): void
 }
 
 /**
- * @internal A state that is read in pieces of any size, beside the present one. If it is dropped, or if a call throws,
- * nothing has changed.
+ * @internal Loads a snapshot from chunks of any size, alongside the current state. If the load is abandoned or a call
+ * throws, the state is unchanged.
  */
 export interface Restoring {
-  /** Keeps none of these bytes, so their buffer may be used again. */
+  /** Reads the next chunk. It keeps no reference to the bytes, so their buffer may be reused. */
   add(piece: Uint8Array): void
-  /** Replaces the present state. */
+  /** Replaces the current state with the loaded one. */
   finish(): void
 }

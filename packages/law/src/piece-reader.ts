@@ -1,11 +1,11 @@
 import { ByteReader, INTEGER_BYTES, joined } from './encoding.js'
 
-/** Bytes that come bit by bit, such as a snapshot that is too large to be held at once. */
+/** A stream of byte chunks, such as a snapshot that is too large to hold in memory. */
 export type Pieces = AsyncIterable<Uint8Array> | Iterable<Uint8Array>
 
 /**
- * Reads bytes that come in pieces of any size, and keeps one piece at a time. Each method throws a RangeError where the
- * bytes end too early.
+ * Reads from a stream of chunks of any size, holding one at a time. Each method throws a RangeError if the stream ends
+ * too early.
  */
 export class PieceReader {
   /** How many bytes were read or skipped. */
@@ -23,7 +23,7 @@ export class PieceReader {
     return joined(parts)
   }
 
-  /** @throws RangeError also for a number above `max` */
+  /** @throws RangeError if the stream ends too early or the number exceeds `max` */
   async integer(max?: number): Promise<number> {
     return new ByteReader(await this.bytes(INTEGER_BYTES)).integer(max)
   }
@@ -32,7 +32,7 @@ export class PieceReader {
     return this.read(count, () => {})
   }
 
-  /** All that was not read yet. */
+  /** Yields the unread remainder of the stream. */
   async *rest(): AsyncGenerator<Uint8Array, undefined> {
     yield this.unread
     for (let next = await this.pieces.next(); !next.done; next = await this.pieces.next()) yield next.value

@@ -2,12 +2,12 @@ import { decodeUtf8, digitsOf, encodeUtf8, encodeUtf8Into, SHORT_JSON_BYTES, wri
 import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.js'
 
 /**
- * JSON straight from bytes and to bytes. Operations, questions and answers are small objects, for which the platform
- * takes longer to begin than to do the work, and it goes over a long value several times. The results are always those
- * of `JSON.parse` and `JSON.stringify`, which do whatever is not plain. With `JSON.parse` alone, a parliament passed 4
- * to 9 % fewer writes under load.
+ * A fast JSON codec that works directly on bytes. Operations, questions and answers are small objects, for which the
+ * built-in functions spend more on call overhead than on the work, and they scan a long value several times. The
+ * results always equal those of `JSON.parse` and `JSON.stringify`, which handle whatever is not plain. With
+ * `JSON.parse` alone, a parliament passed 4 to 9 % fewer writes under load.
  *
- * "Plain" is JSON as this project mostly writes it: few values, no spaces, no escapes, only whole numbers from 0.
+ * "Plain" is JSON as this project mostly writes it: few values, no spaces, no escapes, and only non-negative integers.
  */
 
 const QUOTE = 0x22
@@ -21,14 +21,15 @@ const LIST_END = 0x5d
 const OBJECT = 0x7b
 const OBJECT_END = 0x7d
 
-/** With more values the platform's parser is faster. They are counted as by `isCostlyJson`. */
+/** Above this many values, counted as by `isCostlyJson`, `JSON.parse` is faster. */
 const VALUES_MAX = 64
-/** Up to this length a loop is faster than the platform's encoder and decoder. */
+/** Up to this length a loop is faster than `TextEncoder` and `TextDecoder`. */
 const LOOP_CHARS_MAX = 32
 
 /**
- * JSON is read and written here, where V8 knows the address of each byte. Nothing in it lasts beyond a call, and the
- * system gives memory only to the part in use. Behind its end is room for an end mark and the words that it lies in.
+ * The size of the scratch buffer in which all JSON is read and written, so that V8 can use fixed addresses. Its
+ * contents do not outlive a call, and the OS commits only the part in use. The 16 extra bytes leave space for a
+ * sentinel and the word reads that cover it.
  */
 const SCRATCH_BYTES = 2 * 1024 * 1024
 const scratchBuffer = new ArrayBuffer(SCRATCH_BYTES + 16)
@@ -36,31 +37,31 @@ const scratch = new Uint8Array(scratchBuffer)
 const scratchWords = new DataView(scratchBuffer)
 const scratchPart = (from: number, to: number): Uint8Array => new Uint8Array(scratchBuffer, from, to - from)
 
-/** Where in the scratch the next byte is read or written. */
+/** The offset in `scratch` of the next byte to read or write. */
 let at = 0
 let valuesLeft = 0
 let tail: JsonTail | undefined
 
-/** Reads an object that is short and plain. Null for all other bytes, which may still be JSON. */
+/** Parses a short, plain JSON object. Returns null for all other bytes, which may still be valid JSON. */
 export function readPlainJson(bytes: Uint8Array): object | null {
   if (bytes[0] !== OBJECT || !begins(bytes)) return null
   const object = readPut() ?? readLock() ?? readObject()
   return object !== undefined && at === bytes.length ? object : null
 }
 
-/** @returns false for long JSON */
+/** Copies the input into `scratch` and resets the parser. Returns false if the input is too long. */
 function begins(bytes: Uint8Array): boolean {
   const { length } = bytes
   if (length > SHORT_JSON_BYTES) return false
   scratch.set(bytes)
-  // No plain JSON has this byte, so nothing is read beyond it.
+  // A sentinel: plain JSON has no zero byte, so the parser stops here.
   scratch[length] = 0
   at = 0
   valuesLeft = VALUES_MAX
   return true
 }
 
-/** The most frequent objects have readers of their own, since their names need not be looked up. */
+/** Fast path for a put. The most frequent objects have dedicated parsers, which need not look up field names. */
 function readPut(): object | undefined {
   const key = textAfter('{"op":"put","key":')
   const value = key === undefined ? undefined : textAfter(',"value":')
@@ -92,7 +93,7 @@ const isDigit = (byte: number): boolean => byte >= DIGIT_0 && byte <= DIGIT_9
 
 const readBoolean = (): boolean | undefined => (skips('true') ? true : skips('false') ? false : undefined)
 
-/** This and the other readers give undefined for what is not plain. */
+/** Parses any value. Like the other `read` functions, it returns undefined for JSON that is not plain. */
 function readValue(): unknown {
   const first = scratch[at] ?? 0
   if (first === QUOTE) return readText()
@@ -127,7 +128,9 @@ function readList(): unknown[] | undefined {
   return scratch[at++] === LIST_END ? list : undefined
 }
 
-/** The names that were read lately, by a hash of their ends. V8 would have to look up a new text at each use. */
+/**
+ * A cache of recent field names, indexed by hash. V8 would have to intern a new string each time it is used as a key.
+ */
 const names = new Array<string>(1_024).fill('')
 const NAME = /^[a-zA-Z]{1,32}$/
 
@@ -143,7 +146,7 @@ function readName(): string | undefined {
   const known = names[hash] ?? ''
   if (known.length === to - from && isAt(from, known)) return known
   const name = textBetween(from, to) ?? ''
-  // To assign to a name that objects inherit may do something else than make a field.
+  // Reject inherited names, since assigning to one may do something other than create a field.
   if (!NAME.test(name) || name in {}) return undefined
   names[hash] = Object.keys({ [name]: 0 })[0] ?? name
   return name
@@ -156,7 +159,10 @@ function readText(): string | undefined {
   return scratch[to] === QUOTE ? textBetween(from, to) : undefined
 }
 
-/** A text of its own. A slice of a longer one would keep all of that in memory, which the store does not count. */
+/**
+ * Decodes a range of `scratch` into a new string. A slice of a longer string would retain memory that the store does
+ * not count.
+ */
 function textBetween(from: number, to: number): string | undefined {
   if (to - from <= LOOP_CHARS_MAX) {
     const units = new Array<number>(to - from)
@@ -189,10 +195,10 @@ function isAt(from: number, ascii: string): boolean {
   return true
 }
 
-/** Whether a character, or a byte of one, stands in a JSON string as it is. */
+/** Whether a character or UTF-8 byte needs no escape in a JSON string. */
 const isPlain = (unit: number): boolean => unit >= 0x20 && unit !== QUOTE && unit !== BACKSLASH
 
-/** The offset of the first byte that is not plain. There must be one. */
+/** Returns the offset of the first byte from `from` on that fails `isPlain`. There must be one. */
 function plainEnd(from: number): number {
   let to = from
   while ((marksOf(scratchWords.getInt32(to, true)) | marksOf(scratchWords.getInt32(to + 4, true))) === 0) to += 8
@@ -201,24 +207,24 @@ function plainEnd(from: number): number {
 }
 
 /**
- * Zero if all four bytes are plain. A subtraction sets the high bit of a byte that was lower. The first one finds
- * control characters and the quote, which has changed places with the space; the second one finds the backslash.
+ * Returns zero if all four bytes are plain. Each subtraction sets the high bit of a byte below its operand. The first
+ * finds control characters and the quote, which the XOR swaps with the space. The second finds the backslash.
  */
 const marksOf = (word: number): number =>
   (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word & 0x80808080
 
-/** What follows the JSON in the same bytes. */
+/** Writes data after the JSON in the same buffer; see attached-texts.ts. */
 export interface JsonTail {
-  /** Whether it takes this value, in whose place the JSON then has an empty string. */
+  /** Offers a string value to the tail. If this returns true, the JSON gets an empty string in its place. */
   takes(text: string): boolean
-  /** Drops what does not fit. @returns the offset after it */
+  /** Writes the tail at `from`, dropping what does not fit. Returns the offset after it. */
   write(bytes: Uint8Array, from: number): number
 }
 
 /**
- * The bytes of `JSON.stringify(json)`. They may be a view of a buffer that other results share.
- * @param json only data: no object in it has a `toJSON`
- * @param ownTail has no effect on a result that is too long for any request or answer
+ * Returns the bytes of `JSON.stringify(json)`. They may be a view of a buffer that other results share.
+ * @param json plain data, without any `toJSON` method
+ * @param ownTail ignored if the result is too long for any request or answer
  */
 export function encodeJson(json: unknown, ownTail?: JsonTail): Uint8Array {
   at = 0
@@ -229,14 +235,14 @@ export function encodeJson(json: unknown, ownTail?: JsonTail): Uint8Array {
   return at < SCRATCH_BYTES ? copyOfWritten() : encodeUtf8(JSON.stringify(json))
 }
 
-/** The length of {@link encodeJson}, or 2 MiB at least if it is more. */
+/** Returns the length of {@link encodeJson}'s result. Above 2 MiB it is inexact, but at least 2 MiB. */
 export function jsonLength(json: unknown): number {
   at = 0
   writeValue(json)
   return at
 }
 
-/** The same for a text in UTF-8. To encode it is faster than to count. */
+/** Returns a string's UTF-8 length, up to about 2 MiB. Encoding it is faster than counting. */
 export const byteCount = (text: string): number => encodeUtf8Into(text, scratch).written
 
 const PUT_ANSWER_START = encodeUtf8('{"version":')
@@ -250,7 +256,7 @@ export function encodePutAnswer(version: number): Uint8Array {
   return bytes
 }
 
-/** What does not fit into the scratch is dropped, and `at` is then beyond {@link SCRATCH_BYTES}. */
+/** Writes a value into `scratch`. On overflow the excess is dropped, and `at` ends beyond {@link SCRATCH_BYTES}. */
 function writeValue(value: unknown): void {
   if (typeof value === 'string') writeText(tail?.takes(value) ? '' : value)
   else if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) at = writeDecimal(scratch, at, value)
@@ -261,7 +267,7 @@ function writeValue(value: unknown): void {
   else writeAscii(JSON.stringify(value))
 }
 
-/** Within `for in`, V8 knows the result of this without a call, unlike that of `Object.hasOwn`. */
+/** Inside `for in`, V8 optimises `hasOwnProperty` away, but not `Object.hasOwn`. */
 const isOwn = Object.prototype.hasOwnProperty
 
 function writeObject(object: Readonly<Record<string, unknown>>): void {
@@ -296,7 +302,10 @@ function writeText(text: string): void {
   } else at += encodeUtf8Into(JSON.stringify(text), scratch.subarray(at)).written
 }
 
-/** @returns false for any other text, of which a part may have been copied */
+/**
+ * Copies `text` into `scratch` if it is ASCII that needs no escapes. Otherwise returns false, possibly after a partial
+ * copy.
+ */
 function copiesPlainAscii(text: string, from: number): boolean {
   const to = from + text.length
   if (text.length > LOOP_CHARS_MAX) {

@@ -1,10 +1,10 @@
 import { plainPutJson } from './decree-json.js'
 import { encodeUtf8 } from './encoding.js'
 
-/** The most bytes that {@link PutJsonWriter} writes beside the body of a decree. */
+/** The maximum bytes that {@link PutJsonWriter} writes in addition to a decree's body. */
 export const PUT_JSON_HEAD_BYTES_MAX = 160
 
-/** Writes decrees that are plain puts as JSON. Paxon itself does not use it, but releases have exported it. */
+/** Writes plain-put decrees as JSON. Paxon itself does not use it; it is kept because releases have exported it. */
 export class PutJsonWriter {
   private readonly target: Uint8Array
 
@@ -13,9 +13,9 @@ export class PutJsonWriter {
   }
 
   /**
-   * Writes `[number,decree],`, with the decree as `decreeJsonString` gives it.
-   * @param at from here on there must be room for the decree and {@link PUT_JSON_HEAD_BYTES_MAX} more bytes
-   * @returns the offset after it; -1 for any other decree
+   * Writes `[number,decree],`, with the decree formatted as by `decreeJsonString`.
+   * @param at an offset with space for the decree and {@link PUT_JSON_HEAD_BYTES_MAX} more bytes
+   * @returns the offset after the output; -1 if the decree is not a plain put
    */
   write(at: number, number: number, decree: Uint8Array): number {
     const json = plainPutJson(decree)

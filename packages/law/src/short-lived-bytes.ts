@@ -1,13 +1,13 @@
-/** V8 makes an array up to this length within its heap. A buffer for a longer one takes ten times as long. */
+/** V8 allocates typed arrays up to this length on its heap. Allocating a longer one takes ten times as long. */
 export const HEAP_BYTES_MAX = 64
-/** So arrays up to this length share a buffer. */
+/** Longer arrays, up to this length, are carved from a shared buffer to avoid that cost. */
 export const SHARING_BYTES_MAX = 1_024
 const SHARED_BYTES = 8 * 1_024
 
 let shared = new ArrayBuffer(0)
 let sharedLeft = 0
 
-/** A new array of zeros. It may be a view of a buffer that others share, so whoever keeps it keeps up to 8 KiB. */
+/** Returns a zeroed array. It may be a view of a shared buffer, so retaining it can retain up to 8 KiB. */
 export function shortLivedBytes(length: number): Uint8Array {
   if (length <= HEAP_BYTES_MAX || length > SHARING_BYTES_MAX) return new Uint8Array(length)
   if (length > sharedLeft) {

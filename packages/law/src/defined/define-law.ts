@@ -28,59 +28,61 @@ import {
 } from './state.js'
 
 /**
- * Commands or questions by name. Each gets the state and the caller's arguments, and returns JSON of up to 1 MiB or
- * nothing. Types are not checked at run time, so check the arguments of callers that you do not trust.
+ * Commands or questions by name. Each receives the state and the caller's arguments, and returns a JSON value of up to
+ * 1 MiB, or nothing. Types are not checked at run time, so validate the arguments of untrusted callers.
  */
 export type LawFunctions = Readonly<Record<string, { call(state: State, ...args: unknown[]): unknown }['call']>>
 
-/** What {@link defineLaw} takes. */
+/** The argument of {@link defineLaw}. */
 export interface LawDefinition<Commands extends LawFunctions, Questions extends LawFunctions> {
-  /** Up to 200 characters. A parliament keeps the name and version that it was founded with. */
+  /** The law's name, of up to 200 characters. A parliament keeps the name and version that it was founded with. */
   readonly name: string
-  /** A whole number that can never change, so use {@link revision} to change a law. Default: 1. */
+  /** An integer that is fixed at the founding, so use {@link revision} to change a law. Default: 1. */
   readonly version?: number | undefined
   /**
-   * A whole number that you raise with each edit of a command. A priest whose law has another revision than the state
-   * answers no call. It can never fall, and above 1 it needs feature level 7. Default: 1.
+   * An integer that you increase whenever you edit a command. A priest answers no call while its law's revision differs
+   * from the state's. It can never decrease, and above 1 it needs feature level 7. Default: 1.
    */
   readonly revision?: number | undefined
   /**
-   * Brings a state of the lower revision `from` into the shape of this one, before any call sees it. In a new
-   * parliament it gets an empty state of revision 1. The rules of a command apply, and if it throws, nothing changes.
-   * It may take longer than a command, but the priest does nothing else meanwhile, and its heap must hold both states.
-   * If it takes seconds, give `law resume` a longer `--deadline`, since the priests may run it one after another.
-   * If it is not deterministic, all calls fail: correct it, keep the revision, and restart the priests.
+   * Converts a state from the lower revision `from` to this revision, before any call sees it. In a new parliament it
+   * receives an empty state of revision 1. The rules for commands apply, and if it throws, nothing changes.
+   *
+   * It may take longer than a command, but it blocks the priest, whose heap must hold both states. If it takes seconds,
+   * give `law resume` a longer `--deadline`, since the priests may run it one after another. If it is not
+   * deterministic, all calls fail: correct it, keep the revision, and restart the priests.
    */
   migrate?(state: State, from: number): void
-  /** Each changes the state completely or not at all. It must be synchronous and deterministic. */
+  /** The functions that change the state. Each is atomic, and must be synchronous and deterministic. */
   readonly commands: Commands
-  /** They only read, and need no decree. */
+  /** The functions that only read the state. They need no decree. */
   readonly questions?: Questions | undefined
 }
 
-/** What {@link defineLaw} returns. It has no state, so any number of priests may be given the same one. */
+/** The result of {@link defineLaw}. It holds no state, so any number of priests may share it. */
 export interface DefinedLaw<Commands extends LawFunctions = LawFunctions, Questions extends LawFunctions = LawFunctions>
   extends LawDefinition<Commands, Questions> {
   readonly version: number
   readonly questions: Questions
   /**
-   * Makes the {@link Law} of one priest.
-   * @param onThrown gets each error that is not {@link Refused}, with the name of its command or question
-   * @throws TypeError above revision 1, since a law of bytes cannot migrate
+   * Creates a {@link Law} instance for one priest.
+   * @param onThrown receives each error other than {@link Refused}, with the name of its command or question
+   * @throws TypeError above revision 1, since the byte-level {@link Law} interface has no migrations
    */
   makeLaw(onThrown?: (name: string, error: Error) => void): Law
 }
 
 /**
- * Makes a replicated state machine of plain functions (docs/programs/STATE-MACHINE.md). Give it as the option `law`, or
- * export it as default for `--law`, and call it with {@link Citizen.law}. A command that throws changes nothing. Its
- * caller gets the text of a {@link Refused}, and of any other error only that the command has failed; priests log the
- * place.
+ * Defines a replicated state machine from plain functions (docs/programs/STATE-MACHINE.md). Pass it as the option
+ * `law`, or make it the default export for `--law`, and call it with {@link Citizen.law}. A command that throws changes
+ * nothing. Its caller gets the message of a {@link Refused}. For any other error the caller learns only that the
+ * command failed, and the priests log where it was thrown.
  *
  * A rolling deploy can add commands. To edit or remove one, pause the law first ("Change a law" on that page), since a
- * start carries out old commands again. Use no clock, no random numbers, no variables that outlive the call, and no
- * recursion so deep that the size of the stack decides.
- * @throws TypeError if the definition has the wrong form
+ * starting priest replays old commands. Use no clock, no random numbers, no variables that outlive the call, and no
+ * recursion deep enough to risk a stack overflow.
+ *
+ * @throws TypeError if the definition is malformed
  * @example const Counter = defineLaw({
  *   name: 'counter',
  *   commands: { add: (state, by: number) => state.set('sum', Number(state.get('sum') ?? 0) + by) },
@@ -99,11 +101,12 @@ export function defineLaw<Commands extends LawFunctions, Questions extends LawFu
     throw new TypeError(`the law ${name} has revision ${revision}, ${needs}`)
   }
   const law = { name, version, commands, questions, makeLaw }
-  // Release 0.5.0 takes the fields that it knows from a frozen definition. Of any other it calls `makeLaw`.
+  // Release 0.5.0 would ignore `revision` in a frozen definition. So above revision 1 the object is only sealed, which
+  // makes that release call `makeLaw` and fail.
   return revision === 1 ? Object.freeze(law) : Object.seal({ ...law, revision, ...(migrate && { migrate }) })
 }
 
-/** A definition that was checked. */
+/** A validated {@link LawDefinition}. */
 interface Rules {
   readonly name: string
   readonly version: number
@@ -124,7 +127,7 @@ function rulesOf(definition: LawDefinition<LawFunctions, LawFunctions>): Rules {
   return { name, version, revision, migrate: migrate?.bind(definition), functions }
 }
 
-/** It goes by the form, since the law may come from another copy of this package. */
+/** Checks for a `makeLaw` method, since the law may come from another copy of this package. */
 export const isDefinedLaw = (given: unknown): given is DefinedLaw => typeof Object(given).makeLaw === 'function'
 
 type OnThrown = (name: string, error: Error) => void
@@ -144,23 +147,23 @@ function functionsIn(field: string, given: LawFunctions): Functions {
 
 const SNAPSHOT_FORMAT = 'defineLaw 1'
 const REFUSAL_CHARS_MAX = 1_000
-/** The calls for keys and values can read this answer. */
+/** The answer to a request that is not a call of this law. Its form lets key-value clients report the refusal. */
 const NO_CALL = { refused: 'this law was made with defineLaw, so use citizen.law() or "parliament call"' }
-/** The text of an error differs between releases of Node, so no answer may have it. */
+/** The answer if a call throws. It omits the error's message, which can differ between priests' Node releases. */
 const THREW: Failure = { error: 'failed', why: "it threw an error, whose place is in the priests' logs" }
 
 const bytesOf = (answer: object): Uint8Array => encodeUtf8(JSON.stringify(answer))
 
 let running: string | null = null
 
-/** @internal The name of the command or question that is running at this moment. */
+/** @internal Returns the name of the running command or question, or null. */
 export const runningCall = (): string | null => running
 
-/** It is told when a call begins, and with null when it ends. */
+/** Called with the name of a command or question when it starts, and with null when it finishes. */
 type CallObserver = (call: string | null, decree: number) => void
 let observer: CallObserver | null = null
 
-/** @internal A process has at most one observer. */
+/** @internal Sets or clears the process's single call observer. */
 export function observeCalls(given: CallObserver | null): void {
   observer = given
 }
@@ -176,14 +179,19 @@ function asRunning<T>(name: string, state: State, work: (state: State) => T): T 
   }
 }
 
-/** What `migrate` has made of a copy of the state. `commit` returns the checksum of what it wrote. */
+/**
+ * The result of running `migrate` on a copy of the state. `commit` installs it and returns the checksum of its writes.
+ */
 type Migration = { readonly kind: 'ready'; commit(): Digest } | { readonly kind: 'failed'; readonly error: Error }
 
-/** @internal The {@link Law} of one priest. */
+/** @internal Runs a `defineLaw` definition as the {@link Law} of one priest. */
 export class FunctionsLaw implements Law {
-  /** The definition may come from another copy of this package, whose own class knows no terms. */
+  /**
+   * Creates the law with this package's class. The definition may come from an older copy of the package, whose class
+   * does not support terms (see terms.ts).
+   */
   static of(given: DefinedLaw, onThrown?: OnThrown): Law {
-    // What `defineLaw` returns is sealed. Anything else may have a `makeLaw` of the user's own.
+    // `defineLaw` returns sealed objects. An unsealed one may have a custom `makeLaw`, which must be called.
     if (!Object.isSealed(given)) return given.makeLaw(onThrown)
     const { name, version, revision, migrate, commands, questions } = given
     const definition = { name, version, revision, commands, questions, ...(migrate && { migrate }) }
@@ -199,9 +207,9 @@ export class FunctionsLaw implements Law {
   readonly #functions: Rules['functions']
   readonly #onThrown: OnThrown
   #contents = emptyContents()
-  /** No command runs before the migration, so only `restore` can outdate it. */
+  /** The cached result of `migrate`. No command runs before the migration, so only `restore` can invalidate it. */
   #migration: Migration | null = null
-  /** Null while the law has no terms. */
+  /** The commands in force (enabled by decree); null until a decree has listed them. */
   #inForce: ReadonlySet<string> | null = null
 
   constructor({ name, version, revision, migrate, functions }: Rules, onThrown: OnThrown = () => {}) {
@@ -220,7 +228,7 @@ export class FunctionsLaw implements Law {
     return { keys: size, usedBytes: used, limitBytes: limit, usedPercent: Math.floor((100 * used) / limit) }
   }
 
-  /** @returns those that it lacks */
+  /** Sets the commands in force (enabled by decree), and returns those that this law does not define. */
   putInForce(commands: readonly string[] | null): string[] {
     this.#inForce = commands && new Set(commands)
     return commands?.filter((name) => !this.#functions.command.has(name)) ?? []
@@ -232,7 +240,7 @@ export class FunctionsLaw implements Law {
     return this.#migration
   }
 
-  /** What `migrate` has thrown at this state; null if it has not run, or has succeeded. */
+  /** The error that `migrate` threw on the current state; null if it has not run, or has succeeded. */
   get migrationError(): Error | null {
     return this.#migration?.kind === 'failed' ? this.#migration.error : null
   }
@@ -266,7 +274,8 @@ export class FunctionsLaw implements Law {
     if (typeof name !== 'string' || seal !== sealOf(name) || !isArguments(args)) return bytesOf(NO_CALL)
     if (this.#inForce?.has(name) === false) return bytesOf(NOT_IN_FORCE)
     const work = this.#functions.command.get(name)
-    // Another release of the law has this command, and has carried it out or will. So any answer could be false.
+    // Another release of this law has the command, and has applied it or will. Throw, because any answer from this
+    // priest could contradict that one.
     if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
     return this.#run(name, (state) => work(state, ...args), { ...this.#contents, decree, time }, 'command')
   }
@@ -334,10 +343,10 @@ export class FunctionsLaw implements Law {
   }
 }
 
-/** With very many arguments, the size of the stack would decide whether a function can be called. */
+/** Limits the argument count. Otherwise a call could overflow the stack on some priests and succeed on others. */
 const isArguments = (args: unknown): args is readonly unknown[] => Array.isArray(args) && args.length <= ARGUMENTS_MAX
 
-/** A command may throw anything, also a value that throws when it is looked at. */
+/** Converts a thrown value to the caller's answer. Inspecting the value may itself throw, as a getter can. */
 function failureOf(thrown: unknown): Failure {
   try {
     if (isRefused(thrown)) return { error: 'refused', why: String(thrown.message).slice(0, REFUSAL_CHARS_MAX) }

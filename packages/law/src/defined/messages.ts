@@ -4,11 +4,11 @@ import { Digest } from '../executor/digest.js'
 import { MEMORY_MAX_LEAST } from '../limits.js'
 import { isVersion } from '../operations/fields.js'
 
-// What citizens and a law of `defineLaw` say to each other, in JSON. Decrees stay in ledgers and their answers in
-// digests, so no form, limit or text in this folder may change between releases.
+// The JSON requests and answers between citizens and a `defineLaw` law. Old decrees are replayed from ledgers and their
+// answers are checksummed, so no format, limit or message in this folder may change between releases.
 
 export const ARGUMENTS_MAX = 1_000
-/** As deep as `exactJson` writes the arguments, within the object of the call. */
+/** The nesting depth that `exactJson` allows for the arguments, plus one for the enclosing call object. */
 const DEPTH_MAX = 257
 
 /** `await` and `JSON.stringify` call these on any object, so they cannot name a call. */
@@ -16,7 +16,9 @@ export const RESERVED_NAMES: readonly string[] = ['then', 'toJSON']
 
 export type CallKind = 'command' | 'question'
 
-/** `{"command":NAME,"seal":TEXT,"args":[…]}` or `{"question":NAME,"args":[…]}`. @throws InexactJson */
+/**
+ * Encodes a call as `{"command":NAME,"seal":TEXT,"args":[…]}` or `{"question":NAME,"args":[…]}`. @throws InexactJson
+ */
 export function callBody(kind: CallKind, name: string, args: readonly unknown[]): Uint8Array {
   const json = exactJson(args, `The arguments of ${name}`)
   const seal = kind === 'command' ? `"seal":"${sealOf(name)}",` : ''
@@ -24,8 +26,9 @@ export function callBody(kind: CallKind, name: string, args: readonly unknown[])
 }
 
 /**
- * With the seal a citizen says that it has seen the name among the law's {@link Names}. A decree without it, such as
- * one that was written by hand, is refused by every law, and so also by a later one that has gained the name.
+ * Returns the seal of a command: a checksum of its name, by which a citizen attests that it has found the name among
+ * the law's {@link Names}. Every law refuses a decree without the seal, such as a handwritten one. So a later law that
+ * has gained the command still replays that decree as a refusal.
  */
 export function sealOf(name: string): string {
   const digest = new Digest()
@@ -37,11 +40,15 @@ export const namesQuestion = (): Uint8Array => encodeUtf8('{"names":true}')
 
 /** The answer to {@link namesQuestion}. */
 export type Names = Readonly<Record<CallKind, readonly string[]>> & {
-  /** Set where commands are in force. The priests then refuse what only some of them have. */
+  /**
+   * Set once a decree has listed the commands in force. The priests then refuse a command that only some of them have.
+   */
   readonly hasTerms?: boolean
 }
 
-/** Tells the bodies that {@link callBody} makes for a command by their first bytes. */
+/**
+ * Returns a predicate that recognises, by their first bytes, the bodies that {@link callBody} encodes for `command`.
+ */
 export function isCallOf(command: string): (body: Uint8Array) => boolean {
   const head = encodeUtf8(`{"command":${JSON.stringify(command)},"seal":"${sealOf(command)}",`)
   return (body) => head.every((byte, at) => body[at] === byte)
@@ -53,7 +60,10 @@ const NOT_IN_FORCE_JSON = '{"error":"bad call","why":"it is not in force"}'
 export const isNotInForce = (answer: Uint8Array): boolean =>
   answer.length === NOT_IN_FORCE_JSON.length && decodeUtf8(answer) === NOT_IN_FORCE_JSON
 
-/** The same answer with its reasons, which only one priest knows. */
+/**
+ * Builds a {@link NOT_IN_FORCE} answer that adds the reasons. Only one priest knows them, so the replicated answer has
+ * none.
+ */
 export function notInForce(call: Uint8Array, reasonsFor: (command: string) => readonly string[]): Uint8Array {
   const { command } = fieldsIn(call)
   const reasons = typeof command === 'string' ? reasonsFor(command).join(', ') : ''
@@ -61,16 +71,18 @@ export function notInForce(call: Uint8Array, reasonsFor: (command: string) => re
   return encodeUtf8(JSON.stringify({ ...NOT_IN_FORCE, why }))
 }
 
-/** The answer to a call that has failed. Any other is `{"wrote":CHECKSUM}`, with `result` unless that is undefined. */
+/**
+ * The answer to a failed call. A successful call answers `{"wrote":CHECKSUM}`, plus `result` unless that is undefined.
+ */
 export interface Failure {
-  /** `refused` has the text of a `Refused`. */
+  /** The kind of failure. For `refused`, `why` is the message of the thrown `Refused`. */
   readonly error: 'refused' | 'failed' | 'too large' | 'bad call'
   readonly why: string
-  /** The part of a value that is no JSON. */
+  /** The path to the part of a value that is not valid JSON. */
   readonly path?: readonly (string | number)[]
 }
 
-/** The fields of a body or an answer. Bytes that are no JSON object have none. */
+/** Parses the fields of a request or an answer. Bytes that are not a JSON object have no fields. */
 export function fieldsIn(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   const text = decodeUtf8(bytes)
   if (text === null || countJsonFields(bytes, DEPTH_MAX, Number.POSITIVE_INFINITY, text) === 'too deep') return {}
@@ -81,17 +93,19 @@ export function fieldsIn(bytes: Uint8Array): Readonly<Record<string, unknown>> {
   }
 }
 
-/** The bytes of `{"op":"limit","bytes":N}`, which sets the memory limit as in the store. Null for other fields. */
+/** Returns N for `{"op":"limit","bytes":N}`, which sets the memory limit as in the key-value law. Otherwise null. */
 export const limitIn = ({ op, bytes }: ReturnType<typeof fieldsIn>): number | null =>
   op === 'limit' && isVersion(bytes) && bytes >= MEMORY_MAX_LEAST ? bytes : null
 
-/** A law's file may have another copy of this package than its priest, so `instanceof` cannot tell a refusal. */
+/**
+ * Marks a `Refused`. `instanceof` would fail if the law's file imports another copy of this package than the priest.
+ */
 const REFUSED = Symbol.for('paxon.Refused')
 
 /**
- * Throw it in a command or a question of {@link defineLaw} to say no. Nothing is changed, and the call rejects with the
- * code `REFUSED_BY_LAW`, the first 1,000 characters of this message, and a `Refused` as its `cause`. All priests must
- * give the same text, so do not build it from the message of another error.
+ * Throw this in a command or question of {@link defineLaw} to refuse the call. Nothing is changed, and the call rejects
+ * with the code `REFUSED_BY_LAW`, the first 1,000 characters of this message, and a `Refused` as its `cause`. All
+ * priests must produce the same message, so do not build it from the message of another error.
  * @example const refusal = new Refused('not enough money')
  */
 export class Refused extends Error {

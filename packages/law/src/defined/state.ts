@@ -8,38 +8,41 @@ import { KEY_BYTES_MAX, MEMORY_MAX_DEFAULT, VALUE_BYTES_MAX } from '../limits.js
 import { type Failure, isRefused } from './messages.js'
 
 /**
- * The state of a law of {@link defineLaw}: a map from texts to JSON, in the order in which `<` compares the keys. It
- * can be used only until its command or question returns. If it throws, the call fails and changes nothing, even where
+ * The state of a {@link defineLaw} law: a map from strings to JSON values, with the keys ordered as by `<`. It is valid
+ * only until its command or question returns. If one of its methods throws, the call fails and changes nothing, even if
  * the command catches the error.
  */
 export interface State<Value = unknown> extends Iterable<[key: string, value: Value]> {
-  /** The number of this command's decree, which makes a unique id. A question gets that of the last command. */
+  /** The number of this command's decree, usable as a unique id. A question sees the number of the last command. */
   readonly decree: number
   /**
-   * The parliament's own clock at that decree, in ms. It begins near 0, never falls, and stands still while nobody
-   * presides, so compare it only with itself. A question at the level `decree` gets the time of its own decree. At the
-   * other levels, and in `migrate`, it is the time of the last command that succeeded, however long ago that was.
+   * The parliament's own clock at that decree, in ms. It starts near 0, never decreases, and stops while there is no
+   * president, so do not compare it with other clocks. A question at the read level `decree` sees the time of its own
+   * decree. Other questions, and `migrate`, see the time of the last successful command, however long ago that was.
    */
   readonly time: number
-  /** How many keys there are. */
+  /** The number of keys. */
   readonly size: number
-  /** Returns `undefined` or a copy of the value, so a change to it counts only after {@link set}. */
+  /** Returns a copy of the value, or `undefined`. Changes to the copy are stored only by {@link set}. */
   get(key: string): Value | undefined
   /** Whether the key has a value. */
   has(key: string): boolean
-  /** Stores a copy. A key has up to 1,024 bytes, and a value up to 1 MiB as JSON. It throws in a question. */
+  /**
+   * Stores a copy of the value. A key may have up to 1,024 bytes, and a value up to 1 MiB as JSON. Throws in a
+   * question.
+   */
   set(key: string, value: Value): void
-  /** Returns whether the key had a value. It throws in a question. */
+  /** Deletes the key, and returns whether it had a value. Throws in a question. */
   delete(key: string): boolean
-  /** Goes through the keys with a prefix. The loop may write: it skips keys that it has added or deleted. */
+  /** Iterates over the keys with a prefix. The loop may write, and skips keys that it has added or deleted. */
   keys(prefix?: string): IterableIterator<string>
-  /** The same with the present value of each key. */
+  /** Like {@link keys}, with the current value of each key. */
   entries(prefix?: string): IterableIterator<[key: string, value: Value]>
 }
 
-/** All that the law keeps. */
+/** The complete state of a `defineLaw` law. */
 export interface Contents {
-  /** The values are JSON texts, so no object that a command holds is a part of the state. */
+  /** Values are stored as JSON strings, so that a command cannot mutate the state through an object that it holds. */
   entries: {
     get(key: string): string | undefined
     set(key: string, json: string): void
@@ -72,13 +75,15 @@ export function emptyContents(): Contents {
   }
 }
 
-/** Shorter values fit into what an entry is counted as, however the engine stores them. */
+/**
+ * Longer values are copied to compact them. Shorter ones fit an entry's accounted size however the engine stores them.
+ */
 const COPIED_FROM = 128
 
 export const bytesOfEntry = (key: string, json: string | undefined): number =>
   json === undefined ? 0 : memoryOf(key) + memoryOf(json) + ENTRY_BYTES
 
-/** An error whose text is the same on all priests, so that the caller may get it. */
+/** An error whose message is the same on all priests, so that it is safe to include in the replicated answer. */
 export class CallFailure extends Error {
   override readonly name = 'CallFailure'
   readonly failure: Failure
@@ -90,12 +95,12 @@ export class CallFailure extends Error {
 }
 
 /**
- * Whether the state or a refusal is the source of an error. If nobody catches one, it was thrown in a timer or a
- * promise that a command has left behind, and the law is intact.
+ * Whether an error is a `Refused` or was thrown by a {@link State}. If such an error is uncaught, it came from a timer
+ * or promise that a finished command left behind, and the law is intact.
  */
 export const isOfFinishedCall = (thrown: unknown): boolean => isRefused(thrown) || Object(thrown).name === 'CallFailure'
 
-/** The JSON of a stored value or a result. @throws CallFailure */
+/** Serialises a stored value or a result. @throws CallFailure if it is not valid JSON, or is too large */
 export function jsonOf(value: unknown, what: string): string {
   try {
     const json = exactJsonUpTo(VALUE_BYTES_MAX, value, what)
@@ -108,7 +113,10 @@ export function jsonOf(value: unknown, what: string): string {
   throw new CallFailure('too large', `${what} has more than ${VALUE_BYTES_MAX} bytes as JSON`)
 }
 
-/** Finds all, as from `map` with an async function, and handles their rejections, which would end the process. */
+/**
+ * Whether `value` is or contains a promise, as from `map` with an async function. Visits all of them to suppress their
+ * rejections, which would otherwise crash the process.
+ */
 export function hasPromises(value: unknown): boolean {
   const parts = new Set([value])
   let found = false
@@ -121,7 +129,7 @@ export function hasPromises(value: unknown): boolean {
 }
 
 const GET_SIZE = Symbol('size')
-/** All states share this getter. With one of its own, V8 would make a slow dictionary of each. */
+/** The `size` getter that all states share. With a getter per state, V8 would make each a slow dictionary object. */
 const SIZE = {
   enumerable: true,
   configurable: true,
@@ -131,23 +139,26 @@ const SIZE = {
 }
 
 /**
- * One call's use of the contents. Its writes are gathered, and reach the tree only with {@link commit}. To write to a
- * clone instead would copy the nodes on the way to each key, which doubles the time of a command in a large state.
+ * One call's access to the law's contents. Its writes are buffered, and reach the tree only in {@link commit}. Writing
+ * to a clone instead would copy the nodes on the path to each key, which doubles the time of a command in a large
+ * state.
  */
 export class StateAccess {
   readonly wrote = new Digest()
   readonly #contents: Contents
   readonly #mayWrite: boolean
-  /** `undefined` stands for a deleted key. */
+  /** The buffered writes. `undefined` marks a deleted key. */
   readonly #pending = new Map<string, string | undefined>()
-  /** A command may always use as much as there was, so that a state above its limit can shrink. */
+  /** The memory limit, or the usage before the call if that is higher, so that a state above its limit can shrink. */
   readonly #usedMax: number
   readonly #onLateUse: (error: Error) => void
   #isOver = false
-  /** What the first failed step threw. A stack overflow may have left a write half done. */
+  /**
+   * The first error that a state method threw. It fails the call, as a stack overflow may have left a write half done.
+   */
   #thrown: unknown = null
 
-  /** @param contents a shallow copy, whose fields are changed */
+  /** @param contents a shallow copy, since its fields are mutated */
   constructor(contents: Contents, mayWrite: boolean, onLateUse: (error: Error) => void) {
     this.#onLateUse = onLateUse
     this.#contents = contents
@@ -155,7 +166,10 @@ export class StateAccess {
     this.#usedMax = Math.max(contents.limit, contents.used)
   }
 
-  /** Lends the state to `work`. @throws what the state has thrown meanwhile, or else what `work` throws */
+  /**
+   * Runs `work` with a {@link State} that is valid until `work` returns.
+   * @throws the first error of a state method, even if `work` caught it, or else what `work` throws
+   */
   lend<T>(work: (state: State) => T): T {
     try {
       const result = work(this.#state())
@@ -168,7 +182,7 @@ export class StateAccess {
     throw this.#thrown
   }
 
-  /** Changes the tree that was given, and returns the contents that take the place of the given ones. */
+  /** Applies the buffered writes to the tree in place, and returns the law's new contents. */
   commit(): Contents {
     const { entries } = this.#contents
     for (const [key, json] of this.#pending) {
@@ -207,7 +221,9 @@ export class StateAccess {
     return this.#pending.has(key) ? this.#pending.get(key) : this.#contents.entries.get(key)
   }
 
-  /** A tree with the writes so far, which later ones do not change. The law's own tree stays as it is. */
+  /**
+   * Returns a copy of the tree with the writes so far, unaffected by later ones. The law's own tree is not modified.
+   */
   #view(): Contents['entries'] {
     this.#contents.entries = this.#contents.entries.clone()
     return this.commit().entries.clone()
@@ -224,7 +240,7 @@ export class StateAccess {
     for (const key of this.#keys(prefix)) yield [key, this.#get(key)]
   }
 
-  /** @returns whether the key had a value */
+  /** Buffers a write, or a deletion if `json` is undefined. Returns whether the key had a value. */
   #write(key: string, json: string | undefined): boolean {
     if (!this.#mayWrite) throw new CallFailure('failed', 'a question cannot write')
     if (utf8Length(key) > KEY_BYTES_MAX)
@@ -236,10 +252,11 @@ export class StateAccess {
       throw new CallFailure('failed', `the state is full, since its memory limit is ${contents.limit} bytes`)
     const keyJson = JSON.stringify(key)
     const bytes = encodeUtf8(keyJson + (json ?? ''))
-    // A part of a text with a wide character has two bytes for each of its own, and so has its JSON. A copy has one.
+    // A slice of a two-byte string takes two bytes per character even if it is ASCII, and so does its JSON. A freshly
+    // decoded copy takes one.
     const copy =
       json !== undefined && json.length > COPIED_FROM ? decodeUtf8(bytes.subarray(utf8Length(keyJson))) : null
-    // The key is made anew, since a part of a long text would keep the whole text in memory.
+    // Copy the key, since a slice of a long string would keep the whole string in memory.
     this.#pending.set(JSON.parse(keyJson), copy ?? json)
     contents.size += Number(json !== undefined) - Number(before !== undefined)
     this.wrote.addBytes(bytes)

@@ -4,59 +4,66 @@ import { isOwner } from './owner.js'
 
 // The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 
-/** A priest tries the proof of each client against the secrets of all accounts, so their number is limited. */
+/**
+ * The maximum number of accounts. It is limited because a priest checks each client's proof against all their secrets.
+ */
 export const ACCOUNTS_MAX = 64
-/** The most prefixes in each list of an account, or of an entry of the rights file. */
+/** The maximum number of prefixes in each list of an account, or of an entry of the rights file. */
 export const PREFIXES_MAX = 256
-/** The most bytes that the prefixes of an account have together, as JSON. All accounts must fit into one answer. */
+/** The maximum total size of an account's prefixes, as JSON. All accounts must fit into one answer. */
 export const ACCOUNT_BYTES_MAX = 16 * 1024
-/** The random bytes from which a secret is derived. */
+/** The size of a salt: the random bytes from which an account's secret is derived. */
 export const SALT_BYTES = 32
 
 /** What an account may do. */
 export interface AccountRights {
-  /** The prefixes that it may read, besides those that it may write. The empty one stands for everything. */
+  /** The prefixes that the account may read, besides those that it may write. The empty prefix matches everything. */
   readonly read: readonly string[]
-  /** The prefixes of the keys and locks that it may write. */
+  /** The prefixes of the keys and locks that the account may write. */
   readonly write: readonly string[]
-  /** The most writes in a second; null for no limit. */
+  /** The maximum writes per second; null for no limit. */
   readonly rate: number | null
-  /** The most bytes of writes in a second; null for no limit. */
+  /** The maximum bytes written per second; null for no limit. */
   readonly bandwidth: number | null
 }
 
-/** What a decree says of an account. It has two salts during a rotation, the older one first. */
+/**
+ * An account's settings as a decree carries them. During a secret rotation there are two salts, the older one first.
+ */
 export interface AccountTerms extends AccountRights {
   readonly salts: readonly string[]
 }
 
 export interface Account extends AccountRights {
   readonly name: string
-  /** The last decree that has changed it. */
+  /** The number of the last decree that changed the account. */
   readonly changedAt: number
-  /** The older one first. Requests are stamped with the version, which ends when any of its access is taken away. */
+  /**
+   * The secrets, older one first. Requests are stamped with the secret's `version`, which is revoked when any of its
+   * access is taken away.
+   */
   readonly secrets: readonly { readonly salt: string; readonly version: number }[]
 }
 
-/** Adds, replaces or removes an account. It has no time. */
+/** A decree that adds, replaces or removes an account. It carries no timestamp. */
 export interface AccountEnvelope {
   readonly kind: 'account'
-  /** The decree as of which its caller has read the accounts. */
+  /** The decree number as of which the caller read the accounts. Guards against overwriting a later change. */
   readonly after: number
   readonly name: string
   /** Null removes the account. */
   readonly terms: AccountTerms | null
 }
 
-/** All accounts as of one decree. A change makes a new object. */
+/** An immutable set of all accounts as of one decree. */
 export class Accounts {
   static readonly NONE = new Accounts([], 0, 0)
 
-  /** In the order of their names. */
+  /** Sorted by name. */
   readonly all: readonly Account[]
-  /** The last version that was given out; 0 if there never was an account. */
+  /** The last secret version assigned; 0 if there never was an account. */
   readonly lastVersion: number
-  /** The last decree that has removed an account. */
+  /** The number of the last decree that removed an account. */
   private readonly removedAt: number
   private readonly byVersion: ReadonlyMap<number, Account>
 
@@ -71,17 +78,20 @@ export class Accounts {
     return this.all.find((account) => account.name === name)
   }
 
-  /** The account that has this version. Undefined once the version has ended, and before it is given out. */
+  /** Returns the account with this secret version, or undefined if the version is revoked or not yet assigned. */
   withVersion(version: number): Account | undefined {
     return this.byVersion.get(version)
   }
 
-  /** Whether a request with this stamp may be served. One without a stamp is not from an account. */
+  /** Whether a request stamped with this secret version may be served. An unstamped request is not from an account. */
   admits(stamp: number | undefined): boolean {
     return stamp === undefined || this.byVersion.has(stamp)
   }
 
-  /** The accounts after decree `number`. Null if it is out of turn, or would add one too many. */
+  /**
+   * Returns the accounts after applying decree `number`. Returns null if the change is based on an outdated read,
+   * removes an unknown account, or would exceed `ACCOUNTS_MAX`.
+   */
   changedBy(number: number, { after, name, terms }: AccountEnvelope): Accounts | null {
     const before = this.named(name)
     if (after < (before?.changedAt ?? this.removedAt)) return null
@@ -96,7 +106,7 @@ export class Accounts {
     return new Accounts(all, lastVersion, this.removedAt)
   }
 
-  /** As snapshots and answers have them. */
+  /** Returns the form used in snapshots and answers. */
   toJSON(): unknown[] {
     const rows = this.all.map(({ name, changedAt, secrets, ...rights }) => [
       name,
@@ -115,7 +125,7 @@ export class Accounts {
   }
 }
 
-/** The prefixes of each list that were allowed before, and are not any more, or only in part. */
+/** Returns the prefixes of `before` that `after` does not fully cover, for reading and for writing. */
 export function lostPrefixes(before: AccountRights, after: AccountRights): Pick<AccountRights, 'read' | 'write'> {
   const outside = (prefixes: readonly string[]) => (old: string) => !prefixes.some((prefix) => old.startsWith(prefix))
   return {
@@ -124,7 +134,7 @@ export function lostPrefixes(before: AccountRights, after: AccountRights): Pick<
   }
 }
 
-/** Whether some key could be read or written before, and cannot any more. */
+/** Whether `after` takes away read or write access to some key that `before` allowed. */
 export function narrows(before: AccountRights, after: AccountRights): boolean {
   const { read, write } = lostPrefixes(before, after)
   return read.length + write.length > 0
@@ -134,11 +144,14 @@ export function narrows(before: AccountRights, after: AccountRights): boolean {
 export const reachesInto = ({ write }: Pick<AccountRights, 'write'>, prefix: string): boolean =>
   write.some((own) => own.startsWith(prefix) || prefix.startsWith(own))
 
-/** Keys that begin with half of a character do not stand together, so a range could not be checked against it. */
+/**
+ * Whether `prefix` is valid in rights. Lone surrogates are refused: the keys with such a prefix are not contiguous, so
+ * a range could not be checked against it.
+ */
 export const isRightsPrefix = (prefix: unknown): prefix is string =>
   typeof prefix === 'string' && fits(prefix, KEY_BYTES_MAX) && !/\p{Cs}/u.test(prefix)
 
-/** Why no account can have these rights; null if one can. */
+/** Returns why these rights are invalid for an account, or null if they are valid. */
 export function objectionToRights({ read, write, rate, bandwidth }: Fields<AccountRights>): Reason | null {
   for (const [field, list] of Object.entries({ read, write }))
     if (!Array.isArray(list) || list.length > PREFIXES_MAX || !Array.from(list).every(isRightsPrefix))
@@ -150,11 +163,13 @@ export function objectionToRights({ read, write, rate, bandwidth }: Fields<Accou
   return null
 }
 
-/** What follows the version and the kind of the envelope. A citizen sends the same text. */
+/** Encodes the part of an account envelope after its version and kind bytes. A citizen sends the same string. */
 export const accountChangeText = ({ after, name, terms }: AccountEnvelope): string =>
   JSON.stringify([after, name, terms && termsJson(terms)])
 
-/** Null unless the text is what {@link accountChangeText} gives for a valid change. */
+/**
+ * Parses an account change. Returns null unless `text` is exactly what {@link accountChangeText} gives for a valid one.
+ */
 export function readAccountChange(text: string): AccountEnvelope | null {
   if (text.length > 2 * ACCOUNT_BYTES_MAX) return null
   try {

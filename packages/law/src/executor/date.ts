@@ -1,32 +1,32 @@
 import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
 
 /**
- * From feature level 6 on, a president notes its date before the envelope of each decree that can change a key: the
- * version of envelopes, {@link DATED}, and the Unix time in ms. Only `history` reads it. No law sees it.
+ * From feature level 6 on, the president prefixes each decree that can change a key with its wall-clock time: the
+ * envelope version, {@link DATED}, and the Unix time in ms. Only `history` reads the date. No law sees it.
  *
- * One note cannot serve the decrees after it. Those of two presidents may pass in any mixture, so each would have to
- * name its presidency, which takes no fewer bytes than its date.
+ * Decrees cannot share an earlier decree's date. Those of two presidents may pass interleaved, so each would have to
+ * name its president's ballot, which takes no fewer bytes than a date.
  */
 export interface DateNote {
   readonly date: number
-  /** A decree that would be longer than this with the note gets none. */
+  /** The decree size limit. The date is omitted if it would make the decree longer than this. */
   readonly decreeBytesMax: number
 }
 
 const VERSION = 1
-/** Stands where other envelopes have their kind. */
+/** Marks a date prefix. It takes the place of an envelope's kind byte. */
 const DATED = 32
 const DATE_AT = 2
 export const DATE_BYTES = DATE_AT + INTEGER_BYTES
 
-/** Whether a note can have this number, and `Date` can show it. */
+/** Whether `ms` is a Unix time that a decree can carry and `Date` can represent. */
 export const isDate = (ms: number): boolean => Number.isInteger(ms) && ms >= 0 && ms <= 8.64e15
 
-/** Where the envelope of a decree begins: 0 unless a date stands before it. */
+/** Returns the offset of a decree's envelope: 0 unless the decree has a date prefix. */
 export const envelopeAt = (decree: Uint8Array): number =>
   decree[1] === DATED && decree[0] === VERSION ? DATE_BYTES : 0
 
-/** @returns the offset of the envelope that follows */
+/** Writes a date prefix, and returns the offset for the envelope that follows. */
 export function writeDate(bytes: Uint8Array, at: number, date: number): number {
   bytes[at] = VERSION
   bytes[at + 1] = DATED
@@ -34,7 +34,7 @@ export function writeDate(bytes: Uint8Array, at: number, date: number): number {
   return at + DATE_BYTES
 }
 
-/** When the president proposed a decree, by its own clock; null where it has not noted that. */
+/** Returns the president's Unix time in ms when it proposed the decree, or null if the decree has no date. */
 export function readDate(decree: Uint8Array): number | null {
   const date = envelopeAt(decree) === 0 ? -1 : readInteger(decree, DATE_AT)
   return isDate(date) ? date : null

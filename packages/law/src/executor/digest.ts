@@ -1,20 +1,20 @@
-/** Looked up once: in some contexts, such as that of a test, reading a global is slow, and this runs for each word. */
+/** Cached because it is called for each word, and reading a global is slow in some contexts, such as a test's. */
 const imul = Math.imul
 
 const WORD_BYTES = 4
 const PAIR_BYTES = 8
 
-/** Bytes are copied here to be read as words. That takes less time than to make a view of where they are. */
+/** Input is copied into `block` to be read as words, which is faster than creating a DataView for each input. */
 const BLOCK_BYTES = 16 * 1024
 const block = new Uint8Array(BLOCK_BYTES + PAIR_BYTES)
 const blockWords = new DataView(block.buffer)
 
 /**
- * A running hash of 64 bits, over all that was added so far. It shows that two priests went apart; it does not protect
+ * A running 64-bit hash of everything added so far. It detects that two priests have diverged; it does not protect
  * against forgery.
  *
- * The state is two words of 32 bits, mixed as in MurmurHash3, and each step takes two words of the input. For a given
- * input a step is a bijection of the state. So a difference stays as long as all later inputs are equal, and two inputs
+ * The state is two 32-bit words, mixed as in MurmurHash3, and each step consumes two words of input. For a given input,
+ * a step is a bijection of the state. So a difference persists as long as all later inputs are equal, and two inputs
  * that differ in one word never give the same state.
  */
 export class Digest {
@@ -33,7 +33,7 @@ export class Digest {
     else for (let at = 0; at < bytes.length; at += BLOCK_BYTES) this.addBlock(bytes.subarray(at, at + BLOCK_BYTES))
   }
 
-  /** Zeros fill the last pair of words. */
+  /** Hashes up to `BLOCK_BYTES`, padding the last pair of words with zeros. */
   private addBlock(bytes: Uint8Array): void {
     const { length } = bytes
     block.set(bytes)
@@ -48,7 +48,7 @@ export class Digest {
     this.b = b
   }
 
-  /** 16 hex digits. */
+  /** The hash as 16 hex digits. */
   get text(): string {
     return hex(this.a) + hex(this.b)
   }
@@ -79,7 +79,7 @@ function mixB(b: number, word: number): number {
   return (imul((x << 15) | (x >>> 17), 5) + 0x561ccd1b) | 0
 }
 
-/** Each command of `defineLaw` needs a text, and `toString(16)` is slow for large numbers. */
+/** A lookup table, since every `defineLaw` command formats a digest and `toString(16)` is slow for large numbers. */
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'))
 
 const hex = (word: number): string =>

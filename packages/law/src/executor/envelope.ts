@@ -5,11 +5,11 @@ import { isOwned, type Owned, ownerBytesOf, readOwned, writeOwner } from './owne
 import { type AmendEnvelope, amendmentBytes, readAmendment } from './terms.js'
 
 /**
- * What a decree carries beside the body for the law. The president encodes it once; to the protocol, the ledgers and
- * the wire it is only bytes.
+ * A decoded decree: its kind, its header fields, and the body for the law if it has one. The president encodes it once.
+ * The protocol, the ledgers and the transport treat it as opaque bytes.
  *
- * All numbers are integers from 0 to 2^53 - 1. `time` is parliament time in ms. An envelope is never empty, since the
- * empty decree is the olive-day decree.
+ * All numbers are integers from 0 to 2^53 - 1. `time` is the parliament's own clock in ms. An encoded envelope is never
+ * empty, since the empty decree is the olive-day (no-op) decree.
  */
 export type Envelope =
   | DecreeEnvelope
@@ -28,17 +28,17 @@ export type Envelope =
   | ForgetEnvelope
   | AccountEnvelope
 
-/** A petition of a citizen. */
+/** A citizen's petition (write request). */
 export interface DecreeEnvelope extends Owned {
   readonly kind: 'decree'
   /** The id of the session, or the number of the decree that opened it. */
   readonly session: number
-  /** Counts the petitions of the session, from 1. A retry has the seq of the first attempt. */
+  /** The petition's sequence number within the session, from 1. A retry reuses the seq of the first attempt. */
   readonly seq: number
   /** The citizen has the answers to all petitions up to this seq, and will not retry them. */
   readonly acked: number
   readonly time: number
-  /** What the law carries out. */
+  /** The request that the law applies. */
   readonly body: Uint8Array
 }
 
@@ -47,26 +47,26 @@ export interface SessionEnvelope extends Owned {
   readonly kind: 'session'
   readonly time: number
   /**
-   * Different for each session, so that two citizens never take the same decree for theirs. 0 where an old ledger has
-   * none. From {@link SESSION_ID_MIN} on it is also the id of the session.
+   * Unique per session, so that two citizens never mistake the same decree for their own. 0 in old ledgers that lack
+   * the field. A value of at least {@link SESSION_ID_MIN} is also the id of the session.
    */
   readonly uniqueId: number
 }
 
 /**
- * From feature level 2 on a session may have an id of its own, from 2^52 to 2^53 - 1. The number of a decree can be
- * given out twice, when a whole parliament is restored from a copy. A citizen would then go on in a session that
- * belongs to another one, and its petitions would be taken for retries and not be carried out.
+ * The lowest random session id. From feature level 2 on, a session may have such an id, from 2^52 to 2^53 - 1, instead
+ * of its decree number. Decree numbers can repeat when a whole parliament is restored from a copy. A citizen would then
+ * continue in another citizen's session, and its petitions would be mistaken for retries and not applied.
  */
 export const SESSION_ID_MIN = 2 ** 52
 
-/** An inquiry at level `decree`: the law answers it at exactly this decree number. It needs no session. */
+/** A read at the consistency level `decree`: the law answers it at exactly this decree number. It needs no session. */
 export interface InquireEnvelope {
   readonly kind: 'inquire'
   readonly time: number
   /**
-   * Different for each inquiry, so that two citizens never take the same decree for theirs. 0 where an old ledger has
-   * none.
+   * Unique per inquiry, so that two citizens never mistake the same decree for their own. 0 in old ledgers that lack
+   * the field.
    */
   readonly uniqueId: number
   /** The question to the law. */
@@ -74,19 +74,19 @@ export interface InquireEnvelope {
 }
 
 /**
- * Gives the seat of a name to another ledger: that of a priest that lost its first one. A president proposes it on its
- * own. Like an olive-day decree it has no time.
+ * Gives a priest's seat on the roll to its new ledger, after it lost the previous one. The president proposes it on its
+ * own initiative. It carries no timestamp.
  */
 export interface ReadmitEnvelope {
   readonly kind: 'readmit'
   readonly name: string
-  /** The birth of the ledger, 16 hex digits. */
+  /** The new ledger's birth (storage id), as 16 hex digits. */
   readonly birth: string
 }
 
 /**
- * Raises the feature level of the parliament, see feature-level.ts. A president proposes it on its own once every
- * priest supports the level. It has no time, and priests of the first release do not read it.
+ * Raises the parliament's feature level (see feature-level.ts). The president proposes it once every priest supports
+ * the level. It carries no timestamp, and priests of the first release treat it as unreadable.
  */
 export interface RaiseEnvelope {
   readonly kind: 'raise'
@@ -94,8 +94,8 @@ export interface RaiseEnvelope {
 }
 
 /**
- * Asks all priests to save a snapshot of the state as of this decree. A president proposes it on its own. It changes
- * nothing, has no time, and is not read below feature level 3.
+ * Asks all priests to save a snapshot as of this decree. The president proposes it on its own initiative. It changes no
+ * state, carries no timestamp, and is unreadable below feature level 3.
  */
 export interface SaveEnvelope {
   readonly kind: 'save'
@@ -105,8 +105,8 @@ export interface SaveEnvelope {
 export type BallotNumber = readonly [round: number, name: string, incarnation: number]
 
 /**
- * A president's first decree, at feature level 3: it names its ballot, so that an {@link ExpireEnvelope} of an earlier
- * president that passes later has no effect. It has no time.
+ * A president's first decree, from feature level 3 on. It records the president's ballot, so that an earlier
+ * president's {@link ExpireEnvelope} has no effect if it passes later. It carries no timestamp.
  */
 export interface PresidesEnvelope {
   readonly kind: 'presides'
@@ -114,20 +114,21 @@ export interface PresidesEnvelope {
 }
 
 /**
- * Ends leases that were not renewed, at feature level 3. Only a president proposes it. It has no time. Without any
- * leases it only goes on with those that ended before (see KeyValueLaw.isEnding).
+ * Expires leases that were not renewed, from feature level 3 on. Only a president proposes it, and it carries no
+ * timestamp. With an empty list it only continues the cleanup of leases that ended earlier (see
+ * `KeyValueLaw.isUnfinished`).
  */
 export interface ExpireEnvelope {
   readonly kind: 'expire'
   /** The ballot of the president that proposes it. */
   readonly ballot: BallotNumber
-  /** At most {@link EXPIRED_MAX}. */
+  /** The ids of at most {@link EXPIRED_MAX} leases. */
   readonly leases: readonly number[]
 }
 
 /**
- * Moves the clock of the keys and deletes those that are due, at feature level 4. Only a president proposes it. It
- * names no keys: it may pass late, after one of them was written again.
+ * Advances the clock for key TTLs and deletes the expired keys, from feature level 4 on. Only a president proposes it.
+ * It lists no keys, because it may pass late, after one of them was written again.
  */
 export interface SweepEnvelope {
   readonly kind: 'sweep'
@@ -137,48 +138,51 @@ export interface SweepEnvelope {
 }
 
 /**
- * The first step of a change of the roll, at feature level 4: a citizen says which names shall have seats. Like the
- * other two steps it has no time.
+ * The first step of a membership change, from feature level 4 on: a citizen lists the priests that the roll should
+ * have. None of the three steps carries a timestamp.
  */
 export interface WantEnvelope {
   readonly kind: 'want'
-  /** The last decree that changed the wanted names or the names on the roll. After another one this has no effect. */
+  /** The last decree that changed the wanted names or the roll's names. If there is a later one, this has no effect. */
   readonly after: number
   readonly names: readonly string[]
 }
 
-/** The second step: the president makes the roll equal to the wanted names. */
+/** The second step of a membership change: the president makes the roll match the wanted names. */
 export interface EnrolEnvelope {
   readonly kind: 'enrol'
-  /** The decree that wanted them. */
+  /** The number of the `want` decree that this one follows. */
   readonly after: number
-  /** The ledgers of the wanted names that have no seat yet. */
+  /** The name and birth (storage id) of each wanted priest that is not on the roll yet. */
   readonly newcomers: readonly { readonly name: string; readonly birth: string }[]
 }
 
-/** The third step: the president has seen that the new roll needs the old one no more. */
+/** The third step of a membership change: the president confirms that the removed priests are not needed any more. */
 export interface SettleEnvelope {
   readonly kind: 'settle'
-  /** The decree that changed the roll. */
+  /** The number of the `enrol` decree that changed the roll. */
   readonly after: number
 }
 
 /**
- * Acknowledges, for their citizens, the answers that were given up to this decree, at feature level 7. Only a president
- * proposes it. It has no time, and does no harm if it passes late or twice.
+ * Drops the answers that sessions keep for decrees up to `upTo`, as if their citizens had acknowledged them (feature
+ * level 7). Only a president proposes it. It carries no timestamp, and is harmless if it passes late or twice.
  */
 export interface ForgetEnvelope {
   readonly kind: 'forget'
   readonly upTo: number
 }
 
-/** The most leases that a president lets end with one decree. */
+/** The maximum number of leases that one `expire` decree may list. */
 export const EXPIRED_MAX = 1_000
 
-/** The first byte. Envelopes with another one are not read. */
+/** The format version, an envelope's first byte. Envelopes with any other value are unreadable. */
 const VERSION = 1
 
-/** The second byte. New kinds of envelopes take the next numbers; 14 and 17 are owners, and 32 is a date. */
+/**
+ * The kind, an envelope's second byte. New kinds take the next numbers; 14 and 17 mark an owner prefix, and 32 a date
+ * prefix.
+ */
 const DECREE = 1
 const SESSION = 2
 /** An inquiry whose `uniqueId` is 0. */
@@ -214,8 +218,8 @@ const KIND_BYTES: Readonly<Record<Envelope['kind'], number>> = {
   account: ACCOUNT,
 }
 
-// The order is: version, kind, time (of petitions, sessions, inquiries and sweeps), the other numbers of the kind, and
-// the body.
+// Byte offsets. The layout is: version, kind, time (for petitions, sessions, inquiries and sweeps), the kind's other
+// numbers, and the body.
 const TIME_AT = 2
 const SHORT_HEAD_BYTES = TIME_AT + INTEGER_BYTES
 const SESSION_AT = SHORT_HEAD_BYTES
@@ -225,7 +229,7 @@ const SEQ_AT = SESSION_AT + INTEGER_BYTES
 const ACKED_AT = SEQ_AT + INTEGER_BYTES
 const DECREE_HEAD_BYTES = ACKED_AT + INTEGER_BYTES
 
-/** Decrees about the roll have words in ASCII after their version and kind. */
+/** Membership decrees are encoded as space-separated ASCII words after the version and kind bytes. */
 type RollEnvelope = ReadmitEnvelope | WantEnvelope | EnrolEnvelope | SettleEnvelope
 const WORDS_AT = 2
 const WORDS: Readonly<Record<RollEnvelope['kind'], RegExp>> = {
@@ -235,25 +239,28 @@ const WORDS: Readonly<Record<RollEnvelope['kind'], RegExp>> = {
   settle: /^[1-9]\d{0,15}$/,
 }
 
-/** A raise and a forget have one number after their version and kind. */
+/** `raise` and `forget` envelopes have one number after the version and kind bytes. */
 const NUMBER_AT = 2
 const ONE_NUMBER_BYTES = NUMBER_AT + INTEGER_BYTES
 
-/** A save has its version and kind, and nothing else. */
+/** A `save` envelope has only the version and kind bytes. */
 const SAVE_BYTES = 2
-/** The ballot of a president: its round, its incarnation, the length of its name, and the name in ASCII. */
+/** A ballot is encoded as its round, its incarnation, the length of its priest's name, and the name in ASCII. */
 const ROUND_AT = 2
 const INCARNATION_AT = ROUND_AT + INTEGER_BYTES
 const NAME_LENGTH_AT = INCARNATION_AT + INTEGER_BYTES
 const NAME_AT = NAME_LENGTH_AT + 1
-/** A sweep has its time before its ballot, which therefore begins so much later. */
+/** In a `sweep` envelope the time precedes the ballot, which shifts the ballot's offsets by this many bytes. */
 const SWEEP_SHIFT = INTEGER_BYTES
 const NAME = /^[a-z][a-z0-9-]{0,30}$/
 
-/** The most bytes that an envelope adds to its body, beside its owner and its date. */
+/** The maximum bytes that an envelope adds to its body, excluding the owner and date prefixes. */
 export const ENVELOPE_HEAD_BYTES_MAX = DECREE_HEAD_BYTES
 
-/** @throws RangeError if a number is no integer or out of range, or a birth or name is malformed */
+/**
+ * Encodes an envelope as a decree.
+ * @throws RangeError if a number is not an integer or is out of range, or a birth or name is malformed
+ */
 export function encodeEnvelope(envelope: Envelope): Uint8Array {
   const bytes = new Uint8Array(lengthOf(envelope))
   write(bytes, 0, envelope)
@@ -261,7 +268,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
 }
 
 /**
- * Encodes several envelopes into one buffer, which is cheaper to make and to copy from than a buffer for each.
+ * Encodes several envelopes into one buffer, which is cheaper to allocate and copy from than a buffer for each.
  * @returns views of that buffer
  * @throws RangeError as {@link encodeEnvelope} does
  */
@@ -347,7 +354,7 @@ function wordsOf(envelope: RollEnvelope): (string | number)[] {
   }
 }
 
-/** @returns the offset after the envelope */
+/** Encodes `envelope` at offset `from`, and returns the offset after it. */
 function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
   bytes[from] = VERSION
   const owned = envelope.kind === 'decree' || envelope.kind === 'session' ? envelope : undefined
@@ -398,7 +405,7 @@ function write(bytes: Uint8Array, from: number, envelope: Envelope): number {
   }
 }
 
-/** @returns the offset after it */
+/** Encodes a ballot into the envelope that starts at `at`, and returns the offset after it. */
 function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: BallotNumber): number {
   if (!NAME.test(name) || round < 1 || incarnation < 1)
     throw new RangeError(`${round}:${name}.${incarnation} is not a ballot`)
@@ -410,8 +417,8 @@ function writeBallot(bytes: Uint8Array, at: number, [round, name, incarnation]: 
 }
 
 /**
- * Reads an envelope, which has exactly one encoding. Null for bytes that are none. The body is a view: whoever keeps it
- * keeps the whole buffer in memory. A date before the envelope is skipped.
+ * Decodes an envelope, skipping any date prefix. Returns null for invalid bytes; each envelope has exactly one
+ * encoding. The body is a view, so retaining it keeps the whole buffer in memory.
  */
 export function decodeEnvelope(decree: Uint8Array): Envelope | null {
   const at = envelopeAt(decree)
@@ -493,7 +500,7 @@ function readOneNumber(bytes: Uint8Array): RaiseEnvelope | ForgetEnvelope | null
   return bytes[1] === RAISE ? { kind: 'raise', level: number } : { kind: 'forget', upTo: number }
 }
 
-/** Reads what only presidents propose for themselves. */
+/** Decodes a `presides` or `expire` envelope. Both have a ballot, and `expire` adds lease ids. */
 function readPresidents(bytes: Uint8Array): PresidesEnvelope | ExpireEnvelope | null {
   const leasesAt = NAME_AT + (bytes[NAME_LENGTH_AT] ?? 0)
   const leasesBytes = bytes.length - leasesAt
@@ -513,7 +520,7 @@ function readSweep(bytes: Uint8Array): SweepEnvelope | null {
   return { kind: 'sweep', time: readInteger(bytes, TIME_AT), ballot }
 }
 
-/** @param bytes end where the ballot does */
+/** Decodes the ballot at `ROUND_AT`. `bytes` must end where the ballot ends. */
 function readBallot(bytes: Uint8Array): BallotNumber | null {
   if (bytes.length !== NAME_AT + (bytes[NAME_LENGTH_AT] ?? 0)) return null
   const name = decodeUtf8(bytes.subarray(NAME_AT)) ?? ''
@@ -522,7 +529,7 @@ function readBallot(bytes: Uint8Array): BallotNumber | null {
   return NAME.test(name) && areNumbers ? [round, name, incarnation] : null
 }
 
-/** The time in an envelope. Null where it has none, and for bytes that are no envelope. */
+/** Returns a decree's timestamp, or null if its kind has none or the bytes are not a valid envelope. */
 export function readTime(decree: Uint8Array): number | null {
   const bytes = withoutDate(decree)
   if (bytes[0] === VERSION && isOwned(bytes)) return readOwnedEnvelope(bytes)?.time ?? null

@@ -7,18 +7,18 @@ import { LawExecutor } from './law-executor.js'
 import type { RollSeat } from './roll-history.js'
 import { OWNER_FOLLOWS, SESSIONS_MAX, UNACKED_ANSWERS_MAX } from './sessions.js'
 
-/** How another parliament begins. */
+/** The starting point of a new parliament that is founded from another one's snapshot. */
 export interface FirstState {
-  /** The decree after which this is its state: it gives out higher numbers only. */
+  /** The decree number of the initial state. The new parliament's decrees have higher numbers. */
   readonly number: number
   readonly seats: readonly RollSeat[]
 }
 
 /**
- * Turns a snapshot of one parliament into the first state of another. What the law holds is passed on byte for byte, so
+ * Converts a snapshot of one parliament into the initial state of another. The law's state is copied byte for byte, so
  * this works for any law without running it.
- * @returns the snapshot with which the other parliament begins, and its feature level
- * @throws RangeError if the bytes are no snapshot, or the new parliament would give out numbers a second time
+ * @returns the new parliament's first snapshot, and its feature level
+ * @throws RangeError if the bytes are not a snapshot, or the new parliament would reuse decree numbers
  */
 export function firstStateOf(
   snapshot: Uint8Array,
@@ -36,10 +36,10 @@ function begunAnew(snapshot: Uint8Array, { number, seats }: FirstState): LawExec
 }
 
 /**
- * {@link firstStateOf} for a snapshot of any size, of which only a piece at a time is in memory. `leases` and `keys`
- * are complete once the last piece was drawn.
- * @param first has the name of the law, and says whether leases are left out with their locks and keys
- * @throws RangeError as {@link firstStateOf} does, also while the pieces are drawn
+ * A streaming {@link firstStateOf} that holds one chunk in memory at a time. The results of `leases` and `keys` are
+ * complete once `pieces` has been consumed.
+ * @param first also has the law's name, and whether to drop leases with their locks and keys
+ * @throws RangeError as {@link firstStateOf} does, also while iterating over `pieces`
  * @internal
  */
 export async function firstStateInPieces(
@@ -71,21 +71,21 @@ export async function firstStateInPieces(
   }
 }
 
-/** Rolls take some 50 bytes for each ledger that ever had a seat. A greater length is damaged. */
+/** A sanity limit: rolls take about 50 bytes for each ledger that ever had a seat, so a greater length means damage. */
 const ROLLS_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * Reads what `LawExecutor.snapshotInPieces` writes before the state of the law. Sessions end anyway, and their answers
- * may have hundreds of MiB, so they are skipped.
+ * Reads the header that `LawExecutor.snapshotInPieces` writes before the law's state, and returns it without sessions.
+ * A new parliament drops them anyway, and their answers may take hundreds of MiB.
  */
 export async function headWithoutSessions(reader: PieceReader): Promise<Uint8Array> {
   const head = new ByteWriter()
   const version = await reader.bytes(1)
   head.bytes(version)
-  // From version 2 on the level; then the number, the time, and two digests of two words.
+  // The feature level (from version 2 on), the decree number, the time, and two digests of two words each.
   head.bytes(await reader.bytes((version[0] === 1 ? 6 : 7) * INTEGER_BYTES))
   for (let sessions = await reader.integer(SESSIONS_MAX); sessions > 0; sessions--) {
-    // Its id, with its owner if it has one, and what is acknowledged.
+    // Skip the session's owner if it has one, its id, and its acknowledged seq.
     if ((await reader.integer()) === OWNER_FOLLOWS) await reader.skip((await reader.integer()) + INTEGER_BYTES)
     await reader.skip(INTEGER_BYTES)
     for (let answers = await reader.integer(UNACKED_ANSWERS_MAX); answers > 0; answers--) {
@@ -100,7 +100,7 @@ export async function headWithoutSessions(reader: PieceReader): Promise<Uint8Arr
   return head.done()
 }
 
-/** Keeps the state of another law as bytes. */
+/** A stand-in law that holds another law's state as opaque bytes. */
 class UnreadLaw implements Law {
   readonly name = 'unread'
   readonly version = 1

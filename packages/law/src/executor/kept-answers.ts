@@ -1,45 +1,47 @@
 import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
 
 /**
- * The law's answer to a petition, and the number of the decree that was carried out. For a retry that is the number of
- * the first attempt.
+ * The law's answer to a petition, and the number of the decree that applied it. For a retry, that is the decree of the
+ * first attempt.
  */
 export interface Answered {
   readonly kind: 'answered'
   readonly number: number
-  /** Must not be changed, since they are kept for retries. */
+  /** The answer. Must not be modified, since the same bytes are kept for retries. */
   readonly bytes: Uint8Array
 }
 
-/** What an answer counts beside its bytes. It decides which sessions end, so it must be the same on all priests. */
+/**
+ * The overhead charged per kept answer. It decides which sessions are evicted, so it must be the same on all priests.
+ */
 const ANSWER_OVERHEAD_BYTES = 256
 
-/** A record has the seq, the number of the decree and the length of the answer, and then the answer. */
+/** A record's layout: the seq, the decree number, the answer's length, and then the answer. */
 const NUMBER_AT = INTEGER_BYTES
 const LENGTH_AT = 2 * INTEGER_BYTES
 const HEAD_BYTES = 3 * INTEGER_BYTES
-/** A new buffer has room for this much more, and for a quarter of what is in it. */
+/** A new buffer's spare capacity is this many bytes plus a quarter of its contents. */
 const SPARE_BYTES = 512
 
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * The unacknowledged answers of a session, as records in one buffer in the order of their seqs.
+ * The unacknowledged answers of a session, stored as records in one buffer, ordered by seq.
  *
- * A client that dies leaves its last answers here, and all sessions together may have a million. As objects they would
- * fill the heap. Bytes that were written are never changed, so a snapshot can use them while decrees go on.
+ * A client that dies leaves its last answers here, and all sessions together may have a million, which as objects would
+ * fill the heap. Written bytes are never modified, so a snapshot can read them while later decrees are applied.
  */
 export class KeptAnswers {
   private buffer = NO_BYTES
-  /** Where the records begin and end. */
+  /** The records occupy `buffer` from offset `from` up to `to`. */
   private from = 0
   private to = 0
   private count = 0
   private ackedTo = 0
-  /** No record has a higher seq. */
+  /** An upper bound on the seqs of the records. */
   private lastSeq = 0
 
-  /** The citizen has acknowledged all petitions up to this seq. Never falls. */
+  /** The seq up to which the citizen has acknowledged all answers. Never decreases. */
   get acked(): number {
     return this.ackedTo
   }
@@ -48,12 +50,12 @@ export class KeptAnswers {
     return this.count
   }
 
-  /** What the answers count against the limits. */
+  /** The size charged against the sessions' byte limits, including the overhead per answer. */
   get bytes(): number {
     return this.to - this.from + this.count * (ANSWER_OVERHEAD_BYTES - HEAD_BYTES)
   }
 
-  /** All answers as of now, in the form that they have in a snapshot. */
+  /** A view of the current records, in the format that snapshots use. */
   get records(): Uint8Array {
     return this.buffer.subarray(this.from, this.to)
   }
@@ -66,7 +68,7 @@ export class KeptAnswers {
     return { kind: 'answered', number: readInteger(buffer, at + NUMBER_AT), bytes }
   }
 
-  /** @param seq above `acked`, and without an answer */
+  /** Stores an answer. `seq` must be above `acked`, and must not have an answer yet. */
   set(seq: number, { number, bytes }: Answered): void {
     const length = HEAD_BYTES + bytes.length
     let at = this.placeOf(seq)
@@ -80,10 +82,7 @@ export class KeptAnswers {
     if (seq > this.lastSeq) this.lastSeq = seq
   }
 
-  /**
-   * Forgets the answers up to this seq. Does nothing for a lower one than before, which late and repeated petitions
-   * still carry.
-   */
+  /** Drops the answers up to seq `upTo`. Ignores a value below the current one, as late and retried petitions carry. */
   acknowledge(upTo: number): void {
     if (upTo <= this.ackedTo) return
     this.ackedTo = upTo
@@ -94,7 +93,7 @@ export class KeptAnswers {
     if (this.buffer.length > 1.5 * (this.to - this.from) + 2 * SPARE_BYTES) this.moveWithGap(this.to, 0)
   }
 
-  /** The highest seq up to which no kept answer is from a later decree than this one. */
+  /** Returns the highest seq up to which all kept answers come from decrees numbered `decree` or lower. */
   answeredBy(decree: number): number {
     let seq = this.ackedTo
     for (let at = this.from; at < this.to && readInteger(this.buffer, at + NUMBER_AT) <= decree; at = this.endOf(at))
@@ -102,7 +101,9 @@ export class KeptAnswers {
     return seq
   }
 
-  /** Where the record of this seq is, or would be. Only retries, and petitions that were overtaken, need a search. */
+  /**
+   * Returns the offset at which the record of `seq` is or belongs. Only retries and reordered petitions need a search.
+   */
   private placeOf(seq: number): number {
     if (seq > this.lastSeq) return this.to
     let at = this.from
@@ -114,7 +115,7 @@ export class KeptAnswers {
     return record + HEAD_BYTES + readInteger(this.buffer, record + LENGTH_AT)
   }
 
-  /** Copies the records to a new buffer, with a gap at this place. @returns where the gap is there */
+  /** Copies the records to a new buffer, leaving a gap at `at`. Returns the gap's offset in the new buffer. */
   private moveWithGap(at: number, gapBytes: number): number {
     const { buffer, from, to } = this
     const gapAt = at - from

@@ -47,76 +47,77 @@ import { type Answered, type Session, Sessions } from './sessions.js'
 import { type AmendEnvelope, amended, NO_TERMS, type Terms } from './terms.js'
 import { errorOf, isPromise } from './users-code.js'
 
-/** The law threw at a question, or returned no bytes. Nothing has changed. */
+/** The result of a question for which the law threw, or did not return bytes. The state is unchanged. */
 export interface Unanswered {
   readonly kind: 'unanswered'
   /** Not part of the digest, since the message may differ between versions of the JavaScript engine. */
   readonly why: Error
 }
 
-/** What the founding says of the replicated state. */
+/** The initial replicated state, as fixed when the parliament was founded. */
 export interface FoundingState extends FirstRoll {
   /** The feature level at which the parliament was founded; by default the first. */
   readonly level?: number
 }
 
-/** What became of a passed decree. */
+/** The result of applying a passed decree. */
 export type DecreeOutcome =
   | Answered
   | Unanswered
-  /** A session was opened by this decree, whose number is also that of the session, unless it has an id of its own. */
+  /** The decree opened a session. The session's id is `id` if present, and otherwise the decree's `number`. */
   | { readonly kind: 'session'; readonly number: number; readonly id?: number }
   | { readonly kind: 'olive-day' }
   /**
-   * SESSION_ENDED: the session has ended or never existed. Not carried out now, but an earlier attempt may have been.
+   * SESSION_ENDED: the session has ended or never existed. This attempt was not applied, but an earlier one may have
+   * been.
    */
   | { readonly kind: 'ended' }
-  /** SESSION_FULL: the session has too many unacknowledged answers, or too large ones. Not carried out. */
+  /** SESSION_FULL: the session has too many unacknowledged answers, or too large ones. Not applied. */
   | { readonly kind: 'full' }
-  /** Not carried out: the citizen has acknowledged the answer, which is therefore not kept any more. */
+  /** Not applied: a retry of a petition whose answer the citizen has acknowledged, so the answer is gone. */
   | { readonly kind: 'acknowledged' }
-  /** A seat was given to another ledger. This roll is in force from decree `from` on. */
+  /** A priest's seat was given to its new ledger. The new roll takes effect at decree `from`. */
   | ({ readonly kind: 'readmitted' } & RollInForce)
-  /** The roll was not changed. */
+  /** A readmission was refused, and the roll is unchanged. */
   | { readonly kind: 'not readmitted'; readonly why: ReadmissionRefusal }
-  /** These names shall have seats. */
+  /** Step 1 of a membership change: `names` were recorded as the desired roll. */
   | { readonly kind: 'wanted'; readonly names: readonly string[] }
-  /** The roll was made equal to the wanted names. It is in force from decree `from` on. */
+  /** Step 2: the roll was changed to the wanted names, with effect from decree `from`. */
   | ({ readonly kind: 'enrolled' } & RollInForce)
-  /** The priests that the last change of the roll removed are not needed any more. */
+  /** Step 3: the priests that the change removed are not needed any more. */
   | { readonly kind: 'settled' }
   /** An account was added, changed or removed. */
   | { readonly kind: 'account' }
-  /** Not carried out, since the version of the account has ended. Its session does not remember it. */
+  /** Not applied, since the account's secret version was revoked. The session does not record this outcome. */
   | { readonly kind: 'stale' }
-  /** A change of the roll, the terms or an account does not follow the step before it. Nothing has changed. */
+  /** A change of the roll, the law's terms or an account was based on outdated state, and had no effect. */
   | { readonly kind: 'out of turn' }
   /** From the next decree on the parliament has this feature level. */
   | { readonly kind: 'raised'; readonly level: number }
   /** The state as of this decree is to be saved as a snapshot. Nothing has changed. */
   | { readonly kind: 'save' }
-  /** The law runs with new terms. A decree that pauses or migrates it has the outcome `save`. */
+  /** The law runs with new terms (see terms.ts). A decree that pauses or migrates it has the outcome `save` instead. */
   | { readonly kind: 'amended' }
-  /** Not carried out, since the law is paused. Its session does not remember it. */
+  /** Not applied, since the law is paused. The session does not record this outcome, so a retry can succeed. */
   | { readonly kind: 'paused' }
-  /** A president has named its ballot. */
+  /** A new president announced its ballot. */
   | { readonly kind: 'presides' }
-  /** These leases have ended by this decree. The others that it names had ended before, or still live. */
+  /** The decree ended these leases. Any others that it lists had ended before, or are still alive. */
   | { readonly kind: 'expired'; readonly leases: readonly number[] }
-  /** So many keys were due, and were deleted by this decree. */
+  /** The decree deleted this many expired keys. */
   | { readonly kind: 'swept'; readonly keys: number }
   /** Old answers were dropped from the sessions. */
   | { readonly kind: 'forgotten' }
-  /** The decree is no envelope. Nothing has changed. */
+  /** The decree is not a valid envelope at this feature level. Nothing has changed. */
   | { readonly kind: 'unreadable' }
 
 /**
- * The law threw at a decree, or returned something else than bytes, such as a promise. Its state cannot be trusted
- * after that.
+ * The law threw while applying a decree, or returned something other than bytes, such as a promise. Its state cannot be
+ * trusted afterwards.
  */
 export class BrokenLawError extends Error {
   override readonly name = 'BrokenLawError'
-  /** The decree at which it happened; for a snapshot the last decree before it. */
+  /** The decree at which the law failed; for a snapshot, the last decree that the snapshot covers. */
   readonly number: number
 
   constructor(law: Law, what: string, number: number, cause?: unknown) {
@@ -125,7 +126,7 @@ export class BrokenLawError extends Error {
   }
 }
 
-/** @internal The law cannot carry out a decree that needs this revision. If `migrate` has failed, that is the cause. */
+/** @internal A decree needs revision `needed`, but the law has another one, or its `migrate` failed (see `cause`). */
 export class RevisionError extends BrokenLawError {
   readonly needed: number
 
@@ -137,8 +138,8 @@ export class RevisionError extends BrokenLawError {
 }
 
 /**
- * A decree raises the parliament to a feature level that this program does not support. The decree was not carried out,
- * and the priest must stop: it would answer later decrees differently.
+ * A decree raises the parliament to a feature level that this release does not support. The decree was not applied, and
+ * the priest must stop, since it would answer later decrees differently from the other priests.
  */
 export class NewerLevelError extends Error {
   override readonly name = 'NewerLevelError'
@@ -150,7 +151,7 @@ export class NewerLevelError extends Error {
   }
 }
 
-/** What a snapshot has before the state of the law. */
+/** A snapshot's header: everything that precedes the law's own state. */
 interface Head {
   readonly level: number
   readonly number: number
@@ -165,10 +166,13 @@ interface Head {
 const SNAPSHOT_VERSION = 1
 const SNAPSHOT_VERSION_WITH_LEVEL = 2
 const WORD_MAX = 0xffff_ffff
-/** A program may wrap this, on one law or on the prototype, and then expects to be called. */
+/**
+ * The original `restore`. If a program has wrapped it, on an instance or the prototype, `restoreInPieces` must call the
+ * wrapper instead of streaming.
+ */
 const BUILT_IN_RESTORE = KeyValueLaw.prototype.restore
 
-/** What each kind of outcome adds to the digest. Must never be changed, since priests compare digests. */
+/** The code that each kind of outcome adds to the digest. These must never change, since priests compare digests. */
 const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   'olive-day': 0,
   answered: 1,
@@ -180,7 +184,7 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   readmitted: 7,
   'not readmitted': 8,
   unanswered: 9,
-  // A priest of the first release cannot read the decree, and must come to the same digest.
+  // The same as `unreadable`: a priest of the first release cannot read the decree, and must reach the same digest.
   raised: 6,
   save: 10,
   presides: 11,
@@ -206,41 +210,44 @@ const SAVE: DecreeOutcome = { kind: 'save' }
 const OUT_OF_TURN: DecreeOutcome = { kind: 'out of turn' }
 
 /**
- * Carries out the passed decrees in the order of their numbers, and each petition only once however often it was
- * repeated (the paper, section 4).
+ * Applies the passed decrees in order, and each petition only once however often it was retried (the paper, section 4).
  *
- * The state of the user's law, the sessions, the rolls, the time and the decree number belong together: one snapshot
- * has them all. If the sessions were lost, a late retry would be carried out a second time.
+ * The law's state, the sessions, the rolls, the time and the decree number belong together, so one snapshot holds them
+ * all. If the sessions were lost, a late retry would be applied a second time.
  */
 export class LawExecutor {
   private readonly law: Law
   /**
-   * The built-in law, which alone has leases; null for any other, also for one that extends it. It keeps none of the
-   * bytes that it is given, and makes a new buffer for each answer. So nothing has to be copied for it.
+   * The law, if it is the built-in key-value law, which alone has leases; null for any other, including a subclass. The
+   * built-in law retains no input bytes and allocates each answer, so it needs no defensive copies.
    */
   readonly builtIn: KeyValueLaw | null
-  /** @internal Null unless the law was made with `defineLaw`. */
+  /** @internal The law, if it was made with `defineLaw`; otherwise null. */
   readonly defined: FunctionsLaw | null
-  /** @internal Commands in force that the law lacks. It must carry out nothing while there are any. */
+  /**
+   * @internal The commands in force that this priest's law does not define. It must apply nothing while there are any.
+   */
   lackedCommands: readonly string[] = []
   private readonly first: FoundingState
   private readonly latestLevel: number
   private rollHistory: RollHistory
   private sessions = new Sessions()
-  /** Over the number and the outcome of each decree. */
+  /** A running checksum of each decree's number and outcome. */
   private readonly outcomeDigest = new Digest()
-  /** Over the number and the bytes of each decree. */
+  /** A running checksum of each decree's number and bytes. */
   private readonly decreeDigest = new Digest()
   private lastNumber = 0
   private lastTime = 0
   private featureLevel: number
-  /** The last answer of a user's law to a question. It changes no state, so that questions may be edited. */
+  /**
+   * A custom law's last answer to an `inquire` decree. It is left out of the digest, so that questions may be edited.
+   */
   private undigested: DecreeOutcome | null = null
   private broken: BrokenLawError | null = null
 
   /**
-   * @param first what the founding says; without it there are no seats to give back
-   * @param latestLevel the highest feature level that is supported; a lower one makes this an older program
+   * @param first the state at the founding; without it the roll is empty, and no priest can be readmitted
+   * @param latestLevel the highest supported feature level; a lower one emulates an older release
    */
   constructor(law: Law, first: FoundingState = { seats: [], alpha: 1 }, latestLevel = LATEST_LEVEL) {
     this.law = law
@@ -253,12 +260,12 @@ export class LawExecutor {
     this.builtIn?.founded(this.featureLevel)
   }
 
-  /** The number of the last decree that was carried out; 0 at first. */
+  /** The number of the last applied decree; 0 at first. */
   get number(): number {
     return this.lastNumber
   }
 
-  /** The parliament time at that decree, in ms. */
+  /** The parliament's clock at the last applied decree, in ms. */
   get time(): number {
     return this.lastTime
   }
@@ -268,27 +275,27 @@ export class LawExecutor {
     return this.featureLevel
   }
 
-  /** The roll for the next decree, then the later ones (the paper, section 3.3.6). */
+  /** The roll for the next decree, followed by those that take effect later (the paper, section 3.3.6). */
   get rolls(): readonly RollInForce[] {
     return this.rollHistory.inForce
   }
 
-  /** Which names have seats and which are wanted, as of decree `number`. */
+  /** The current and the wanted members of the roll, as of decree `number`. */
   get membership(): Membership {
     return this.rollHistory.membership
   }
 
-  /** The highest ballot that a president has named. Lower ones end no leases. */
+  /** The highest ballot that a president has announced in a decree. An `expire` from a lower ballot has no effect. */
   get namedBallot(): BallotNumber | null {
     return this.rollHistory.namedBallot
   }
 
-  /** Whether a sweep of {@link namedBallot} was carried out. */
+  /** Whether a `sweep` decree from {@link namedBallot} has been applied. */
   get isSwept(): boolean {
     return this.rollHistory.isSwept
   }
 
-  /** Whether the ledger with this birth ever had a seat. It may have lost it since. */
+  /** Whether the ledger with this birth (storage id) is or ever was on the roll. */
   hadSeat(birth: string): boolean {
     return this.rollHistory.hadSeat(birth)
   }
@@ -298,7 +305,7 @@ export class LawExecutor {
     return this.rollHistory.terms
   }
 
-  /** @internal It is the same object until a decree changes it. */
+  /** @internal The accounts. Returns the same object until a decree changes them. */
   get accounts(): Accounts {
     return this.rollHistory.accounts
   }
@@ -309,7 +316,7 @@ export class LawExecutor {
     this.outcomeDigest.copyTo(words, at + 2)
   }
 
-  /** @internal Whether a decree `forget` would drop an answer. */
+  /** @internal Whether a `forget` decree with this `upTo` would drop any kept answer. */
   canForget(upTo: number): boolean {
     return this.featureLevel >= FORGETTING_LEVEL && this.sessions.hasAnswersUpTo(upTo)
   }
@@ -320,23 +327,23 @@ export class LawExecutor {
   }
 
   /**
-   * 16 hex digits over the outcomes of all decrees up to `number`. Equal on two priests whose laws gave the same
-   * answers.
+   * A checksum of the outcomes of all decrees up to `number`, as 16 hex digits. Equal on two priests whose laws gave
+   * the same answers.
    */
   get digest(): string {
     return this.outcomeDigest.text
   }
 
-  /** 16 hex digits over the bytes of all decrees up to `number`. Equal on two priests with the same decrees. */
+  /** A checksum of all decrees up to `number`, as 16 hex digits. Equal on two priests with the same decrees. */
   get decreesDigest(): string {
     return this.decreeDigest.text
   }
 
   /**
-   * Carries out the next decree.
+   * Applies the next decree.
    * @throws RangeError if `number` does not follow the last one
-   * @throws BrokenLawError if the law does not keep to its interface. Nothing works after that until {@link restore}
-   * @throws NewerLevelError if the decree asks for a level that this program does not support
+   * @throws BrokenLawError if the law violates its interface. The executor is then unusable until {@link restore}
+   * @throws NewerLevelError if the decree raises the feature level beyond what this release supports
    */
   apply(number: number, decree: Uint8Array): DecreeOutcome {
     this.assertUnbroken()
@@ -352,8 +359,8 @@ export class LawExecutor {
   }
 
   /**
-   * Asks the law a question, as of decree `number`.
-   * @param asker the entry of the rights that asks; null for the shared secret
+   * Runs a read-only query on the current state.
+   * @param asker the account or rights-file entry that asks; null for the shared secret
    * @throws BrokenLawError if the law failed at an earlier decree
    */
   inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
@@ -361,16 +368,16 @@ export class LawExecutor {
     return this.ask(question, this.lastNumber, asker)
   }
 
-  /** The whole state as bytes. Equal states give equal bytes. @throws BrokenLawError as {@link apply} does */
+  /** Serialises the whole state. Equal states give equal bytes. @throws BrokenLawError as {@link apply} does */
   snapshot(): Uint8Array {
     return joined(this.snapshotInPieces())
   }
 
   /**
-   * The bytes of {@link snapshot} as of this call. Most of them are written only when they are drawn, and decrees may
-   * be carried out meanwhile. All parts of the state must be of the same decree: if a later petition were among the
-   * answers and not in the state of the law, it would count as answered after a restart, and never be carried out.
-   * @throws BrokenLawError as {@link apply} does, also while the pieces are drawn
+   * Returns the bytes of {@link snapshot} as of this call, in chunks. Most are encoded lazily, and decrees may be
+   * applied meanwhile. All parts must reflect the same decree: if a later petition were in the sessions but not in the
+   * law's state, it would count as answered after a restart, and never be applied.
+   * @throws BrokenLawError as {@link apply} does, also during the iteration
    */
   snapshotInPieces(): Iterable<Uint8Array> {
     this.assertUnbroken()
@@ -388,14 +395,17 @@ export class LawExecutor {
     return inTurn([[head.done()], this.sessions.inPieces(), [rolls.done()], this.stateOfLaw()])
   }
 
-  /** Frees the memory of the store before a state is read. A law of the user's own sees no additional `restore`. */
+  /**
+   * Resets the built-in law to `firstState`, to free its memory before a snapshot is loaded. A custom law is left
+   * alone, so that it sees no extra `restore` call.
+   */
   makeRoom(firstState: Uint8Array): void {
     if (this.builtIn !== null) this.restore(firstState)
   }
 
   /**
-   * Replaces the whole state.
-   * @throws RangeError if the bytes are no snapshot of this law. The state is then as before
+   * Replaces the whole state with a snapshot.
+   * @throws RangeError if the bytes are not a snapshot of this law. The state is then unchanged
    * @throws BrokenLawError and NewerLevelError as {@link apply} does
    */
   restore(snapshot: Uint8Array): void {
@@ -407,11 +417,11 @@ export class LawExecutor {
   }
 
   /**
-   * @internal As {@link restore}, for a snapshot of this length. The built-in law reads each piece as it comes, and any
-   * other gets the whole at the end. Either call may throw what `restore` throws.
+   * @internal A streaming {@link restore} for a snapshot of `length` bytes. The built-in law parses each chunk on
+   * arrival; any other law gets the whole snapshot at the end. Both `add` and `finish` may throw what `restore` throws.
    */
   restoreInPieces(length: number): Restoring {
-    // The system gives memory only to the part that is written, which for the built-in law is about the head.
+    // The OS commits memory only for the part that is written, which for the built-in law is about the header.
     let gathered = new Uint8Array(length)
     let [size, nextTry] = [0, 0]
     let begun: { readonly head: Head; readonly store: Restoring } | null = null
@@ -421,7 +431,8 @@ export class LawExecutor {
         gathered.set(piece, size)
         size += piece.length
         if (this.builtIn?.restore !== BUILT_IN_RESTORE || size < nextTry) return
-        // Only reading the head tells where it ends. With the answers of sessions it may have many pieces.
+        // The header's length is known only by parsing it, and with sessions it may span many chunks. So retry each
+        // time the input has doubled.
         nextTry = 2 * size
         const reader = new ByteReader(gathered.subarray(0, size))
         const head = nullIfRangeError(() => this.readHead(reader))
@@ -466,9 +477,9 @@ export class LawExecutor {
   }
 
   /**
-   * Goes on as the state of another parliament, which has these seats and gives out only numbers above `number`.
-   * Sessions end: a citizen of the old parliament could otherwise go on in one whose later answers are lost.
-   * @throws RangeError if numbers would be given out a second time
+   * Turns this state into the initial state of a new parliament, with these seats and decree numbers above `number`.
+   * Sessions are dropped: a citizen of the old parliament could otherwise continue one whose later answers are lost.
+   * @throws RangeError if decree numbers would be reused
    */
   beginAnew(number: number, seats: readonly RollSeat[]): void {
     if (number < this.lastNumber)
@@ -488,7 +499,7 @@ export class LawExecutor {
     if (isBytes(state)) return [this.copied(state)]
     if (!isIterable(state)) throw this.breakAt(this.lastNumber, 'gave a snapshot that is not a Uint8Array')
     const pieces = this.checkedPieces(state, this.lastNumber)
-    // A generator does nothing before its first piece is drawn, not even take a copy of the state.
+    // Pull the first chunk immediately: until then a generator does not run, so it would not copy the current state.
     const first = pieces.next()
     return first.done ? [] : inTurn([[first.value], pieces])
   }
@@ -575,7 +586,10 @@ export class LawExecutor {
     if (this.defined !== null && this.defined.revision !== needed) throw new RevisionError(this.defined, needed, number)
   }
 
-  /** Below feature level 6 the answer is digested, so it must stay what older releases give. */
+  /**
+   * Answers an `inquire` decree. A custom law's answer is left out of the digest from feature level 6 on. Below that
+   * level it is included, so it must match what older releases answer.
+   */
   private askByDecree(number: number, question: Uint8Array): DecreeOutcome {
     if (this.featureLevel < TERMS_LEVEL || this.builtIn !== null) {
       this.requireRevision(number)
@@ -619,8 +633,8 @@ export class LawExecutor {
   }
 
   /**
-   * An expiry that an earlier president proposed can pass much later, after the lease was renewed with another one. So
-   * it has no effect once a later ballot was named.
+   * Applies a `presides` or `expire` decree. An earlier president's `expire` can pass much later, after its successor
+   * has renewed the lease. So it has no effect once a higher ballot has been announced.
    */
   private carryOutOfPresident(number: number, envelope: PresidesEnvelope | ExpireEnvelope): DecreeOutcome {
     if (this.featureLevel < LEASES_LEVEL) return UNREADABLE
@@ -630,18 +644,24 @@ export class LawExecutor {
     return { kind: 'expired', leases: ended ?? [] }
   }
 
-  /** A sweep of a deposed president has no effect: its time has nothing to do with that of the present one. */
+  /**
+   * Applies a `sweep` decree. One from a deposed president has no effect, since its clock is unrelated to the current
+   * president's.
+   */
   private sweep(number: number, { ballot, time }: SweepEnvelope): DecreeOutcome {
     const which = this.rollHistory.sweep(ballot)
     if (which === 'deposed') return { kind: 'swept', keys: 0 }
     this.advanceTime(time)
     const isFirst = which === 'first'
-    // New keys count from the law's time, which an earlier president's decree may have put far ahead.
+    // New keys' TTLs count from `lastTime`, which an earlier president's decree may have put far ahead of `time`.
     const at = isFirst && this.featureLevel >= HISTORY_LEVEL ? this.lastTime : time
     return { kind: 'swept', keys: this.onBuiltIn(number, (law) => law.sweep(number, at, isFirst)) ?? 0 }
   }
 
-  /** The built-in law throws if one of its invariants is broken. Its state must then not be read or saved any more. */
+  /**
+   * Runs `work` on the built-in law; returns null for any other law. A throw means a violated invariant, so the law is
+   * marked as broken and its state is not read or saved any more.
+   */
   private onBuiltIn<T>(number: number, work: (law: KeyValueLaw) => T): T | null {
     try {
       return this.builtIn && work(this.builtIn)
@@ -653,7 +673,7 @@ export class LawExecutor {
   private openSession(number: number, { uniqueId, owner }: SessionEnvelope): DecreeOutcome {
     const hasOwnId = this.featureLevel > FIRST_LEVEL && uniqueId >= SESSION_ID_MIN
     const id = hasOwnId ? uniqueId : number
-    // Ids have 52 random bits. If one is drawn again in spite of that, its citizen has to open another session.
+    // Ids have 52 random bits. If two collide anyway, the later citizen has to open another session.
     if (this.sessions.has(id)) return ENDED
     this.sessions.open(id, owner)
     return hasOwnId ? { kind: 'session', number, id } : { kind: 'session', number }
@@ -688,7 +708,8 @@ export class LawExecutor {
   }
 
   /**
-   * If the law fails at a question, its priest goes on. Otherwise any citizen could stop all priests with one question.
+   * Runs a query. An exception does not mark the law as broken, or any citizen could stop all priests with one
+   * question.
    */
   private ask(question: Uint8Array, number: number, asker: string | null = null, time?: number): Answered | Unanswered {
     try {
@@ -705,9 +726,9 @@ export class LawExecutor {
   }
 
   /**
-   * Copies what a law of a user is given and what it answers. Decrees are views into larger buffers, which would stay
-   * in memory if the law kept them. An answer may be such a view too, or a buffer that the law uses again for its next
-   * answer while this one is still kept for retries.
+   * Copies a custom law's input or output. Decrees are views into larger buffers, which would stay in memory if the law
+   * kept them. An answer may be such a view too, or a buffer that the law reuses while the session still keeps the
+   * answer for retries.
    */
   private copied(bytes: Uint8Array): Uint8Array {
     return this.builtIn !== null ? bytes : new Uint8Array(bytes)
@@ -744,7 +765,7 @@ export class LawExecutor {
   }
 }
 
-/** Whether this is the key-value law itself, and none that extends it. */
+/** Whether `law` is exactly a `KeyValueLaw`, and not an instance of a subclass. */
 export const isBuiltInLaw = (law: object): law is KeyValueLaw =>
   law instanceof KeyValueLaw && law.constructor === KeyValueLaw
 

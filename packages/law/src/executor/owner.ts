@@ -2,19 +2,20 @@ import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
 import { isVersion } from '../operations/fields.js'
 
 /**
- * Who asked for a decree. Rights are checked by the priest that a citizen is connected to, and only the name of their
- * entry reaches the law, as the owner of sessions and leases. It stands before the envelope of a petition or a session:
- * the version of envelopes, {@link OWNED}, the length of the name, and the name in ASCII. For an account it has
- * {@link STAMPED} in that place, and the stamp behind the name.
+ * Identifies who sent a decree. The citizen's own priest checks its rights, and the law sees only the name of its
+ * account or rights-file entry, as the owner of sessions and leases.
+ *
+ * The owner is encoded as a prefix of a petition or session envelope: the envelope version, {@link OWNED}, the name's
+ * length, and the name in ASCII. An account has {@link STAMPED} instead of `OWNED`, and its stamp after the name.
  */
 export interface Owned {
-  /** From feature level 4 on: the entry of the rights whose secret the citizen has. None for the shared secret. */
+  /** The account or rights-file entry whose secret the citizen has (feature level 4). Absent for the shared secret. */
   readonly owner?: string
-  /** From feature level 9 on, where the owner is an account: the version whose secret the citizen has proved. */
+  /** If the owner is an account, the version of the secret that the citizen has proved (feature level 9). */
   readonly stamp?: number
 }
 
-/** Stands where other envelopes have their kind. */
+/** Marks an owner prefix. It takes the place of an envelope's kind byte. */
 const OWNED = 14
 const STAMPED = 17
 const LENGTH_AT = 2
@@ -22,20 +23,23 @@ const NAME_AT = 3
 
 const OWNER = /^[A-Za-z0-9][\w.-]{0,62}$/
 
-/** Whether an entry of the rights may have this name. */
+/** Whether `name` is valid for an account or an entry of the rights file. */
 export const isOwner = (name: unknown): name is string => typeof name === 'string' && OWNER.test(name)
 
 /** How many bytes an owner adds to an envelope. */
 export const ownerBytesOf = (owner: string | null | undefined, stamp?: number): number =>
   owner ? NAME_AT + owner.length + (stamp === undefined ? 0 : INTEGER_BYTES) : 0
 
-/** Whether these bytes begin with an owner. */
+/** Whether the decree begins with an owner prefix. */
 export const isOwned = (bytes: Uint8Array): boolean => bytes[1] === OWNED || bytes[1] === STAMPED
 
-/** The last valid name that was written or read. Most decrees have that of the one before, which needs no check. */
+/** Caches the last valid owner name. Most decrees have the same owner as the previous one, and so skip validation. */
 let last: string | null = null
 
-/** Writes all but the version. @returns the offset of the envelope that follows @throws RangeError for a wrong name */
+/**
+ * Writes an owner prefix except for its version byte, and returns the offset for the envelope that follows.
+ * @throws RangeError for an invalid name
+ */
 export function writeOwner(bytes: Uint8Array, at: number, owner: string, stamp?: number): number {
   if (owner !== last && !isOwner(owner)) throw new RangeError(`"${owner}" is not a valid owner name`)
   last = owner
@@ -46,7 +50,7 @@ export function writeOwner(bytes: Uint8Array, at: number, owner: string, stamp?:
   return at + ownerBytesOf(owner, stamp)
 }
 
-/** Null if the bytes have no name where the owner stands. */
+/** Splits a decree into its owner prefix and the `inner` envelope. Returns null if the name or stamp is invalid. */
 export function readOwned(bytes: Uint8Array): (Owned & { readonly owner: string; readonly inner: Uint8Array }) | null {
   const end = NAME_AT + (bytes[LENGTH_AT] ?? 0)
   if (last === null || !hasName(bytes, last)) {

@@ -3,7 +3,10 @@ import { Accounts } from './accounts.js'
 import type { BallotNumber, EnrolEnvelope, SettleEnvelope, WantEnvelope } from './envelope.js'
 import { NO_TERMS, termsFrom, termsJson } from './terms.js'
 
-/** A seat on a roll: a name, its incarnation (from 1), the birth of its ledger, and a weight. */
+/**
+ * A member of the roll: a priest's name, its incarnation (from 1), its ledger's birth (storage id), and its voting
+ * weight.
+ */
 export interface RollSeat {
   readonly name: string
   readonly incarnation: number
@@ -11,58 +14,59 @@ export interface RollSeat {
   readonly weight: number
 }
 
-/** These seats decide on the decrees from number `from` on. */
+/** A roll, and the number of the first decree on which its seats vote. */
 export interface RollInForce {
   readonly from: number
   readonly seats: readonly RollSeat[]
 }
 
-/** The roll of the founding. */
+/** The roll with which the parliament was founded. */
 export interface FirstRoll {
   readonly seats: readonly RollSeat[]
-  /** A change by decree m is in force from decree m + alpha on. At least 1. */
+  /** A change of the roll by decree m takes effect at decree m + alpha. At least 1. */
   readonly alpha: number
 }
 
-/** Which names have seats, which are wanted, and how far a change has got. */
+/** The current, wanted and former members of the roll, and the progress of a membership change. */
 export interface Membership {
-  /** The latest roll. `since`: the first decree on which the name decided, or will. */
+  /** The latest roll. `since` is the first decree on which the priest voted or will vote. */
   readonly seats: readonly { readonly name: string; readonly incarnation: number; readonly since: number }[]
-  /** The names that shall have seats. While they are not those of `seats`, a change waits. */
+  /** The names that the roll should have. A change is pending while they differ from those in `seats`. */
   readonly wanted: readonly string[]
   /** The last decree that changed the wanted names or the names on the roll; 0 for none. */
   readonly changedAt: number
-  /** False from a change of the names on the roll until the new roll needs the old one no more. */
+  /** False from a change of the roll's names until the removed priests are not needed any more. */
   readonly isSettled: boolean
-  /** The names that had a seat and have none, the last removed last. `until`: the last decree that was theirs. */
+  /** The removed priests, in order of removal. `until` is the last decree for which each was on the roll. */
   readonly former: readonly { readonly name: string; readonly incarnation: number; readonly until: number }[]
 }
 
-/** Why a seat is not given to another ledger. */
+/** Why a readmission (giving a priest's seat to its new ledger) was refused. */
 export type ReadmissionRefusal = 'no such name' | 'that birth has had a seat'
 
 /**
- * The roll that is in force, and later ones (the paper, section 3.3.6): a decree can change who votes on the decrees
- * from alpha numbers later on. {@link readmit} gives the seat of a name to another ledger. Names come and go in three
- * steps: {@link want}, {@link enrol} and {@link settle}. Each names the step before it, so a copy that only a dead
- * president had voted for, and that passes much later, has no effect.
+ * Tracks the current roll and those that take effect later (the paper, section 3.3.6): a decree can change who votes,
+ * starting alpha decrees later. {@link readmit} gives a priest's seat to its new ledger. Priests are added and removed
+ * in three steps: {@link want}, {@link enrol} and {@link settle}. Each step cites the previous one's decree number, so
+ * a stale proposal that only a dead president had voted for has no effect if it passes much later.
  *
- * The law gives out the incarnations. If priests chose them, two ledgers that replace the same lost one could get the
- * same incarnation, and their votes would be counted as those of one legislator. A birth gets a seat only once.
+ * Incarnations are assigned here, in the replicated state. If priests chose them, two ledgers that replace the same
+ * lost one could get the same incarnation, and their votes would count as one legislator's. A birth (storage id) gets a
+ * seat only once.
  */
 export class RollHistory {
   private readonly alpha: number
   private rolls: RollInForce[]
-  /** All births that ever had a seat. */
+  /** The births (storage ids) of all ledgers that were ever on the roll. */
   private births: Set<string>
-  /** The highest ballot that a president has named; null before feature level 3. */
+  /** The highest ballot that a president has announced in a decree; null before feature level 3. */
   private ballot: BallotNumber | null = null
-  /** Whether a sweep of that ballot was carried out. */
+  /** Whether a `sweep` decree from `ballot` has been applied. */
   private hasSwept = false
   private members: Membership
-  /** They are saved with the rolls, and like these they do not pass on to a restored parliament. */
+  /** The law's terms (see terms.ts), saved with the rolls. A restored parliament keeps only their revision. */
   terms = NO_TERMS
-  /** They are saved with the rolls too, since every law has them. */
+  /** The accounts are saved with the rolls too, since they exist whichever law the parliament runs. */
   accounts = Accounts.NONE
 
   constructor({ seats, alpha }: FirstRoll) {
@@ -72,7 +76,7 @@ export class RollHistory {
     this.members = unchanged(seats)
   }
 
-  /** It is the same object until a decree changes it. */
+  /** Returns the same object until a decree changes the membership. */
   get membership(): Membership {
     return this.members
   }
@@ -81,7 +85,7 @@ export class RollHistory {
     return this.ballot
   }
 
-  /** Whether the clock of the keys goes by the times of {@link namedBallot}. */
+  /** Whether {@link namedBallot} has had a sweep, so that the clock for key TTLs follows that president's time. */
   get isSwept(): boolean {
     return this.hasSwept
   }
@@ -90,7 +94,7 @@ export class RollHistory {
     return this.rolls.at(-1)?.seats ?? []
   }
 
-  /** The roll for the next decree, then the later ones. */
+  /** The roll for the next decree, followed by those that take effect later. */
   get inForce(): readonly RollInForce[] {
     return this.rolls
   }
@@ -99,7 +103,7 @@ export class RollHistory {
     return this.births.has(birth)
   }
 
-  /** Decree `number` gives the seat of `name` to the ledger with this birth. */
+  /** Applies a `readmit` decree: gives the seat of `name` to the ledger with this birth, under the next incarnation. */
   readmit(number: number, name: string, birth: string): RollInForce | ReadmissionRefusal {
     const { latest } = this
     const before = latest.find((seat) => seat.name === name)
@@ -111,9 +115,9 @@ export class RollHistory {
   }
 
   /**
-   * Decree `number` says which names shall have seats. It counts as a change also if they were wanted already, so that
-   * no earlier wish can pass after it.
-   * @returns whether it has an effect
+   * Applies a `want` decree, which sets the desired names of the roll. It advances `changedAt` even if the names are
+   * unchanged, so that an older `want` that passes later has no effect.
+   * @returns whether the decree took effect
    */
   want(number: number, { after, names }: WantEnvelope): boolean {
     const { changedAt, isSettled } = this.members
@@ -122,13 +126,13 @@ export class RollHistory {
     return true
   }
 
-  /** Decree `number` makes the roll equal to the wanted names. @returns null where it has no effect */
+  /** Applies an `enrol` decree, which makes the roll match the wanted names. Returns null if it has no effect. */
   enrol(number: number, { after, newcomers }: EnrolEnvelope): RollInForce | null {
     const { latest, members } = this
     const { wanted, former } = members
     const kept = latest.filter(({ name }) => wanted.includes(name))
     const added = newcomers.map(({ name, birth }) => {
-      // With an incarnation that the name has had, two ballots could have one number.
+      // A returning name gets a new incarnation. Reusing one could give two different ballots the same number.
       const incarnation = (former.find((one) => one.name === name)?.incarnation ?? 0) + 1
       return { name, incarnation, birth, weight: 1 }
     })
@@ -147,7 +151,7 @@ export class RollHistory {
     return this.change(number, seats)
   }
 
-  /** The priests that the last change removed are not needed any more. @returns whether it has an effect */
+  /** Applies a `settle` decree, which completes a membership change. Returns whether it took effect. */
   settle({ after }: SettleEnvelope): boolean {
     if (after !== this.members.changedAt || this.members.isSettled) return false
     this.members = { ...this.members, isSettled: true }
@@ -166,7 +170,10 @@ export class RollHistory {
     return roll
   }
 
-  /** A president names its ballot. @returns false if a later one has been named: that president was deposed */
+  /**
+   * Records a president's ballot. Returns false if a higher one is on record, which means that the president was
+   * deposed.
+   */
   preside(ballot: BallotNumber): boolean {
     if (this.ballot !== null && isBelow(ballot, this.ballot)) return false
     if (this.ballot === null || isBelow(this.ballot, ballot)) this.hasSwept = false
@@ -174,7 +181,10 @@ export class RollHistory {
     return true
   }
 
-  /** A sweep names its ballot too. @returns which of that ballot it is */
+  /**
+   * Records a sweep's ballot, and returns whether this is that ballot's first sweep, a later one, or a deposed
+   * president's.
+   */
   sweep(ballot: BallotNumber): 'first' | 'later' | 'deposed' {
     if (!this.preside(ballot)) return 'deposed'
     const which = this.hasSwept ? 'later' : 'first'
@@ -182,14 +192,14 @@ export class RollHistory {
     return which
   }
 
-  /** All decrees up to this one are carried out: forgets rolls that decide on none of the later ones. */
+  /** Drops the rolls that govern no decree after `number`, the last one applied. */
   dropRollsUpTo(number: number): void {
     while ((this.rolls[1]?.from ?? Number.POSITIVE_INFINITY) <= number + 1) this.rolls.shift()
   }
 
   write(to: ByteWriter): void {
     const rolls = this.rolls.map(({ from, seats }) => [from, seats.map(seatJson)])
-    // What a feature level does not have is left out, so that older programs save the same bytes.
+    // Trailing unused fields are omitted, so that at a lower feature level the bytes match those of older releases.
     const later = [
       this.ballot,
       this.members.changedAt === 0 ? null : membershipJson(this.members),
@@ -203,7 +213,7 @@ export class RollHistory {
     to.bytes(bytes)
   }
 
-  /** Reads back what {@link write} wrote. @throws RangeError if the bytes are no rolls */
+  /** Reads what {@link write} wrote. @throws RangeError if the bytes are malformed */
   static read(from: ByteReader, alpha: number): RollHistory {
     const history = new RollHistory({ seats: [], alpha })
     const [rolls, births, ballot = null, members = null, hasSwept, terms = null, accounts] = listOf(
@@ -226,7 +236,7 @@ export class RollHistory {
   }
 }
 
-/** As the protocol orders ballots. */
+/** Compares ballots as the protocol does: by round, then name, then incarnation. */
 const isBelow = ([round, name, incarnation]: BallotNumber, [r, n, i]: BallotNumber): boolean =>
   round !== r ? round < r : name !== n ? name < n : incarnation < i
 

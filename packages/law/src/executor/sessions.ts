@@ -6,42 +6,42 @@ import { isOwner } from './owner.js'
 export type { Answered }
 
 /**
- * Sessions: how a retry is recognised. A citizen numbers its petitions, and repeats one with the same number if it got
- * no answer. The answer to each petition is kept until the citizen acknowledges it, so that a petition that arrives
- * again is answered and not carried out again.
+ * Sessions deduplicate retries. A citizen numbers its petitions, and retries an unanswered one with the same number
+ * (`seq`). Each answer is kept until the citizen acknowledges it, so that a retry gets the kept answer instead of being
+ * applied again.
  */
 
-/** The most open sessions. When one more is opened, the one that was unused for longest ends. */
+/** The maximum number of open sessions. Opening another evicts the least recently used one. */
 export const SESSIONS_MAX = 10_000
-/** The most unacknowledged answers of a session. One more petition is refused with SESSION_FULL. */
+/** The maximum number of unacknowledged answers in a session. Further petitions are refused with SESSION_FULL. */
 export const UNACKED_ANSWERS_MAX = 1_024
 /**
- * A session is full once its kept answers have this many bytes. The last answer may exceed it, since the answer of a
- * law has no limit.
+ * A session is full once its kept answers reach this size. The last answer may exceed it, since a law's answers have no
+ * size limit.
  */
 export const SESSION_BYTES_MAX = 16 * 1024 * 1024
-/** The most bytes of kept answers in all sessions. Beyond them the sessions that were unused for longest end. */
+/** The maximum size of the kept answers in all sessions. Beyond it, the least recently used sessions are evicted. */
 export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 
-/** In a snapshot this stands where the id of a session would, which is never 0. The owner follows, and then the id. */
+/** In a snapshot, this value in place of a session id (never 0) means that the owner follows, and then the id. */
 export const OWNER_FOLLOWS = 0
 
 /**
- * Whether this is the last petition of a citizen that ends in order. It acknowledges itself, so the law of every
- * release drops all answers of the session, and carries out nothing.
+ * Whether this is the final petition of a citizen that closes cleanly. It acknowledges its own seq, so every release
+ * drops all answers of the session and applies nothing.
  */
 export const isFarewell = ({ seq, acked, body }: Pick<DecreeEnvelope, 'seq' | 'acked' | 'body'>): boolean =>
   seq === acked && body.length === 0
 
 /** The session of one citizen. */
 export class Session {
-  /** Its own id, or the number of the decree that opened it (see SESSION_ID_MIN). */
+  /** A random id, or the number of the decree that opened the session (see `SESSION_ID_MIN`). */
   readonly id: number
-  /** The entry of the rights that opened it; null for the shared secret. */
+  /** The account or rights-file entry that opened the session; null for the shared secret. */
   readonly owner: string | null
-  /** Only {@link Sessions} changes them, since it counts their bytes. */
+  /** The answers kept for retries. Only {@link Sessions} may change them, since it tracks their total size. */
   readonly answers = new KeptAnswers()
-  /** The neighbours in the order of last use. */
+  /** Links in the least-recently-used list of sessions. */
   older: Session | null = null
   newer: Session | null = null
 
@@ -59,14 +59,16 @@ export class Session {
     return this.answers.get(seq) ?? null
   }
 
-  /** The decree that has carried out a petition. Undefined if none has, or if its answer is no longer kept. */
+  /**
+   * Returns the number of the decree that applied petition `seq`, or undefined if none has or its answer was dropped.
+   */
   decreeOf(seq: number): number | undefined {
     return this.answers.get(seq)?.number
   }
 
   /**
-   * Whether there is no room for the answer to this petition. The next petition after the acknowledged ones is accepted
-   * even if too many bytes are kept: without its answer the citizen cannot acknowledge any of the others.
+   * Whether petition `seq` must be refused because too many answers are kept. The first unacknowledged seq is exempt
+   * from the byte limit: without its answer the citizen cannot acknowledge any of the later ones.
    */
   isFullFor(seq: number): boolean {
     const { size, bytes, acked } = this.answers
@@ -75,9 +77,9 @@ export class Session {
 }
 
 /**
- * All open sessions, in the order of their last use. That order follows the decrees, so that the same sessions end on
- * every priest. It is a linked list because a Map gets slow when its first keys are removed again and again: it has to
- * step over the gaps.
+ * All open sessions, in least-recently-used order. That order depends only on the decrees, so every priest evicts the
+ * same sessions. It is a linked list because a Map gets slow when its first keys are deleted repeatedly: iteration has
+ * to skip the gaps.
  */
 export class Sessions {
   private readonly byId = new Map<number, Session>()
@@ -94,7 +96,7 @@ export class Sessions {
     return this.byId.has(id)
   }
 
-  /** @param id must not be that of an open session */
+  /** Opens a session, evicting the least recently used one if necessary. `id` must not be in use. */
   open(id: number, owner: string | null = null): Session {
     if (this.oldest !== null && this.byId.size >= SESSIONS_MAX) this.end(this.oldest)
     const session = new Session(id, owner)
@@ -104,8 +106,8 @@ export class Sessions {
   }
 
   /**
-   * Finds a session and makes it the last used one. Undefined if it has ended or never existed, and for all but its
-   * owner: ids are easy to guess, and others could read its kept answers or use up its next seq.
+   * Returns a session and marks it as most recently used. Returns undefined if it has ended, never existed, or has
+   * another owner: ids are easy to guess, and others could read its kept answers or use up its next seq.
    */
   use(id: number, owner: string | null = null): Session | undefined {
     const session = this.newest?.id === id ? this.newest : this.byId.get(id)
@@ -129,14 +131,16 @@ export class Sessions {
     return [...this.byId.values()].some(({ answers }) => answers.answeredBy(decree) > answers.acked)
   }
 
-  /** Drops the answers up to this decree. Their sessions stay, so a late retry is recognised, and not carried out. */
+  /**
+   * Drops the answers of decrees up to `upTo`. The sessions stay, so a late retry is still recognised and not applied.
+   */
   forget(upTo: number): void {
     for (const session of this.byId.values()) this.acknowledge(session, session.answers.answeredBy(upTo))
   }
 
   /**
-   * Keeps an answer in the session that was used last. To make room for it, other sessions may end, those unused for
-   * longest first.
+   * Stores an answer in `session`, which must be the most recently used. Evicts the least recently used sessions while
+   * the total exceeds `ANSWERS_BYTES_MAX`.
    */
   keep(session: Session, seq: number, answer: Answered): void {
     const { answers } = session
@@ -146,7 +150,7 @@ export class Sessions {
     while (this.bytes > ANSWERS_BYTES_MAX && this.oldest !== null && this.oldest !== session) this.end(this.oldest)
   }
 
-  /** All sessions as of this call as bytes, which are written while they are drawn. */
+  /** Captures all sessions as of this call, and returns them as lazily encoded chunks. */
   inPieces(): Iterable<Uint8Array> {
     const sessions: SavedSession[] = []
     for (let session = this.oldest; session !== null; session = session.newer) {
@@ -156,7 +160,7 @@ export class Sessions {
     return piecesOf(sessions)
   }
 
-  /** Reads back what {@link inPieces} wrote. @throws RangeError if the bytes are no sessions */
+  /** Reads what {@link inPieces} wrote. @throws RangeError if the bytes are malformed */
   static read(from: ByteReader): Sessions {
     const sessions = new Sessions()
     for (let left = from.integer(SESSIONS_MAX); left > 0; left--) {
@@ -187,7 +191,7 @@ export class Sessions {
     this.unlink(session)
   }
 
-  /** Must not be called for the newest session. That needs no move to the front, and never ends to make room. */
+  /** Removes a session from the list. Must not be called for the newest one, which is never moved or evicted. */
   private unlink(session: Session): void {
     if (session.older === null) this.oldest = session.newer
     else session.older.newer = session.newer

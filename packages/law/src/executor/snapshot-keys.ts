@@ -8,26 +8,29 @@ import { isKey, isValue, isVersion } from '../operations/fields.js'
 import { PieceReader } from '../piece-reader.js'
 import { headWithoutSessions } from './first-state.js'
 
-/** Within so many bytes, reading on is as cheap as searching. */
+/** The binary search stops at a range of this size, where a sequential read is just as cheap. */
 const NEAR_BYTES = 16 * 1024
 
 /**
- * Reads keys from a snapshot of the built-in law, without restoring it. Its lines are in the order of their keys, so
- * one is found by bisection. Each method rejects with a RangeError where the bytes are no such snapshot.
+ * Reads keys from a snapshot of the built-in law without restoring it. The snapshot's lines are sorted by key, so a
+ * binary search finds one. Each method rejects with a RangeError if the bytes are not such a snapshot.
  */
 export class SnapshotKeys {
   private readonly bytes: number
   private readonly readAt: (offset: number) => Promise<Uint8Array>
-  /** Where the lines after the law's own head begin. */
+  /** The offset of the first line after the law's header line; null until it is needed. */
   private start: number | null = null
 
-  /** @param readAt gives some of the bytes from an offset on */
+  /**
+   * @param bytes the snapshot's length
+   * @param readAt reads a chunk that starts at the given offset
+   */
   constructor(bytes: number, readAt: (offset: number) => Promise<Uint8Array>) {
     this.bytes = bytes
     this.readAt = readAt
   }
 
-  /** @returns where a line begins that is shortly before the first key from this one on */
+  /** Returns the offset of a line at or shortly before the first key that is not less than `key`. */
   async seek(key: string): Promise<number> {
     this.start ??= await this.findStart()
     let [low, high] = [this.start, this.bytes]
@@ -42,8 +45,8 @@ export class SnapshotKeys {
   }
 
   /**
-   * The next lines, each with the offset behind it. There are none only at the end. `saved` is null for a line of a
-   * lease or a lock, and these come before all keys.
+   * Reads the next lines from `offset`, each with its end offset. The result is empty only at the end of the snapshot.
+   * `saved` is null for lease and lock lines, which precede all keys.
    */
   async keysAt(offset: number): Promise<Iterable<{ readonly saved: SavedKey | null; readonly end: number }>> {
     const lines = await this.linesAt(offset)
@@ -55,7 +58,7 @@ export class SnapshotKeys {
     })()
   }
 
-  /** The bytes from this offset up to a line end. */
+  /** Reads from `offset` up to a line end, which may cover several lines. */
   private async linesAt(offset: number): Promise<Uint8Array> {
     const parts: Uint8Array[] = []
     for await (const piece of this.piecesFrom(offset)) {
@@ -87,7 +90,7 @@ export class SnapshotKeys {
   }
 }
 
-/** `KeyValueLaw.snapshot` says which lines there are. */
+/** Parses a key's line, and returns null for other lines. `KeyValueLaw.snapshot` documents the format. */
 function keyIn(line: Uint8Array): SavedKey | null {
   const [key, value, version, lease = 0, endsAt = 0] = parseLine(decodeUtf8(line) ?? '')
   if (key === null || typeof key === 'number') return null

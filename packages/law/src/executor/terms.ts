@@ -3,33 +3,40 @@ import { isWhole } from '../operations/fields.js'
 
 const MODES = ['running', 'paused', 'paused briefly'] as const
 
-/** Replaces the {@link Terms}, at feature level 6. It has no time. */
+/** A decree that replaces the law's {@link Terms}, from feature level 6 on. It carries no timestamp. */
 export interface AmendEnvelope {
   readonly kind: 'amend'
-  /** The last decree that replaced them. After another one this has no effect. */
+  /** The number of the previous `amend` decree. If a later one has taken effect, this one has none. */
   readonly after: number
-  /** A paused law carries out no petition. Presidents end a brief pause by themselves. */
+  /**
+   * Whether the law is paused, in which case it applies no petition. The president ends a brief pause automatically.
+   */
   readonly mode: (typeof MODES)[number]
-  /** The commands in force. Null for a law of bytes, and before the first of these decrees. */
+  /** The commands in force (enabled). Null for a law not made with `defineLaw`, and before the first `amend`. */
   readonly commands: readonly string[] | null
-  /** The births that took part in the last change of the law. A decree without them leaves them as they are. */
+  /**
+   * The births (storage ids) of the priests that took part in the last change of the law. If absent, the list is kept.
+   */
   readonly witnesses?: readonly string[]
-  /** At feature level 7: the state is migrated to this revision, which is above 1. */
+  /** The revision, above 1, to which the state is migrated (feature level 7). */
   readonly revision?: number
 }
 
-/** What the replicated state says about a law of the user's own (docs/internals/LAWS.md). */
+/**
+ * The replicated settings of a custom law, such as its enabled commands and whether it is paused
+ * (docs/internals/LAWS.md).
+ */
 export interface Terms extends Pick<AmendEnvelope, 'mode' | 'commands' | 'witnesses'> {
   readonly amendedAt: number
-  /** The decree with which the last pause began, however often it was repeated; 0 if there was none. */
+  /** The decree that began the last pause; pausing again while paused does not change it. 0 if there was no pause. */
   readonly pausedAt: number
-  /** The revision of the law whose shape the state has. */
+  /** The law revision that the state has been migrated to. */
   readonly revision: number
 }
 
 export const NO_TERMS: Terms = { amendedAt: 0, mode: 'running', commands: null, pausedAt: 0, revision: 1 }
 
-/** The terms after decree `number`; null if it is out of turn. */
+/** Returns the terms after `amend` decree `number`, or null if it is outdated or would lower the revision. */
 export function amended(terms: Terms, number: number, envelope: AmendEnvelope): Terms | null {
   const { after, mode, commands, witnesses = terms.witnesses, revision = terms.revision } = envelope
   if (after !== terms.amendedAt || revision < terms.revision) return null
@@ -43,13 +50,13 @@ export function amended(terms: Terms, number: number, envelope: AmendEnvelope): 
   }
 }
 
-/** What follows the version and the kind of the envelope. */
+/** Encodes the part of an `amend` envelope after its version and kind bytes. */
 export const amendmentBytes = (envelope: AmendEnvelope): Uint8Array => encodeUtf8(amendmentText(envelope))
 
 const amendmentText = (envelope: AmendEnvelope): string =>
   JSON.stringify([envelope.after, envelope.mode, envelope.commands, ...lastFields(envelope)])
 
-/** Without a revision, the bytes are those of feature level 6. */
+/** The optional trailing fields. Revision 1 is omitted, so that the bytes match the format of feature level 6. */
 const lastFields = ({ witnesses, revision = 1 }: AmendEnvelope | Terms): unknown[] =>
   revision > 1 ? [witnesses ?? null, revision] : witnesses ? [witnesses] : []
 
@@ -65,7 +72,7 @@ export function readAmendment(bytes: Uint8Array): AmendEnvelope | null {
   }
 }
 
-/** As a snapshot has them. */
+/** Returns the terms in their snapshot format, or null if they are still the defaults. */
 export function termsJson(terms: Terms): unknown[] | null {
   const { amendedAt, mode, commands, pausedAt, revision } = terms
   return amendedAt === 0 && revision === 1 ? null : [amendedAt, mode, commands, pausedAt, ...lastFields(terms)]

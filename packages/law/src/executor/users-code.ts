@@ -1,6 +1,6 @@
-// Looks at what the code of a user's law has returned or thrown.
+// Helpers that safely inspect what a user's law has returned or thrown.
 
-/** A law may throw anything, also values that cannot be turned into text. */
+/** Converts a thrown value to an Error. A law may throw anything, even a value that cannot be converted to a string. */
 export function errorOf(thrown: unknown): Error {
   try {
     if (!(thrown instanceof Error)) return new Error(String(thrown))
@@ -11,7 +11,7 @@ export function errorOf(thrown: unknown): Error {
   }
 }
 
-/** Also handles the promise's rejection, which would otherwise end the process. */
+/** Whether `given` is a promise. If so, suppresses its rejection, which would otherwise crash the process. */
 export function isPromise(given: unknown): boolean {
   if (typeof (given as Partial<Promise<void>> | null | undefined)?.then !== 'function') return false
   Promise.resolve(given).catch(() => {})

@@ -5,16 +5,19 @@ import { encodeJson } from '../plain-json.js'
 import type { Change, KeyChange } from './key-value-law.js'
 
 /**
- * The note of a decree says which keys it has changed, as far as the decree's own text does not tell. It is empty if
- * none has changed, and `=` for a put, cas or delete that did what it says. Any other note is a list in JSON, with an
- * item for each change: `[key, value]`, or the index of the put among the steps of both branches of a transaction.
+ * A decree's note (change record) lists the keys that it changed, omitting what the decree itself shows. The note is
+ * empty if nothing changed, and `=` for a put, cas or delete that took effect as written. Otherwise it is a JSON array
+ * with an item per change: `[key, value]`, or the index of the put among the steps of a transaction's two branches.
  */
 const NO_CHANGE_NOTE: Uint8Array = new Uint8Array(0)
 const AS_WRITTEN = Uint8Array.of(0x3d)
 
 type Item = number | readonly [key: string, value: string | null]
 
-/** @param operation the one in the decree; null if there is none, or if a subclass may have carried out another */
+/**
+ * Encodes a decree's changes as a note.
+ * @param operation the decree's operation; null if it has none, or if a subclass may have applied a different one
+ */
 export function noteOf(changes: readonly Change[], operation: Operation | null): Uint8Array {
   if (changes.length === 0) return NO_CHANGE_NOTE
   if (operation !== null && 'key' in operation) return AS_WRITTEN
@@ -30,13 +33,13 @@ export function noteOf(changes: readonly Change[], operation: Operation | null):
   return items.length === 0 ? NO_CHANGE_NOTE : encodeJson(items)
 }
 
-/** What a decree has changed. @returns null if the note cannot be that of this decree */
+/** Reconstructs a decree's changes from its note. Returns null if the note cannot belong to this decree. */
 export function changesByNote(note: Uint8Array, decree: Uint8Array, version: number): KeyChange[] | null {
   if (note.length === 0) return []
   if (note.length === AS_WRITTEN.length) {
     const operation = operationIn(decree)
     if (operation === null || !('key' in operation)) return null
-    // A new operation with a `key` stops the compiler here, since the history would take it for a delete.
+    // Fails to compile if a new operation with a `key` is added, which the next line would mistake for a delete.
     operation.op satisfies 'put' | 'cas' | 'delete'
     const value = operation.op === 'put' ? operation.value : operation.op === 'cas' ? operation.to : null
     return [{ key: operation.key, value, version }]

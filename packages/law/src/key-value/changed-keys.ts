@@ -1,10 +1,13 @@
 import { keyOf, sortKeyOf } from './key-order.js'
 import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.js'
 
-/** A key in a snapshot, or in a state that was worked out from one. */
+/** A key and its value in a snapshot, or in a later state derived from one. */
 export type SavedKey = readonly [key: string, value: string, version: number, life: Life]
 
-/** New keys are sorted in once there are so many, or an eighth of all, so that no sort holds up the event loop. */
+/**
+ * Sort once this many new keys, or an eighth of the sorted ones, have accumulated, so that no sort blocks the event
+ * loop.
+ */
 const UNSORTED_MIN = 4_096
 
 interface Changed {
@@ -14,17 +17,17 @@ interface Changed {
 }
 
 /**
- * The keys that have changed since a snapshot. The keys of that snapshot then pass through it in order, and come out as
- * the later state. So only what has changed is ever in memory.
+ * Collects the changes since a snapshot, and merges them with the snapshot's sorted keys to stream the later state.
+ * Only the changed keys are held in memory.
  */
 export class ChangedKeys {
   private readonly bySortKey = new Map<string, Changed>()
-  /** In order up to `sorted`. Those before `next` have come out. */
+  /** The changed keys. The first `sorted` are in order, and the first `next` have been merged by `upTo`. */
   private readonly sortKeys: string[] = []
   private sorted = 0
   private next = 0
 
-  /** Call it in the order of the decrees, and before the first key of the snapshot. @param value null for a deletion */
+  /** Records a change. Call it in decree order, and before the first `upTo`. @param value null for a deletion */
   change(key: string, value: string | null, version: number, effect: Effect): void {
     const sortKey = sortKeyOf(key)
     const earlier = this.bySortKey.get(sortKey)
@@ -34,7 +37,9 @@ export class ChangedKeys {
     if (this.sortKeys.length - this.sorted > Math.max(UNSORTED_MIN, this.sorted / 8)) this.sort()
   }
 
-  /** Yields the later state up to this key of the snapshot. @param saved null at the snapshot's end, for the rest */
+  /**
+   * Yields the later state's keys up to `saved`, the snapshot's next key. Pass null at the snapshot's end for the rest.
+   */
   *upTo(saved: SavedKey | null): Generator<SavedKey, undefined> {
     this.sort()
     const end = saved && sortKeyOf(saved[0])

@@ -1,9 +1,9 @@
 import type { Reason } from '../operations/fields.js'
 
-/** As JavaScript writes whole numbers. Any other text may mean something else to whoever wrote it. */
+/** Matches integers only as JavaScript prints them. Any other string may mean something else to its writer. */
 const WHOLE_NUMBER = /^(?:0|-?[1-9]\d{0,15})$/
 
-/** What an increment makes of the value of a key, or why it cannot. A key that does not exist counts as 0. */
+/** Returns the key's value plus `by`, or the reason for a refusal. A missing key counts as 0. */
 export function incremented(key: string, value: string | undefined, by: number): number | Reason {
   const before = value === undefined ? 0 : WHOLE_NUMBER.test(value) ? Number(value) : Number.NaN
   if (!Number.isSafeInteger(before))

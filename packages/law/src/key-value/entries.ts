@@ -1,46 +1,46 @@
 import { keyOf, sortKeyOf } from './key-order.js'
 import { Tree } from './tree.js'
 
-/** How many entries or children a node of the tree has at most. */
+/** The maximum number of entries or children in a B-tree node. */
 const NODE_SIZE = 64
 
-/** How many entries can be found without a search in the tree; a power of two. */
+/** The number of slots in the lookup cache `recent`; a power of two. */
 const RECENT_COUNT = 4_096
-/** What a copy takes for itself from the start: its list of recent entries. */
+/** The initial memory cost of a copy: its own `recent` cache. */
 const COPY_BYTES = 8 * RECENT_COUNT
 
-/** What V8 needs for an entry beside the characters of its key and value (bench/scenarios/state-memory.js). */
+/** V8's overhead per entry, excluding the characters of its key and value (bench/scenarios/state-memory.js). */
 export const ENTRY_BYTES = 200
-/** The same for the end of a key that has a time to live. */
+/** The additional overhead for a key with a TTL. */
 export const EXPIRY_BYTES = 70
 
 export interface Entry {
-  /** As the tree has it; see {@link sortKeyOf}. */
+  /** The key in the form that the tree sorts by; see {@link sortKeyOf}. */
   readonly sortKey: string
   readonly value: string
   /** The number of the decree that wrote the value. */
   readonly version: number
-  /** The memory that the key and its value take, about. */
+  /** The estimated memory of the key and its value. */
   readonly bytes: number
-  /** The lease with which the key ends; 0 without one. */
+  /** The lease whose end deletes the key; 0 for none. */
   readonly lease: number
   /** Null for a key without a time to live. */
   readonly expiry: Expiry | null
 }
 
-/** When a key ends. */
+/** A key's entry in the index of expiry times. */
 interface Expiry {
-  /** By the clock of the keys (key-clock.ts); at least 1. */
+  /** The expiry time in ms on the TTL clock (key-clock.ts); at least 1. */
   readonly endsAt: number
   readonly sortKey: string
 }
 
 const byEnd = (a: Expiry, b: Expiry): number => a.endsAt - b.endsAt || compare(a.sortKey, b.sortKey)
 
-/** When the key of an entry ends; 0 for never. */
+/** Returns an entry's expiry time; 0 for never. */
 export const endOf = (entry: Pick<Entry, 'expiry'> | undefined): number => entry?.expiry?.endsAt ?? 0
 
-/** An entry for {@link Entries.loading}. @param endsAt as {@link endOf} gives it */
+/** Creates an entry for {@link Entries.loading}. @param endsAt the expiry time; 0 for never */
 export function entryOf(
   key: string,
   value: string,
@@ -53,32 +53,32 @@ export function entryOf(
   return { sortKey, value, version, bytes, lease, expiry: endsAt === 0 ? null : { endsAt, sortKey } }
 }
 
-/** An entry that no copy has, which may therefore be changed in place. */
+/** An entry that is not shared with any copy, and so may be mutated in place. */
 type OwnEntry = { -readonly [Field in keyof Entry]: Entry[Field] }
 
 /**
- * The entries of the key-value law by key, in the order of the keys' bytes in UTF-8.
+ * The entries of the key-value law, sorted by the UTF-8 bytes of their keys.
  *
- * A copy takes the same short time whatever there is, since it shares all nodes and entries of the tree. After that
- * each side replaces a shared node or entry when it first changes something there.
+ * Copying takes constant time, since a copy shares all nodes and entries of the tree. Each side then replaces a shared
+ * node or entry when it first changes it (copy-on-write).
  */
 export class Entries {
-  /** No signature names its class: the types of sorted-btree do not compile in every kind of project. */
+  /** Keep `Tree` out of public signatures: the types of sorted-btree do not compile in every kind of project. */
   private tree = new Tree<string, Entry>(compare, NODE_SIZE)
-  /** The keys that have a time to live, in the order in which they end. */
+  /** The keys that have a TTL, sorted by expiry time. */
   private ending = new Tree<Expiry, undefined>(byEnd, NODE_SIZE)
   /** The highest version that was written. */
   private newest = 0
   /** Entries up to this version may be shared with a copy. */
   private sharedUpTo = 0
-  /** The bytes of all entries that were ever replaced or deleted here while a copy may still have had them. */
+  /** The total size of the entries that were replaced or deleted while a copy may have shared them. */
   private replacedEntryBytes = 0
-  /** Entries of the tree that were looked up lately, each at the place that {@link placeOf} gives for its key. */
+  /** A cache of recently used entries, indexed by {@link placeOf}. */
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
 
   /**
-   * Is fastest for entries in the order of their keys. `finish` gives null if a key stands twice. It does little for
-   * each entry, since it cannot be divided.
+   * Returns a bulk loader, which is fastest for entries in key order. `finish` returns null for a duplicate key. It
+   * does little work per entry, since it cannot be split across event loop iterations.
    */
   static loading(): { add(entry: Entry): void; finish(): Entries | null } {
     const entries = new Entries()
@@ -102,7 +102,7 @@ export class Entries {
     return this.tree.size
   }
 
-  /** A running total of the memory of entries and nodes that were replaced while a copy may have had them. */
+  /** A running total of the memory of entries and nodes that were replaced while a copy may have shared them. */
   get replacedBytes(): number {
     return this.replacedEntryBytes + this.tree.replacedBytes + this.ending.replacedBytes
   }
@@ -112,12 +112,12 @@ export class Entries {
     return this.ending.size
   }
 
-  /** When the next key ends; Infinity if none does. */
+  /** The earliest expiry time of any key; Infinity if no key has a TTL. */
   get firstEnd(): number {
     return this.ending.minKey()?.endsAt ?? Number.POSITIVE_INFINITY
   }
 
-  /** The first keys that end before this time. */
+  /** Returns up to `max` keys that expire before `time`, earliest first. */
   endingBefore(time: number, max: number): string[] {
     const keys: string[] = []
     for (const { endsAt, sortKey } of this.ending.keys()) {
@@ -138,9 +138,9 @@ export class Entries {
   }
 
   /**
-   * Most decrees write a key that is there already. That takes one search in the tree and no new object.
-   * @param before what {@link get} gives for the key
-   * @param endsAt as {@link endOf} gives it
+   * Writes a key. The common case, overwriting an existing key, costs one tree search and no allocation.
+   * @param before the key's current entry, from {@link get}
+   * @param endsAt the expiry time; 0 for never
    */
   set(
     key: string,
@@ -184,7 +184,7 @@ export class Entries {
     return expiry
   }
 
-  /** @param before what {@link get} gives for the key */
+  /** @param before the key's current entry, from {@link get} */
   delete(key: string, before: Entry): void {
     if (before.version <= this.sharedUpTo) this.replacedEntryBytes += before.bytes
     const sortKey = sortKeyOf(key)
@@ -204,14 +204,14 @@ export class Entries {
     return copy
   }
 
-  /** In the order of the keys, from this one on. Nothing may be written meanwhile, except to a copy. */
+  /** Iterates in key order, starting at `from`. Nothing may be written meanwhile, except to a copy. */
   *inOrder(from = ''): Generator<readonly [key: string, entry: Entry], undefined> {
     for (const [sortKey, entry] of this.tree.entries(sortKeyOf(from))) yield [keyOf(sortKey), entry]
   }
 
   /**
-   * All entries as by {@link inOrder}, in runs of about so many characters. Those of a large store lie all over the
-   * memory. The short loop that gathers a run lets the processor wait for many of them at once.
+   * Yields all entries in key order, in batches of about `chars` characters. A large store's entries are scattered in
+   * memory, and the tight loop that gathers a batch lets the CPU overlap their cache misses.
    */
   *inRuns(chars: number): Generator<readonly Entry[], undefined> {
     let run: Entry[] = []
@@ -229,16 +229,16 @@ export class Entries {
 }
 
 const ANY_WIDE = /[\u0100-\uffff]/
-/** V8 keeps a text with one byte a character if all of them are Latin-1, and with two bytes otherwise. */
+/** Estimates a string's memory. V8 uses one byte per character if all are Latin-1, and two otherwise. */
 export const memoryOf = (text: string): number => (ANY_WIDE.test(text) ? 2 * text.length : text.length)
 
-/** The memory that an entry takes. @param endsAt 0 without a time to live */
+/** Estimates an entry's memory. @param endsAt 0 without a TTL */
 export const bytesOf = (key: string, value: string, endsAt: number): number =>
   memoryOf(key) + memoryOf(value) + ENTRY_BYTES + (endsAt === 0 ? 0 : EXPIRY_BYTES)
 
 /**
- * Keys often differ only in a number at their end. Up to {@link RECENT_COUNT} such keys with consecutive numbers of the
- * same length have different places.
+ * Hashes a key to a cache slot. Keys often differ only in a trailing number, and up to {@link RECENT_COUNT} consecutive
+ * numbers of the same length get different slots.
  */
 function placeOf(sortKey: string): number {
   let hash = sortKey.length

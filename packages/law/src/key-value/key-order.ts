@@ -1,10 +1,10 @@
-/** Whether the first key comes before the second one. */
+/** Whether key `a` sorts before key `b` in UTF-8 byte order. */
 export const isBefore = (a: string, b: string): boolean => sortKeyOf(a) < sortKeyOf(b)
 
 /**
- * JavaScript compares texts by code units. That is the order of UTF-8 except from U+D800 on: characters beyond U+FFFF
- * are written with surrogates, U+D800 to U+DFFF, but come after U+FFFF. So the tree has keys in which the surrogates
- * have changed places with the units above them. Hardly any key has such units.
+ * Maps a key to a string for which `<` gives UTF-8 order. JavaScript compares UTF-16 code units, which matches UTF-8
+ * except from U+D800 on: characters above U+FFFF use the surrogates U+D800 to U+DFFF, but must sort after U+FFFF. So
+ * this swaps the surrogates with the code units above them. Hardly any key has such units.
  */
 export const sortKeyOf = (key: string): string =>
   ANY_HIGH.test(key) ? key.replace(ALL_HIGH, (unit) => shifted(unit, unit < '\ue000' ? 0x2000 : -0x800)) : key

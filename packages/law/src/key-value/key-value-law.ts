@@ -37,21 +37,21 @@ import { PrefixLimits, type PrefixUse } from './prefix-limits.js'
 import { piecesOf } from './snapshot-lines.js'
 import { StoreReader } from './store-reader.js'
 
-/** What a decree has changed, for those who watch. `value` is null for a key that was deleted. */
+/** A decree's change to a key, as reported to watches. `value` is null if the key was deleted. */
 export interface KeyChange {
   readonly key: string
   readonly value: string | null
   /** The number of the decree. */
   readonly version: number
 }
-/** Who holds a lock after the decree. One whose token is the number of the decree has just been granted the lock. */
+/** A lock's holders after a decree. A holder whose token equals the decree number has just been granted the lock. */
 export interface LockChange {
   readonly lock: string
   readonly holders: readonly { readonly token: number; readonly value: string; readonly lease: number }[]
 }
 export type Change = KeyChange | LockChange
 
-/** A key as a list gives it, and what ends it if anything does. */
+/** A key with its value and version, and its remaining TTL and lease if it has them. */
 export interface StoredKey {
   readonly key: string
   readonly value: string
@@ -60,7 +60,7 @@ export interface StoredKey {
   readonly lease?: number
 }
 
-/** A key as it was before a decree wrote it. */
+/** A key and its entry before a write, kept to undo the write or report the change. */
 interface Written {
   readonly key: string
   readonly before: Readonly<Omit<Entry, 'sortKey'>> | undefined
@@ -69,8 +69,8 @@ interface Written {
 const NO_ENTRY: GetAnswer = { value: null, version: null }
 
 /**
- * The built-in law: values by key, each with a version. The folder `operations` has the JSON of its decrees,
- * questions and answers.
+ * The built-in law: a key-value store in which each value has a version. The folder `operations` defines the JSON of
+ * its decrees, questions and answers.
  */
 export class KeyValueLaw implements Law {
   static readonly NAME = KEY_VALUE
@@ -79,57 +79,60 @@ export class KeyValueLaw implements Law {
   private readonly keysMax: number | null
   private readonly unitsMax: number
   private entries = new Entries()
-  /** The code units of all keys and values. */
+  /** The total UTF-16 code units of all keys and values. */
   private units = 0
-  /** The memory that all entries take, about. */
+  /** The estimated memory of all entries. */
   private bytes = 0
   private level = FIRST_LEVEL
-  /** The most memory that everything may take; null where the limits of the constructor hold. */
+  /** The memory limit for keys, leases and locks; null if the constructor's limits apply instead. */
   private bytesMax: number | null = null
   private prefixes = new PrefixLimits()
   private leases = new Leases()
   private clock = UNSWEPT
-  /** The keys that the present decree has written; null while nobody needs them. */
+  /** The writes of the current decree; null unless a transaction or `onChanges` needs them. */
   private written: Written[] | null = null
 
   /**
-   * Called while a decree that has changed something is carried out, with all its changes together. Each key and lock
-   * is there once. It must not throw, and must not give this law anything to carry out. `operation` has made them.
+   * Called once while applying a decree that changed something, with each changed key and lock listed once. `operation`
+   * is the one that made the changes. The callback must not throw, or apply a decree to this law.
    */
   onChanges: ((number: number, changes: readonly Change[], operation?: Operation | null) => void) | null = null
-  /** @internal Whether those changes include locks. Each change of a lock lists all of its holders. */
+  /** @internal Whether `onChanges` also reports locks. Each change of a lock lists all of its holders. */
   tellsLocks = true
-  /** @internal Called with what a key has, before it is written or deleted. */
+  /** @internal Called with a key's old value and version before it is overwritten or deleted. */
   onReplacing: ((key: string, value: string, version: number) => void) | null = null
 
   /**
    * Both limits must be the same on every priest.
-   * @param keysMax without it there may be {@link KEYS_MAX} keys, or any number where there is a memory limit
-   * @param unitsMax holds where there is no memory limit
+   * @param keysMax the maximum number of keys; by default {@link KEYS_MAX}, or unlimited if there is a memory limit
+   * @param unitsMax the maximum code units of all keys and values; applies if there is no memory limit
    */
   constructor(keysMax?: number, unitsMax = UNITS_MAX) {
     this.keysMax = keysMax ?? null
     this.unitsMax = unitsMax
   }
 
-  /** The parliament was founded at this feature level. */
+  /** Sets the feature level at which the parliament was founded, and that level's default memory limit. */
   founded(level: number): void {
     this.level = level
     this.bytesMax = level > FIRST_LEVEL ? MEMORY_MAX_DEFAULT : null
   }
 
-  /** A decree has raised the feature level. The limits stay as they are. @param time parliament time in ms */
+  /** Records that a decree raised the feature level. The limits do not change. @param time parliament time in ms */
   raised(level: number, time = 0): void {
-    // Keys that were written since the last sweep count by the lower cap, so the next sweep must not add more.
+    // HISTORY_LEVEL lets one sweep advance the TTL clock further. Keys written since the last sweep got their expiry
+    // under the old cap, so the next sweep must not count that interval, or they could expire early.
     if (this.level < HISTORY_LEVEL && level >= HISTORY_LEVEL && this.expiringCount > 0)
       this.clock = { at: this.clock.at, sweptAt: Math.max(this.clock.sweptAt, time) }
     this.level = level
   }
 
   /**
+   * Applies an operation, and returns its encoded answer.
    * @param time parliament time in ms
-   * @param asker the entry of the rights that asks, for which others' leases have ended; null for the shared secret
-   * @param earlier those of the same session, which a chained write names
+   * @param asker the sender's account or rights-file entry, to which others' leases appear ended; null for the shared
+   * secret
+   * @param earlier the session's earlier petitions, to which a chained write refers
    */
   apply(
     decree: Uint8Array,
@@ -148,7 +151,9 @@ export class KeyValueLaw implements Law {
     return attaches ? encodeAttached(answer) : encodeJson(answer)
   }
 
-  /** A put without a lease is the most frequent decree. It changes one key, so its changes need not be gathered. */
+  /**
+   * Fast path for the most frequent decree, a put without a lease. It changes one key, so no changes need collecting.
+   */
   private applyPut(put: Put, version: number): Uint8Array {
     const { key, value } = put
     const refusal = this.put(key, value, version)
@@ -207,7 +212,9 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  /** Answers as if the leases of other owners had ended. @returns null for an operation that uses none of them */
+  /**
+   * If `operation` uses a lease that `asker` does not own, answers as if that lease had ended. Otherwise returns null.
+   */
   private answerForForeignLease(operation: Operation, asker: string): Answer | Reason | null {
     const refusalOf = (user: Operation | TransactOperation) =>
       'lease' in user && !this.hasLease(user.lease, asker) ? leaseEnded(user.lease) : null
@@ -220,7 +227,7 @@ export class KeyValueLaw implements Law {
     return refusal === null ? null : ifForeignLease
   }
 
-  /** @returns null, or a refusal, and then nothing has changed */
+  /** Writes a key and returns null, or changes nothing and returns the reason for the refusal. */
   private put(key: string, value: string, version: number, lease = 0): Reason | null {
     if (lease !== 0 && !this.leases.has(lease)) return leaseEnded(lease)
     const entry = this.entries.get(key)
@@ -242,7 +249,7 @@ export class KeyValueLaw implements Law {
     return this.keysMax ?? (this.bytesMax === null ? KEYS_MAX : Number.POSITIVE_INFINITY)
   }
 
-  /** @param keys how many there would be */
+  /** Returns a refusal if a total of `keys` keys would exceed the limit. */
   private refusalForKeys(keys: number): Reason | null {
     const keysMax = this.keysAllowed
     return keys > keysMax ? `there are ${keysMax} keys already: delete one before you put a new one` : null
@@ -259,7 +266,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * A parliament from feature level 1 may have no memory limit. Leases and locks alone then keep to the default one.
+   * Checks the memory for leases and locks. A parliament founded at feature level 1 may have no memory limit; the
+   * default limit then applies to leases and locks alone.
    */
   private refusalForLeases(moreBytes: number): Reason | null {
     const { bytesMax, leases } = this
@@ -268,7 +276,7 @@ export class KeyValueLaw implements Law {
     return leases.bytes + moreBytes > MEMORY_MAX_DEFAULT ? memoryExceeded(MEMORY_MAX_DEFAULT) : null
   }
 
-  /** @param entry what the key has before this write */
+  /** Writes a key without checking any limit. @param entry the key's entry before this write */
   private write(
     key: string,
     entry: Entry | undefined,
@@ -295,8 +303,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * The counts are running totals, and a restored priest counts anew. If they drifted, priests would differ in
-   * refusals.
+   * Sanity-checks the running totals. A restored priest recounts them, so any drift would make priests refuse different
+   * writes.
    */
   private checkMemory(): void {
     const { units, entries } = this
@@ -324,7 +332,7 @@ export class KeyValueLaw implements Law {
     return true
   }
 
-  /** Carries out a part of the work of a decree, and tells {@link onChanges} what it has changed. */
+  /** Runs `work`, and reports the keys and locks that it changed to {@link onChanges}. */
   private telling<T>(number: number, work: () => T, operation: Operation | null = null): T {
     if (this.onChanges === null) return work()
     const locks = this.tellsLocks ? new Set<string>() : null
@@ -434,12 +442,12 @@ export class KeyValueLaw implements Law {
     return endsAt === 0 ? { value, version } : { value, version, ttlMs: this.leftUntil(endsAt, time) }
   }
 
-  /** When a key ends that is written now; 0 for never. */
+  /** Returns the expiry time for a key written at `time` with this TTL; 0 for never. */
   private endAfter(ttlMs: number | undefined, time: number): number {
     return ttlMs === undefined ? 0 : readingOf(this.clock, time, this.level) + ttlMs
   }
 
-  /** At least 1 ms: a key that is due can still be read until a sweep deletes it. */
+  /** Returns the remaining TTL. It is at least 1 ms, since an expired key stays readable until a sweep deletes it. */
   private leftUntil(endsAt: number, time: number): number {
     return Math.max(1, endsAt - readingOf(this.clock, time, this.level))
   }
@@ -472,9 +480,9 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Ends leases that were not renewed, as far as one decree may take. Then it goes on with what earlier decrees have
-   * left; see {@link isUnfinished}.
-   * @returns the leases that have ended by this
+   * Ends leases that were not renewed, within one decree's work budget (`DELETED_MAX`). Any remaining budget goes to
+   * cleanup left by earlier decrees; see {@link isUnfinished}.
+   * @returns the leases that this call ended
    */
   expire(leases: readonly number[], number: number, time: number): readonly number[] {
     return this.telling(number, () => {
@@ -496,21 +504,23 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Whether ended leases still have keys, or locks are free that others wait for. The president then proposes another
-   * decree `expire`, which may name no leases, until nothing is left.
+   * Whether ended leases still have keys, or free locks have waiters. The president then proposes further `expire`
+   * decrees, possibly with no leases, until the cleanup is done.
    */
   get isUnfinished(): boolean {
     return this.leases.isUnfinished
   }
 
-  /** All leases that live, with their time to live in ms, from this number on. A lease has the number of its decree. */
+  /**
+   * Returns the live leases with an id of at least `number`, and their TTLs in ms. A lease's id is its decree number.
+   */
   leasesFrom(number: number): Iterable<{ readonly lease: number; readonly ttl: number }> {
     return this.leases.from(number)
   }
 
   /**
-   * Whether a lease lives. It belongs to the entry of the rights that began it, and counts as ended for all other
-   * entries: its number is easy to guess, and whoever ends it deletes its keys and frees its locks.
+   * Whether a lease is alive. It belongs to the account or rights-file entry that created it, and appears ended to all
+   * others: its id is easy to guess, and ending it deletes its keys and frees its locks.
    * @param asker as for {@link apply}. The shared secret may use any lease
    */
   hasLease(lease: number, asker: string | null = null): boolean {
@@ -533,14 +543,14 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Moves the clock of the keys, and deletes those that are due, as many as one decree may.
-   * @param time the parliament time in the sweep itself
-   * @param isFirst of its ballot
-   * @returns how many keys it has deleted
+   * Advances the TTL clock, and deletes up to `DELETED_MAX` expired keys.
+   * @param time the sweep's parliament time
+   * @param isFirst whether this is the first sweep of its ballot
+   * @returns the number of deleted keys
    */
   sweep(number: number, time: number, isFirst: boolean): number {
     this.clock = swept(this.clock, time, isFirst, this.level)
-    // Times are whole ms, so a key whose end equals the clock may have a part of one left.
+    // Times are whole ms, so a key whose expiry equals the clock may have a fraction of a ms left, and is kept.
     const due = this.entries.endingBefore(this.clock.at, DELETED_MAX)
     this.telling(number, () => {
       for (const key of due) this.delete(key)
@@ -554,19 +564,19 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * For how long the first key has been due, ms; 0 if none is.
-   * @param time a parliament time; without it, as of the last sweep
+   * Returns how long ago, in ms, the earliest undeleted key expired; 0 if no key has expired.
+   * @param time a parliament time; by default that of the last sweep
    */
   overdueMs(time = 0): number {
     return Math.max(0, -this.dueInMs(time))
   }
 
-  /** @internal How long it is from this parliament time until the first key is due, ms; negative if it is. */
+  /** @internal Returns the ms from parliament time `time` until the next key expires; negative if it already has. */
   dueInMs(time: number): number {
     return this.entries.firstEnd - readingOf(this.clock, time, this.level)
   }
 
-  /** @internal The parliament time from which the next sweep counts. */
+  /** @internal The parliament time from which the next sweep measures elapsed time. */
   get sweptAt(): number {
     return this.clock.sweptAt
   }
@@ -578,7 +588,7 @@ export class KeyValueLaw implements Law {
     return this.answerTo(read, time, asker, isAttachedForm(question))
   }
 
-  /** @internal As {@link query}, but a page of keys ends before it has more than `room` bytes. */
+  /** @internal Like {@link query}, but limits a page of keys to `room` bytes. */
   queryWithin(room: number | undefined, question: Uint8Array, time = 0): Uint8Array {
     const read = readQuestion(question, this.level)
     const isList = typeof read === 'object' && 'list' in read
@@ -609,7 +619,7 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * All keys with a prefix, in order. No decree may be carried out while they are drawn.
+   * Yields all keys with a prefix, in order. No decree may be applied during the iteration.
    * @param time parliament time in ms
    * @internal
    */
@@ -621,7 +631,10 @@ export class KeyValueLaw implements Law {
     }
   }
 
-  /** @internal Whether it reads requests with attached texts. A subclass may parse them as JSON. */
+  /**
+   * @internal Whether requests may use the attached form (attached-texts.ts). Not for a subclass, which may parse them
+   * as JSON.
+   */
   get takesAttached(): boolean {
     return this.level >= ATTACHED_LEVEL && this.constructor === KeyValueLaw
   }
@@ -631,12 +644,12 @@ export class KeyValueLaw implements Law {
     return this.leases.size
   }
 
-  /** How many locks are held or waited for, and how many wait for them. */
+  /** The number of locks that are held or waited for, and the total number of waiters. */
   get lockCount(): { readonly locks: number; readonly waiters: number } {
     return this.leases.lockCount
   }
 
-  /** How full the store is. `usedPercent` is of the limit that is nearest, which may also be that of the keys. */
+  /** How full the store is. `usedPercent` refers to whichever limit is closest, which may be the number of keys. */
   get use(): { keys: number; usedBytes: number; limitBytes: number | null; usedPercent: number } {
     const { bytesMax, entries, leases } = this
     const usedBytes = this.bytes + leases.bytes
@@ -648,35 +661,32 @@ export class KeyValueLaw implements Law {
     return { keys: entries.size, usedBytes, limitBytes: bytesMax, usedPercent }
   }
 
-  /** How full each prefix is that has a limit. */
+  /** The memory use of each prefix that has a limit. */
   get prefixUse(): (PrefixUse & { readonly usedPercent: number })[] {
     return this.prefixes.uses.map((use) => ({ ...use, usedPercent: percentOf(use.usedBytes, use.limitBytes) }))
   }
 
   /**
-   * A running total of the memory that decrees have replaced. Its growth since a copy was taken bounds, roughly, what
-   * only that copy retains.
+   * A running total of the memory that decrees have replaced. Its growth since a copy was taken is a rough bound on the
+   * memory that only that copy retains.
    */
   get replacedBytes(): number {
     return this.entries.replacedBytes + this.leases.replacedBytes
   }
 
-  /** The same for copies of the keys alone. */
+  /** Like {@link replacedBytes}, for copies made with {@link copyOfKeys}. */
   get replacedBytesOfKeys(): number {
     return this.entries.replacedBytes
   }
 
-  /**
-   * The whole state as of now, in the same short time whatever there is. Decrees that either of the two carries out
-   * later do not change the other.
-   */
+  /** Copies the whole state in constant time. Decrees applied to the original or the copy do not affect the other. */
   copy(): KeyValueLaw {
     const copy = this.copyOfKeys()
     copy.leases = this.leases.copy()
     return copy
   }
 
-  /** A copy without leases and locks, which may only be asked for keys. */
+  /** Returns a copy without leases and locks, which is valid only for reading keys. */
   copyOfKeys(): KeyValueLaw {
     const copy = new KeyValueLaw(this.keysMax ?? undefined, this.unitsMax)
     copy.entries = this.entries.copy()
@@ -690,17 +700,20 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * A line with the name and version of the law, and from feature level 2 on the level and the memory limit, and after
-   * the first sweep the clock of the keys. If prefixes have limits, the clock is always there, and `[prefix,bytes]`
-   * follows for each. Then the lines of {@link Leases.lines}, and a line `[key,value,version]` for each key, in the
-   * order of their bytes in UTF-8. A key with a lease or a time to live has the lease, or 0, as a fourth value, and one
-   * with a time to live has its end as a fifth.
+   * Serialises the state as one JSON array per line:
+   *
+   * 1. A header with the law's name and version. From feature level 2 on it adds the level and the memory limit, and
+   *    after the first sweep the TTL clock. If prefixes have limits, the clock is always present, followed by
+   *    `[prefix,bytes]` for each.
+   * 2. The lines of {@link Leases.lines}.
+   * 3. `[key,value,version]` for each key, in UTF-8 order. A key with a lease or a TTL has the lease, or 0, as a fourth
+   *    value. A key with a TTL has its expiry time as a fifth.
    */
   snapshot(): Uint8Array {
     return joined(piecesOf(this.lines()))
   }
 
-  /** The bytes of {@link snapshot} as of this call. They are written while they are drawn, and decrees may go on. */
+  /** Returns {@link snapshot} as of this call, in lazily encoded chunks. Decrees may be applied meanwhile. */
   snapshotInPieces(): Iterable<Uint8Array> {
     return piecesOf(this.copy().lines())
   }

@@ -28,18 +28,18 @@ import {
 import { Tree } from './tree.js'
 import type { Place } from './waiter-index.js'
 
-/** What V8 needs for a lease, measured with bench/scenarios/state-memory.js. */
+/** V8's memory per lease, measured with bench/scenarios/state-memory.js. */
 export const LEASE_BYTES = 100
 
 interface Lease {
   readonly ttl: number
-  /** The entry of the rights that began it; null for the shared secret. */
+  /** The account or rights-file entry that created the lease; null for the shared secret. */
   readonly owner: string | null
-  /** The names of the locks that it holds or waits for, sorted. */
+  /** The sorted names of the locks that the lease holds or waits for. */
   locks: readonly string[]
 }
 
-/** A key that ends with a lease. */
+/** A key that is deleted when its lease ends. */
 interface Owned {
   readonly lease: number
   readonly sortKey: string
@@ -49,27 +49,29 @@ const byNumber = (a: number, b: number): number => a - b
 const byLease = (a: Owned, b: Owned): number => a.lease - b.lease || compare(a.sortKey, b.sortKey)
 
 /**
- * Leases with their locks, and the keys that belong to them.
+ * The leases, with their locks and keys.
  *
- * Everything is in trees, whose values never change once a copy may have them. So a copy takes the same short time
- * whatever there is.
+ * Everything is stored in copy-on-write trees, whose values are never mutated once a copy may share them. So copying
+ * takes constant time.
  */
 export class Leases {
   private living = new Tree<number, Lease>(byNumber)
-  /** Some of the living leases that no copy has, since they were replaced after the last one. They change in place. */
+  /**
+   * A cache of live leases that were replaced since the last copy. No copy shares them, so they are mutated in place.
+   */
   private readonly unshared = new Map<number, Lease>()
   /** The leases that have ended and still have keys. */
   private ended = new Tree<number, undefined>(byNumber)
   private owned = new Tree<Owned, undefined>(byLease)
-  /** The living leases from which a lock was taken away; see {@link renewed}. */
+  /** The live leases that lost a lock to `steal` or `free`; see {@link renewed}. */
   private deprived = new Tree<number, undefined>(byNumber)
   private locks = new Locks()
-  /** The memory of the leases alone. */
+  /** The memory of the leases, excluding their locks. */
   private usedBytes = 0
-  /** The memory of all leases and lists that were ever replaced or removed, whether or not a copy had them. */
+  /** The total memory of the leases and lock lists ever replaced or removed, whether or not a copy shared them. */
   private droppedBytes = 0
 
-  /** The memory that leases and locks take, about. A key takes no more because it belongs to a lease. */
+  /** The estimated memory of leases and locks. Attaching a key to a lease is not charged. */
   get bytes(): number {
     return this.usedBytes + this.locks.bytes
   }
@@ -83,14 +85,14 @@ export class Leases {
     return this.locks.count
   }
 
-  /** A running total of the memory that was replaced. Copies retain no more than it has grown since they were taken. */
+  /** A running total of replaced memory. Its growth since a copy was taken bounds what that copy retains. */
   get replacedBytes(): number {
     const { living, ended, owned, deprived, locks } = this
     const ofTrees = living.replacedBytes + ended.replacedBytes + owned.replacedBytes + deprived.replacedBytes
     return this.droppedBytes + ofTrees + locks.replacedBytes
   }
 
-  /** Whether ended leases still have keys, or locks could be granted: {@link KeyValueLaw.expire} goes on with both. */
+  /** Whether ended leases still have keys, or locks could be granted. {@link KeyValueLaw.expire} finishes both. */
   get isUnfinished(): boolean {
     return this.ended.size > 0 || this.locks.isAnyFree
   }
@@ -99,25 +101,25 @@ export class Leases {
     return this.living.has(lease)
   }
 
-  /** Null for a lease of the shared secret, and undefined for one that has ended. */
+  /** Returns a lease's owner: null for the shared secret, and undefined if the lease has ended. */
   ownerOf(lease: number): string | null | undefined {
     return this.living.get(lease)?.owner
   }
 
-  /** All that live, from this number on, in the order of their numbers. */
+  /** Yields the live leases with an id of at least `number`, in ascending order. */
   *from(number: number): Generator<{ readonly lease: number; readonly ttl: number }, undefined> {
-    // The president asks in each turn, and mostly there is none.
+    // Fast path: the president calls this in every event loop iteration, and there usually is no new lease.
     if (number > (this.living.maxKey() ?? 0)) return
     for (const [lease, { ttl }] of this.living.entries(number)) yield { lease, ttl }
   }
 
-  /** @param lease higher than all before */
+  /** Creates a lease. Its id `lease` must be higher than all earlier ones. */
   grant(lease: number, ttl: number, owner: string | null = null): void {
     this.living.set(lease, { ttl, owner, locks: NO_LOCKS })
     this.usedBytes += leaseBytes(owner)
   }
 
-  /** Ends a lease: it leaves all locks and queues at once. Its keys must be deleted after that. */
+  /** Ends a lease, and removes it from all locks and queues. The caller must delete its keys afterwards. */
   end(lease: number, now: Moment): void {
     for (const name of this.living.get(lease)?.locks ?? []) this.locks.leave(name, lease, now)
     const bytes = leaseBytes(this.ownerOf(lease) ?? null)
@@ -131,18 +133,18 @@ export class Leases {
     invariant(this.size > 0 || this.bytes === 0, 'no leases and locks take memory after the last lease has ended')
   }
 
-  /** About how long {@link end} takes, compared with the deletion of a key. */
+  /** Estimates the cost of {@link end}, in units of one key deletion. */
   costOf(lease: number): number {
     const locks = this.living.get(lease)?.locks ?? []
     return locks.reduce((cost, name) => cost + this.locks.costOf(name), 1)
   }
 
-  /** A lease that has ended, and of which there are still keys; the one that is the oldest. */
+  /** The oldest lease that has ended but still has keys. */
   get oldestEnded(): number | undefined {
     return this.ended.minKey()
   }
 
-  /** The first keys that belong to a lease. */
+  /** Returns up to `max` of a lease's keys. */
   keysOf(lease: number, max: number): string[] {
     const keys: string[] = []
     for (const owned of this.owned.keys({ lease, sortKey: '' })) {
@@ -152,11 +154,11 @@ export class Leases {
     return keys
   }
 
-  /** Whether each of its keys, and each lock that it holds or waits for, begins with one of the prefixes. */
+  /** Whether all of a lease's keys, and all locks that it holds or waits for, begin with one of the prefixes. */
   isWithin(lease: number, prefixes: readonly string[]): boolean {
     const prefixOf = (name: string) => prefixes.find((prefix) => name.startsWith(prefix))
     if (this.living.get(lease)?.locks.some((name) => prefixOf(name) === undefined)) return false
-    // A lease may have a million keys, so this looks at only one for each prefix.
+    // A lease may have a million keys, so check one key per prefix and skip the rest of that prefix.
     for (let sortKey = ''; ; ) {
       const [next] = this.owned.keys({ lease, sortKey })
       if (next?.lease !== lease) return true
@@ -171,8 +173,8 @@ export class Leases {
   }
 
   /**
-   * The key belongs to the lease. That may have ended: in a snapshot, and when a refused transaction gives back a key
-   * that it had changed.
+   * Attaches a key to a lease. The lease may already have ended, when a snapshot is loaded or a refused transaction is
+   * rolled back.
    */
   own(lease: number, sortKey: string): void {
     this.owned.set({ lease, sortKey }, undefined)
@@ -184,7 +186,9 @@ export class Leases {
     if (this.ended.size > 0 && this.ended.has(lease) && !this.hasKeys(lease)) this.ended.delete(lease)
   }
 
-  /** @param memory says why leases and locks may not take so many bytes more */
+  /**
+   * Handles a `lock`, `share` or `steal` request. @param memory returns a refusal if `moreBytes` would exceed the limit
+   */
   request(request: AnyLockRequest, now: Moment, memory: (moreBytes: number) => Reason | null): LockAnswer | Reason {
     const of = this.leaseOf(request.lease)
     if (of === undefined) return leaseEnded(request.lease)
@@ -207,25 +211,27 @@ export class Leases {
   }
 
   /**
-   * The answer to a repeated request, and to one that neither gets the lock nor may wait. Null for all others.
-   * @param isNew the lease has no place in the lock yet
+   * Answers the requests that change nothing: a repeated one, and one that cannot get the lock and will not wait.
+   * Returns null for all others.
+   * @param isNew whether the lease neither holds the lock nor waits for it yet
    */
   private answerAtOnce(request: AnyLockRequest, isNew: boolean): LockAnswer | Reason | null {
     const { locks } = this
     const { lock, lease } = request
     const had = isNew ? undefined : locks.placeOf(lock, lease)
     const held = had && locks.holderOf(lock, lease)
-    // A steal is a repetition only if the lease holds the lock alone. One of several holders must still evict the
-    // others.
+    // A steal counts as repeated only if the lease holds the lock exclusively. Otherwise it must evict the other
+    // holders.
     if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
     if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
-    // If a reader asked again as a writer and got its old token, it would write while others read.
+    // Refuse a change of mode. If a reader asked again as a writer and got its old token, it would write while others
+    // read.
     if (had.shared !== (request.op === 'share'))
       return `lease ${lease} holds the lock or waits for it in another mode: use another lease`
     return held === undefined ? { token: null, waiting: locks.positionOf(lock, lease) } : { token: held.token }
   }
 
-  /** Why there is no room for a request that {@link answerAtOnce} does not answer. */
+  /** Returns a refusal if the request would exceed the limit on locks per lease, or on waiters per lock. */
   private refusalFor({ op, lock, lease }: AnyLockRequest, of: Lease, isNew: boolean): Reason | null {
     if (isNew && of.locks.length >= LOCKS_OF_LEASE_MAX)
       return `lease ${lease} holds or waits for ${LOCKS_OF_LEASE_MAX} locks already: use another lease`
@@ -241,7 +247,7 @@ export class Leases {
     return true
   }
 
-  /** Takes a lock from one holder. @returns false if the lease does not hold it with this token */
+  /** Takes a lock from one holder. Returns false if the lease does not hold it with this token. */
   free({ lock: name, lease, token }: FreeLock, now: Moment): boolean {
     if (this.locks.holderOf(name, lease)?.token !== token) return false
     this.deprive(lease, name)
@@ -254,7 +260,7 @@ export class Leases {
     this.deprived.set(lease, undefined)
   }
 
-  /** @returns whether the lock was among those of the lease */
+  /** Removes a lock from the lease's list, and returns whether it was there. */
   private dropLockOf(lease: number, name: string): boolean {
     const of = this.leaseOf(lease)
     if (of === undefined) return false
@@ -264,7 +270,9 @@ export class Leases {
     return true
   }
 
-  /** Grants locks that are free, each once. @param work how much may be done, as in {@link costOf} @returns the rest */
+  /**
+   * Grants free locks to their waiters, within the budget `work` (see {@link costOf}). Returns the remaining budget.
+   */
   grantFree(work: number, now: Moment): number {
     return this.locks.grantFree(work, now)
   }
@@ -286,11 +294,12 @@ export class Leases {
     this.unshared.set(lease, after)
   }
 
-  /** Whether somebody holds the lock with this token. */
+  /** Whether the lease holds the lock or waits for it. */
   hasPlace(name: string, lease: number): boolean {
     return this.locks.placeOf(name, lease) !== undefined
   }
 
+  /** Whether some lease holds the lock with this token. */
   isHeld(name: string, token: number): boolean {
     return this.holdersOf(name).some((holder) => holder.token === token)
   }
@@ -299,7 +308,7 @@ export class Leases {
     return this.locks.holdersOf(name)
   }
 
-  /** From now on the names of the locks whose holders change are added to this set. Null ends that. */
+  /** Starts collecting in `names` the locks whose holders change. Null stops the collection. */
   noteChangesIn(names: Set<string> | null): void {
     this.locks.changed = names
   }
@@ -315,10 +324,11 @@ export class Leases {
   }
 
   /**
-   * What the answer to a renewal says of a lease; null if it has ended.
+   * Returns a lease's entry in the answer to a renewal; null if the lease has ended.
    *
-   * A waiter may be granted a lock and lose it again before it hears of either. A client that does not ask for its
-   * queues would then wait for ever. So it is told that the lease has ended, although its other locks stay until then.
+   * A waiter may be granted a lock and lose it again before its client learns of either. A client that does not ask for
+   * its queues would then wait forever. So for such a client, a lease that lost a lock is reported as ended, although
+   * it keeps its other locks until it really ends.
    */
   renewed(lease: number, withQueues = false): RenewedLease | null {
     const of = this.living.get(lease)
@@ -346,10 +356,14 @@ export class Leases {
   }
 
   /**
-   * For a snapshot: `[lease,ttl]` for each lease, and `[null,null,lease]` for each from which a lock was taken away.
-   * Then `[null,lock,lease,permits,value]` for each that holds a lock or waits for it, with the token and the time of
-   * the grant for a holder; a reader has "shared" for its permits. The entries say which keys belong to a lease.
-   * A lease that has an owner has its name as a third value.
+   * Yields the snapshot lines of leases and locks:
+   *
+   * - `[lease,ttl]` for each lease, with its owner as a third value if it has one
+   * - `[null,null,lease]` for each lease that lost a lock to `steal` or `free`
+   * - `[null,lock,lease,permits,value]` for each holder or waiter. A holder adds its token and grant time, and a reader
+   *   has "shared" as its permits
+   *
+   * A key's own line names its lease.
    */
   *lines(): Generator<readonly unknown[], undefined> {
     for (const [lease, { ttl, owner }] of this.living.entries())
@@ -362,7 +376,7 @@ export class Leases {
   }
 
   /**
-   * Reads back one of the {@link lines}, in their order. The keys follow with {@link own}.
+   * Restores one of the {@link lines}, which must come in order. Keys are attached afterwards with {@link own}.
    * @returns false if the line is malformed
    */
   read([first, name, lease, mode, value, token, since]: readonly unknown[]): boolean {
@@ -391,7 +405,7 @@ function placeFor(request: AnyLockRequest): Place {
   return { lease, value, permits, shared: op === 'share' }
 }
 
-/** Where a name is in a sorted list, or would be. */
+/** Returns the index at which `name` is or belongs in the sorted list. */
 function placeAmong(names: readonly string[], name: string): number {
   let from = 0
   for (let to = names.length; from < to; ) {
@@ -402,11 +416,11 @@ function placeAmong(names: readonly string[], name: string): number {
   return from
 }
 
-/** The memory of this table is not counted, so it stays small. */
+/** The size limit of the `unshared` cache. It is small because the cache's memory is not counted. */
 const UNSHARED_MAX = 256
 const SHARED = 'shared'
 const AFTER_ALL_KEYS = '\uffff'.repeat(KEY_BYTES_MAX + 1)
 const NO_LOCKS: readonly string[] = []
 
-/** The memory that a lease takes. The name of its owner is a text of its own, which has a head of 24 bytes. */
+/** Estimates a lease's memory. Its owner's name is a separate string, with a 24-byte header. */
 export const leaseBytes = (owner: string | null): number => LEASE_BYTES + (owner === null ? 0 : 24 + memoryOf(owner))

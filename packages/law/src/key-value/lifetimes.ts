@@ -1,14 +1,17 @@
 import type { Operation } from '../operations/operations.js'
 import { type StepWrite, type TransactOperation, writesOfStep } from '../operations/transactions.js'
 
-// The note of a decree says which keys have changed, and not whether they have got a lease or a time to live. The
-// decree's own text tells that, but `increment` and `keepTtl` inherit it, and the note does not name the branch of a
-// transaction. So a change has an *effect*: what becomes of a key for each thing that it may have been before.
+// Works out whether a key has a lease or a TTL after a past change, which the decree's note (change record) omits. The
+// decree itself shows that, but `increment` and `keepTtl` inherit from the key's previous state, and the note does not
+// say which branch of a transaction ran. So a change has an *effect*: a map from the key's previous lifetime to its new
+// one.
 
-/** A key is absent, permanent, or has a lease, a time to live or both. `?` says that this is not known. */
+/** A key's lifetime: absent (`-`), permanent (`p`), with a lease (`l`), a TTL (`t`) or both (`b`), or unknown (`?`). */
 export type Life = '-' | 'p' | 'l' | 't' | 'b' | '?'
 
-/** One {@link Life} for each of {@link BEFORE}, or a single one if the change inherits nothing. */
+/**
+ * The resulting {@link Life} for each previous one in {@link BEFORE}, or a single one if the change inherits nothing.
+ */
 export type Effect = string
 
 const BEFORE: readonly Life[] = ['-', 'p', 'l', 't', 'b']
@@ -16,7 +19,7 @@ const BEFORE: readonly Life[] = ['-', 'p', 'l', 't', 'b']
 export const lifeOf = (hasLease: boolean, hasTtl: boolean): Life =>
   hasLease ? (hasTtl ? 'b' : 'l') : hasTtl ? 't' : 'p'
 
-/** Gives the effect of an operation on each key in which it has left a value. */
+/** Returns a function that gives the operation's effect on a key in which it left `value`. */
 export function effectsOf(operation: Operation | null): (key: string, value: string) => Effect {
   if (operation === null) return () => '?'
   if (!('then' in operation)) return () => lifeOf('lease' in operation, false)
@@ -38,7 +41,7 @@ export function effectsOf(operation: Operation | null): (key: string, value: str
 export const lifeAfter = (effect: Effect, before: Life): Life =>
   (effect[effect.length === 1 ? 0 : BEFORE.indexOf(before)] ?? '?') as Life
 
-/** The effect of two changes, one after the other. */
+/** Composes the effects of two consecutive changes. */
 export const inTurn = (first: Effect, second: Effect): Effect =>
   second.length === 1 ? second : effectBy((before) => lifeAfter(second, lifeAfter(first, before)))
 
@@ -50,7 +53,9 @@ function effectBy(after: (before: Life) => Life): Effect {
 const mayLeave = (last: TransactOperation | undefined, value: string): boolean =>
   last !== undefined && ('put' in last ? last.value === value : !('delete' in last))
 
-/** As `resultsOf` of the law. A `deletePrefix` may stop before it reaches the key. */
+/**
+ * Returns a key's lifetime after a step, mirroring `KeyValueLaw.resultsOf`. A `deletePrefix` may stop before the key.
+ */
 function afterStep(before: Life, step: TransactOperation): Life {
   if ('put' in step) {
     if (step.keepTtl && before === '?') return '?'
@@ -59,7 +64,7 @@ function afterStep(before: Life, step: TransactOperation): Life {
   if ('increment' in step) return before === '-' ? lifeOf(false, step.ttlMs !== undefined) : before
   if ('delete' in step) return '-'
   if ('get' in step) return before
-  // A new step stops the compiler here, since it must say what becomes of the lease and the time to live.
+  // Fails to compile if a new kind of step is added without defining its effect on the lease and the TTL.
   step satisfies { readonly deletePrefix: string }
   return before === '-' ? '-' : '?'
 }

@@ -7,27 +7,27 @@ import { Tree } from './tree.js'
 import { type Place, WaiterIndex } from './waiter-index.js'
 
 /**
- * What V8 needs for a lock and its holder, beside the characters of the name and the value, measured with
- * bench/scenarios/state-memory.js. One who waits counts as much, and takes less.
+ * V8's memory for a lock and its holder, excluding the characters of the name and value, measured with
+ * bench/scenarios/state-memory.js. A waiter is charged the same, although it takes less.
  */
 export const PLACE_BYTES = 650
-/** What a list needs for each item. */
+/** The memory per array element. */
 export const REFERENCE_BYTES = 8
 
-/** The memory that a place in a lock takes. The lease and the lock itself have the name too. */
+/** Estimates the memory of one holder or waiter. The lease and the lock itself also refer to the name. */
 export const placeBytes = (name: string, value: string): number => PLACE_BYTES + memoryOf(name) + memoryOf(value)
 
-/** A change replaces a lock and never alters it. So a copy of the state can share it. */
+/** A lock's state. It is immutable, so that copies of the law can share it. */
 interface Lock {
-  /** In the order of their tokens. Either all of them are readers, or none is. */
+  /** Sorted by token. Either all holders are readers, or none is. */
   readonly holders: readonly LockHolder[]
-  /** How many wait. */
+  /** The number of waiters. */
   readonly waiting: number
 }
 
 export interface LockHolder extends Place, Omit<Holder, 'shared'> {}
 
-/** What a step needs to know of its decree. */
+/** The number and time of the decree being applied. */
 export interface Moment {
   readonly number: number
   /** Parliament time in ms. */
@@ -36,36 +36,36 @@ export interface Moment {
 
 const NOBODY: Lock = { holders: [], waiting: 0 }
 
-/** A copy or a list first sorts the young locks, so this bounds how long that takes. */
+/** The size limit of `young`. Copying or listing first moves those locks into the tree, so this bounds that cost. */
 const YOUNG_MAX = 256
 
 /**
- * Who holds each lock, and in which order readers and writers get it. `Leases` sees to it that a lease has one place at
- * most in each.
+ * Tracks each lock's holders, and decides in which order readers and writers get it. `Leases` ensures that a lease
+ * holds or waits for each lock at most once.
  */
 export class Locks {
   private locks = new Tree<string, Lock>(compare)
-  /** The newest locks, which are not in the tree yet. Most are given back before anybody needs their order. */
+  /** The newest locks, which are not in the tree yet. Most are released before anything needs them sorted. */
   private readonly young = new Map<string, Lock>()
   private queues = new WaiterIndex()
-  /** Locks that the first in the queue could have; see {@link grant}. */
+  /** The locks that could be granted to their first waiter; see {@link grant}. */
   private free = new Tree<string, undefined>(compare)
   private usedBytes = 0
-  /** The memory of all places and lists that were ever replaced or removed, whether or not a copy had them. */
+  /** The total memory of the holders, waiters and lists ever replaced or removed, whether or not a copy shared them. */
   private droppedBytes = 0
-  /** While somebody wants to know, this gathers the names of the locks whose holders change. */
+  /** If not null, collects the names of the locks whose holders change. */
   changed: Set<string> | null = null
 
   get bytes(): number {
     return this.usedBytes
   }
 
-  /** A running total of the memory that was replaced. Copies retain no more than it has grown since they were taken. */
+  /** A running total of replaced memory. Its growth since a copy was taken bounds what that copy retains. */
   get replacedBytes(): number {
     return this.droppedBytes + this.locks.replacedBytes + this.queues.replacedBytes + this.free.replacedBytes
   }
 
-  /** How many locks somebody holds or waits for, and how many wait for all of them together. */
+  /** The number of locks that are held or waited for, and the total number of waiters. */
   get count(): { readonly locks: number; readonly waiters: number } {
     return { locks: this.locks.size + this.young.size, waiters: this.queues.size }
   }
@@ -91,7 +91,7 @@ export class Locks {
     return this.lockOf(name).waiting
   }
 
-  /** Where in the queue a lease is, from 1. This goes through the queue, and only a repeated request needs it. */
+  /** Returns a lease's position in the queue, from 1. This scans the queue, but only a repeated request needs it. */
   positionOf(name: string, lease: number): number {
     let position = 0
     for (const waiter of this.queues.of(name)) {
@@ -107,13 +107,13 @@ export class Locks {
     return lock.waiting === 0 && this.hasRoomFor(name, lock, place)
   }
 
-  /** What a step in this lock counts as, compared with the deletion of a key. It decides how much one decree does. */
+  /** Estimates the cost of changing this lock, in units of one key deletion. Used to limit the work of one decree. */
   costOf(name: string): number {
     const { holders, waiting } = this.lockOf(name)
     return 1 + Math.floor((holders.length + waiting) / 250)
   }
 
-  /** Gives a lease the lock, or the last place in its queue. */
+  /** Grants the lock to a lease, or appends the lease to the queue. */
   enter(name: string, place: Place, now: Moment): void {
     const before = this.lockOf(name)
     const { holders, waiting } = before
@@ -124,7 +124,7 @@ export class Locks {
     this.set(name, before, this.grant(name, { holders, waiting: waiting + 1 }, now))
   }
 
-  /** Takes away what a lease holds, or its place in the queue. */
+  /** Removes a lease from the lock's holders or queue, and grants the lock to the next waiter if possible. */
   leave(name: string, lease: number, now: Moment): void {
     const before = this.lockOf(name)
     const { holders, waiting } = before
@@ -138,7 +138,7 @@ export class Locks {
     this.set(name, before, this.grant(name, after, now))
   }
 
-  /** Makes a lease the only holder, ahead of all who wait. @returns those who have held the lock until now */
+  /** Makes a lease the only holder, ahead of all waiters. Returns the previous holders. */
   seize(name: string, place: Place, now: Moment): readonly LockHolder[] {
     const before = this.lockOf(name)
     const waiter = this.queues.remove(name, place.lease)
@@ -149,7 +149,7 @@ export class Locks {
     return before.holders
   }
 
-  /** Grants locks that are free, each once. @param work how much may be done, as in {@link costOf} @returns the rest */
+  /** Grants each free lock once, within the budget `work` (see {@link costOf}). Returns the remaining budget. */
   grantFree(work: number, now: Moment): number {
     let left = work
     for (let name = this.free.minKey(); name !== undefined && left > 0; name = this.free.nextHigherKey(name)) {
@@ -161,12 +161,12 @@ export class Locks {
   }
 
   /**
-   * Gives the lock to the first in the queue, or to all readers at its head. Readers do not overtake a writer that
-   * waits, or it could wait for ever.
+   * Grants the lock to the first waiter, or to all readers at the head of the queue. Readers do not overtake a waiting
+   * writer, which could otherwise starve.
    *
-   * The token is the number of the decree, and only readers may share one. So a decree grants a lock to one writer at
-   * most, even if several permits are free: after several leases have ended at once, or after the one with the fewest
-   * permits has left. Later decrees grant the rest, with {@link grantFree}.
+   * The fencing token is the decree number, and only readers may share one. So a decree grants a lock to at most one
+   * writer, even if several permits are free, as when several leases end together or the one with the fewest permits
+   * leaves. Later decrees grant the rest, with {@link grantFree}.
    */
   private grant(name: string, lock: Lock, now: Moment): Lock {
     const first = this.nextFor(name, lock)
@@ -181,7 +181,7 @@ export class Locks {
     return { holders: lock.holders.concat(granted), waiting: lock.waiting - granted.length }
   }
 
-  /** The first in the queue, if it can have the lock. */
+  /** Returns the first waiter, if the lock can be granted to it. */
   private nextFor(name: string, lock: Lock): Place | undefined {
     const first = lock.waiting === 0 ? undefined : this.queues.first(name)
     return first !== undefined && this.hasRoomFor(name, lock, first) ? first : undefined
@@ -194,7 +194,10 @@ export class Locks {
     return holders.length < this.permitsOf(name, lock)
   }
 
-  /** The smallest number of permits that was given holds. Those who wait do not lower that of readers. */
+  /**
+   * Returns the lock's capacity: the smallest `permits` of its holders and waiters. Waiters do not lower it for
+   * readers.
+   */
   private permitsOf(name: string, { holders, waiting }: Lock): number {
     if (holders[0]?.shared) return PERMITS_MAX
     let permits = waiting === 0 ? Number.POSITIVE_INFINITY : this.queues.leastPermits(name)
@@ -206,20 +209,22 @@ export class Locks {
     return this.young.get(name) ?? this.locks.get(name) ?? NOBODY
   }
 
-  /** Moves the young locks into the tree, which then has all. */
+  /** Moves the locks in `young` into the tree, and returns the complete tree. */
   private sorted(): Tree<string, Lock> {
     for (const [name, lock] of this.young) this.locks.set(name, lock)
     this.young.clear()
     return this.locks
   }
 
-  /** Each change by a decree goes through here. */
+  /** Stores a lock and checks its invariants. Every change by a decree goes through here. */
   private set(name: string, before: Lock, after: Lock): void {
     this.store(name, before, after)
     this.check(after)
   }
 
-  /** Holders are only added at the end, so each is checked against the one before it when it is granted the lock. */
+  /**
+   * Checks a lock's invariants. Holders are only appended, so comparing the last two after each change covers them all.
+   */
   private check({ holders, waiting }: Lock): void {
     const [earlier, last] = [holders.at(-2), holders.at(-1)]
     if (earlier !== undefined && last !== undefined) {
@@ -252,7 +257,7 @@ export class Locks {
     this.droppedBytes += bytes
   }
 
-  /** @param lease if it is given, only its own place is named */
+  /** Returns a lock's holders and waiters. If `lease` is given, only that lease is listed. */
   stateOf(name: string, time: number, lease?: number): LockState {
     const lock = this.lockOf(name)
     if (lock === NOBODY) return { time, permits: null, holders: [], waiting: [] }
@@ -265,7 +270,7 @@ export class Locks {
     return { time, permits: this.permitsOf(name, lock), holders: holders.map(shownHolder), waiting }
   }
 
-  /** The places in a range of locks, each with how many of its lock come before it. */
+  /** Yields the holders and waiters of a range of locks, each with its index within its lock. */
   *entriesIn({ prefix = '', from = prefix, skip = 0 }: LockRange, time: number): Generator<LockEntry, undefined> {
     for (const [name, { holders }] of this.sorted().entries(from > prefix ? from : prefix)) {
       if (!name.startsWith(prefix)) return
@@ -287,7 +292,7 @@ export class Locks {
     return copy
   }
 
-  /** For a snapshot: the holders of each lock, then those who wait for it. */
+  /** Yields each lock's holders and then its waiters, for a snapshot. */
   *places(): Generator<readonly [name: string, place: Place | LockHolder], undefined> {
     for (const [name, { holders, waiting }] of this.sorted().entries()) {
       for (const holder of holders) yield [name, holder]
@@ -295,7 +300,7 @@ export class Locks {
     }
   }
 
-  /** Takes back one of the {@link places}, in their order. */
+  /** Restores one item of {@link places}. The items must come in the same order. */
   restore(name: string, place: Place | LockHolder): void {
     const before = this.lockOf(name)
     const { holders, waiting } = before
@@ -314,7 +319,7 @@ function holding({ lease, value, permits, shared }: Place, { number, time }: Mom
   return { lease, value, permits, shared, token: number, since: time }
 }
 
-/** Below feature level 4 there are no readers, and answers have no such field. */
+/** Omits `shared` unless it is true, since answers below feature level 4 have no such field. */
 const modeOf = ({ shared }: Place): { readonly shared?: true } => (shared ? { shared } : {})
 
 function shownHolder(holder: LockHolder): Holder {
@@ -324,17 +329,17 @@ function shownHolder(holder: LockHolder): Holder {
 
 const NONE: readonly never[] = []
 
-/** A copy of a list with one more item. Most lists are empty before, and a literal is the fastest way to a new one. */
+/** Returns a copy of `list` with `item` inserted. Most lists are empty, and then an array literal is fastest. */
 export const withItem = <T>(list: readonly T[], at: number, item: T): readonly T[] =>
   list.length === 0 ? [item] : list.toSpliced(at, 0, item)
 
-/** A copy of a list with one item less. Empty lists are all the same one, which takes no memory. */
+/** Returns a copy of `list` without the item at `at`. All empty results share one array, to save memory. */
 export const withoutItem = <T>(list: readonly T[], at: number): readonly T[] =>
   list.length === 1 ? NONE : list.toSpliced(at, 1)
 
 /**
- * For lists that are being read, which no copy has yet. A short one is replaced, since a list that grows in place takes
- * room for 16 more.
+ * Appends to a list that is being loaded from a snapshot, and so is not shared yet. A short list is copied instead,
+ * since `push` would reserve space for 16 more items.
  */
 export function appended<T>(list: readonly T[], item: T): readonly T[] {
   if (list.length < 16) return list.concat([item])

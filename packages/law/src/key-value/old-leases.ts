@@ -3,13 +3,13 @@ import { VALUE_BYTES_MAX } from '../limits.js'
 import { isKey, isValue, isVersion } from '../operations/fields.js'
 import { LINE_END, parseLine } from './snapshot-lines.js'
 
-/** The leases in the state with which another parliament begins, and what belongs to them. */
+/** A summary of the leases, with their locks and keys, in the snapshot from which a new parliament is founded. */
 export interface OldLeases {
-  /** Whether they were left out of the new parliament, with their locks and keys. */
+  /** Whether the leases were left out of the new parliament, with their locks and keys. */
   readonly ended: boolean
-  /** `holders` and `waiters` are those of all locks together, and `keys` those that end with a lease. */
+  /** Totals: `holders` and `waiters` cover all locks, and `keys` counts those attached to a lease. */
   readonly count: { readonly leases: number; readonly holders: number; readonly waiters: number; readonly keys: number }
-  /** The first {@link OLD_NAMED_MAX} leases, each with the number of its keys and the first of them. */
+  /** The first {@link OLD_NAMED_MAX} leases, each with its key count and first key. */
   readonly leases: readonly OldLease[]
   /** The first {@link OLD_NAMED_MAX} holders of locks. */
   readonly holders: readonly OldHolder[]
@@ -29,14 +29,14 @@ interface OldHolder {
   readonly value: string
 }
 
-/** A state may have a million leases, of which only so many are named. */
+/** The maximum number of leases or holders that {@link OldLeases} lists. A state may have a million. */
 export const OLD_NAMED_MAX = 100
 
-/** JSON takes up to six bytes for one of a value. */
+/** An upper bound on a line's length. JSON escapes expand one byte of a value to at most six. */
 const LINE_BYTES_MAX = 7 * VALUE_BYTES_MAX
 const [QUOTE, COMMA] = [0x22, 0x2c]
 
-/** Finds the leases in a snapshot of the key-value law while its bytes pass, and can leave them out. */
+/** Finds the leases in a streamed snapshot of the key-value law, and optionally removes them. */
 export class LeaseFilter {
   private readonly endsLeases: boolean
   private readonly count = { leases: 0, holders: 0, waiters: 0, keys: 0 }
@@ -48,18 +48,18 @@ export class LeaseFilter {
     this.endsLeases = endsLeases
   }
 
-  /** What was found in the bytes that have passed. */
+  /** The leases found so far. */
   get found(): OldLeases {
     const { endsLeases: ended, count, leases, holders } = this
     return { ended, count, leases: [...leases.values()], holders }
   }
 
-  /** How many keys have passed. Only their lines and the head begin with a text. */
+  /** The number of keys seen so far. Only key lines and the header line begin with a string. */
   get keys(): number {
     return Math.max(0, this.linesWithText - 1)
   }
 
-  /** Bytes that are not in lines pass unread, since a law that extends the built-in one may have added them. */
+  /** Filters the stream. Bytes that do not form lines are forwarded unchanged, since a subclass may have added them. */
   async *pass(state: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, undefined> {
     const begun: Uint8Array[] = []
     let begunBytes = 0
@@ -75,7 +75,7 @@ export class LeaseFilter {
     yield* begun
   }
 
-  /** Moves the lines that stay to the beginning of `lines`. */
+  /** Filters complete lines in place, and returns those that remain. */
   private passLines(lines: Uint8Array): Uint8Array {
     let length = 0
     for (let from = 0, end = 0; from < lines.length; from = end) {
@@ -89,7 +89,7 @@ export class LeaseFilter {
     return lines.subarray(0, length)
   }
 
-  /** `KeyValueLaw.snapshot` says which lines there are. @returns whether this one ends with a lease */
+  /** Counts a line (see `KeyValueLaw.snapshot`), and returns whether it is a lease or belongs to one. */
   private note(line: Uint8Array): boolean {
     const [first, second, third, fourth, value, token] = parseLine(decodeUtf8(line) ?? '')
     const { count, leases, holders } = this
@@ -108,5 +108,5 @@ export class LeaseFilter {
   }
 }
 
-/** Only `[key,value,version]` has a text before its last field. Most lines are such, and need not be parsed. */
+/** Recognises the common line `[key,value,version]` without parsing. Only that has a string before its last field. */
 const isPlainEntry = (line: Uint8Array): boolean => line[1] === QUOTE && line[line.lastIndexOf(COMMA) - 1] === QUOTE

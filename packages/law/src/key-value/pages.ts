@@ -8,9 +8,9 @@ import { encodeJson } from '../plain-json.js'
 import type { Entries } from './entries.js'
 import { isBefore } from './key-order.js'
 
-/** The answers that may be too long for one message, and then end early. */
+/** Paginates the answers that may be too long for one message. */
 
-/** A page of a list, and the answer to a renewal, end before they are longer, but have one entry at least. */
+/** The size limit of a list page or a renewal's answer. A page has at least one entry, even if that exceeds it. */
 export const PAGE_BYTES_MAX = 1024 * 1024
 
 export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean, room = PAGE_BYTES_MAX): Uint8Array {
@@ -20,8 +20,8 @@ export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean
 }
 
 /**
- * To count the bytes of a text costs as much as to write it. So a page is first made as if each character were a byte.
- * If that one has all entries and fits, counting would have given the same.
+ * Builds a page in the attached form. Counting a string's bytes costs as much as encoding it, so the first attempt
+ * assumes one byte per character. If that page is not cut for size and fits, exact counting would give the same page.
  */
 function attachedPage(all: Iterable<ListEntry>, limit: number, bytesMax: number): Uint8Array {
   const guessed = cutPage(all, limit, bytesMax, (text) => text?.length ?? 0)
@@ -63,9 +63,9 @@ function* entriesIn(entries: Entries, range: ListRange): Generator<ListEntry, un
 const COMMA = 0x2c
 
 /**
- * Encodes a list as JSON, up to its limit or {@link PAGE_BYTES_MAX}.
- * @param end what follows, given the last item if more are left, else null
- * @param room ends it at fewer bytes
+ * Encodes items as a JSON page, up to `limit` items or {@link PAGE_BYTES_MAX}.
+ * @param end returns the closing JSON, given the last item if more are left, or else null
+ * @param room a lower size limit
  */
 function encodePage<T>(
   start: string,

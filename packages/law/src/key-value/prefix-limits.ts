@@ -12,33 +12,33 @@ export interface PrefixUse {
 
 interface Counted extends PrefixUse {
   usedBytes: number
-  /** The limit of the longest other prefix that covers this one. */
+  /** The limit of the longest other prefix that this prefix starts with. */
   readonly outer: Counted | undefined
 }
 
 /**
- * The memory limits of prefixes. A key counts for each that covers it. Only the limits are state of the law: what the
- * keys take is a running total, which a restored priest counts anew.
+ * The memory limits of key prefixes. A key counts against every prefix that it starts with. Only the limits are saved
+ * in snapshots: the usage is a running total, which a restored priest recounts.
  */
 export class PrefixLimits {
-  /** In the order of the prefixes, so each comes after all that cover it. */
+  /** Sorted by prefix, so each limit comes after those that enclose it. */
   private limits: Counted[] = []
 
   constructor(uses: readonly PrefixUse[] = []) {
     this.arrange(uses)
   }
 
-  /** As of now, in the order of the prefixes. */
+  /** The current limits and their usage, sorted by prefix. */
   get uses(): PrefixUse[] {
     return this.limits.map(({ prefix, usedBytes, limitBytes }) => ({ prefix, usedBytes, limitBytes }))
   }
 
-  /** What the keys of each prefix take now, for {@link refusalSince}. */
+  /** The current usage of each prefix, to pass to {@link refusalSince} later. */
   get totals(): readonly number[] {
     return this.limits.map(({ usedBytes }) => usedBytes)
   }
 
-  /** @param limitBytes null removes the limit. @param entries all keys. Those of a new prefix are counted. */
+  /** Sets a prefix's limit, or removes it if `limitBytes` is null. Scans `entries` for the usage of a new prefix. */
   set(prefix: string, limitBytes: number | null, entries: Entries): PrefixLimitAnswer | Reason {
     const before = this.limits.find((limit) => limit.prefix === prefix)
     const others = this.limits.filter((limit) => limit !== before)
@@ -49,12 +49,12 @@ export class PrefixLimits {
     return { limit: limitBytes, previous: before?.limitBytes ?? null, used: usedBytes }
   }
 
-  /** Notes that a key takes so many bytes more, or fewer. */
+  /** Adds `moreBytes`, which may be negative, to the usage of each prefix of `key`. */
   count(key: string, moreBytes: number): void {
     for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer) limit.usedBytes += moreBytes
   }
 
-  /** Before a key is written. A write that adds nothing is allowed, so that a prefix above its limit can shrink. */
+  /** Checks a write in advance. One that adds no bytes is allowed, so that a prefix above its limit can shrink. */
   refusalFor(key: string, moreBytes: number): Reason | null {
     if (moreBytes <= 0) return null
     for (let limit = this.innermost(key); limit !== undefined; limit = limit.outer)
@@ -62,7 +62,7 @@ export class PrefixLimits {
     return null
   }
 
-  /** The same after the steps of a transaction, which count together. @param totals from before its first step */
+  /** Like {@link refusalFor}, for the net effect of a transaction. @param totals the usage before its first step */
   refusalSince(totals: readonly number[]): Reason | null {
     const limit = this.limits.findLast(
       ({ usedBytes, limitBytes }, at) => usedBytes > Math.max(limitBytes, totals[at] ?? 0),
@@ -70,7 +70,10 @@ export class PrefixLimits {
     return limit === undefined ? null : exceeded(limit)
   }
 
-  /** Each prefix of the key also covers the last prefix that is not after the key, so the search begins there. */
+  /**
+   * Returns the limit with the longest prefix of `key`. Any such prefix also encloses the last limit that sorts at or
+   * before `key`, so find that one by binary search and follow `outer`.
+   */
   private innermost(key: string): Counted | undefined {
     const { limits } = this
     let last: Counted | undefined

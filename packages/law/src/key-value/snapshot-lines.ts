@@ -1,11 +1,13 @@
 import { decodeUtf8, encodeUtf8, joined, PIECE_BYTES } from '../encoding.js'
 import { KEY_VALUE } from '../law.js'
 
-/** A snapshot of the key-value law has one list of JSON in each line. `KeyValueLaw.snapshot` says which there are. */
+/** A snapshot of the key-value law has one JSON array per line. `KeyValueLaw.snapshot` documents the lines. */
 
 export const LINE_END = 0x0a
 
-/** The encoder takes longer to begin than to do a line, so it is called once for each piece */
+/**
+ * Encodes lines into chunks. The encoder is called once per chunk, since its call overhead exceeds the cost of a line.
+ */
 export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8Array, undefined> {
   let text = ''
   for (const line of lines) {
@@ -17,17 +19,17 @@ export function* piecesOf(lines: Iterable<readonly unknown[]>): Generator<Uint8A
   yield encodeUtf8(text)
 }
 
-/** Reads the lines of a snapshot that comes in pieces of any size. It keeps none of the bytes that it is given. */
+/** Reads the lines of a snapshot that arrives in chunks of any size. It retains no reference to the chunks. */
 export class LineReader {
-  /** Copies of what has come of a line that has not ended yet. */
+  /** Copies of the fragments of the current, incomplete line. */
   private begun: Uint8Array[] = []
 
-  /** @throws RangeError if the last line has not ended */
+  /** @throws RangeError if the last line is incomplete */
   finish(): void {
     if (this.begun.length > 0) throw notASnapshot(CUT_OFF)
   }
 
-  /** The lines that end in this piece. */
+  /** Yields the lines that this chunk completes. */
   *linesIn(piece: Uint8Array): Generator<readonly unknown[], undefined> {
     const end = piece.lastIndexOf(LINE_END) + 1
     const from = end > 0 && this.begun.length > 0 ? piece.indexOf(LINE_END) + 1 : 0
@@ -39,7 +41,7 @@ export class LineReader {
 
 const CUT_OFF = 'a line is cut off or not UTF-8'
 
-/** Many lines are decoded at once, since the decoder takes longer to begin than to do a line. */
+/** Parses complete lines. Many are decoded together, since the decoder's call overhead exceeds the cost of a line. */
 export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<readonly unknown[], undefined> {
   for (let from = 0; from < snapshot.length; ) {
     const end = snapshot.indexOf(LINE_END, Math.min(from + PIECE_BYTES, snapshot.length - 1))
@@ -50,7 +52,7 @@ export function* linesOf(snapshot: Uint8Array, wrong = notASnapshot): Generator<
   }
 }
 
-/** Empty for a line that is no list. */
+/** Parses one line. Returns an empty array if the line is not a JSON array. */
 export function parseLine(line: string): readonly unknown[] {
   try {
     const json: unknown = JSON.parse(line)

@@ -11,8 +11,8 @@ type Line = readonly unknown[]
 type Named = Pick<Law, 'name' | 'version'>
 
 /**
- * Builds the state of the key-value law from the pieces of a snapshot. `KeyValueLaw.snapshot` says which lines there
- * are. Each method throws a RangeError where the bytes are no such snapshot.
+ * Builds the key-value law's state from the chunks of a snapshot (see `KeyValueLaw.snapshot`). Each method throws a
+ * RangeError if the bytes are not such a snapshot.
  */
 export class StoreReader {
   private readonly law: Named
@@ -52,7 +52,7 @@ export class StoreReader {
     }
     if (!isKey(key) || !isValue(value) || !isVersion(version) || !isWhole(lease) || !isWhole(endsAt))
       throw notASnapshot('an entry is malformed')
-    // The first release wrote the keys in the order of code units.
+    // Accept both UTF-8 order and UTF-16 order, in which the first release wrote the keys.
     if (key <= this.lastKey && !isBefore(this.lastKey, key)) throw notASnapshot('its keys are not in order')
     const bytes = bytesOf(key, value, endsAt)
     const entry = entryOf(key, value, version, bytes, lease, endsAt)
@@ -75,7 +75,7 @@ function headOf(line: Line, law: Named) {
   return { level, bytesMax, clock: { at, sweptAt }, prefixes: new PrefixLimits(limits.map(prefixLimitOf)) }
 }
 
-/** Its keys are counted while they are read. */
+/** Parses a prefix limit. Its usage starts at 0, and is counted as the keys are read. */
 function prefixLimitOf(json: unknown): PrefixUse {
   const [prefix, limitBytes]: Line = Array.isArray(json) ? json : []
   if (!isKey(prefix) || !isVersion(limitBytes)) throw notASnapshot('the limit of a prefix is malformed')

@@ -2,23 +2,23 @@ import sortedBtree from 'sorted-btree'
 import { bulkLoad } from 'sorted-btree/extended/bulkLoad.js'
 
 /**
- * The class is the default export of a CommonJS module. Node gives the module instead of it, and the transform of the
- * tests gives the class.
+ * `BTree` is the default export of a CommonJS module. Node imports the module object instead, while the tests'
+ * transform imports the class.
  */
 const BTree = sortedBtree.default ?? sortedBtree
 
-/** A node of sorted-btree, which does not export its type. The tests compare what is counted with the real heap. */
+/** A node of sorted-btree, which does not export this type. Tests compare the counted bytes with the real heap. */
 interface Node<K> {
   readonly keys: readonly K[]
   readonly values: readonly unknown[]
   readonly children?: readonly Node<K>[]
-  /** A copy may have this node, and with it all below. */
+  /** Whether a copy may share this node, and with it the whole subtree. */
   readonly isShared?: boolean
-  /** With `failXor` 0: where the key is, or would be. */
+  /** With `failXor` 0, returns the index at which the key is or belongs. */
   indexOf(key: K, failXor: number, compare: (a: K, b: K) => number): number
 }
 
-/** What V8 needs for a node with its two lists, which have room to grow, and for each key in it. */
+/** V8's memory for a node with its two arrays, including their spare capacity, and for each key in it. */
 const NODE_BYTES = 400
 const SLOT_BYTES = 16
 
@@ -29,17 +29,17 @@ const bytesOf = <K>({ keys }: Node<K>): number => NODE_BYTES + SLOT_BYTES * keys
 
 function* leavesBelow<K>({ keys, values, children }: Node<K>): Generator<readonly unknown[], undefined> {
   if (children !== undefined) for (const child of children) yield* leavesBelow(child)
-  // An empty leaf has a list of values that it shares with other trees.
+  // Skip an empty leaf, whose `values` array is shared with other trees.
   else if (keys.length > 0) yield values
 }
 
 /**
- * A sorted map that is copied in constant time, and counts what that costs later. A copy shares all nodes. A write
- * replaces the shared nodes on the way to its key, and the copy keeps the old ones: about 1 KiB for a write of a few
- * bytes.
+ * A copy-on-write sorted map that is copied in constant time, and counts the memory that copies retain. A copy shares
+ * all nodes. A write replaces the shared nodes on the path to its key, and the copy keeps the old ones: about 1 KiB for
+ * a write of a few bytes.
  */
 export class Tree<K, V> extends BTree<K, V> {
-  /** The bytes of all nodes that were ever replaced here while a copy may still have had them. */
+  /** The total size of the nodes that were replaced while a copy may have shared them. */
   replacedBytes = 0
   private wasCopied = false
 
@@ -52,7 +52,7 @@ export class Tree<K, V> extends BTree<K, V> {
     try {
       Object.assign(this, bulkLoad(keys, values, this.maxNodeSize, this._compare, FULL_NODES))
     } catch {
-      // The keys are in another order, or one stands twice.
+      // `bulkLoad` throws if the keys are unsorted or duplicated.
       for (const [at, key] of keys.entries()) this.set(key, values[at] as V)
     }
   }
@@ -62,7 +62,9 @@ export class Tree<K, V> extends BTree<K, V> {
     return Object.assign(new Tree<K, V>(this._compare, this.maxNodeSize), this.clone())
   }
 
-  /** The values in order, a leaf at a time. It is not for a tree whose values are undefined, which stores none. */
+  /**
+   * Yields the values in order, one leaf at a time. Not for a tree whose values are all undefined, which stores none.
+   */
   leaves(): Iterable<readonly V[]> {
     return leavesBelow(Reflect.get(this, '_root')) as Iterable<readonly V[]>
   }
@@ -88,7 +90,7 @@ export class Tree<K, V> extends BTree<K, V> {
       const at = Math.min(node.indexOf(key, 0, this._compare), children.length - 1)
       node = children[at]
       if (node?.keys.length !== this.maxNodeSize) continue
-      // A full node passes a key on to a neighbour that has room, which is then replaced too.
+      // A full node shifts a key to a sibling with free space, so that sibling is replaced too.
       const neighbour = [children[at - 1], children[at + 1]].find((one) => one && one.keys.length < this.maxNodeSize)
       if (neighbour !== undefined && (isShared || neighbour.isShared)) this.replacedBytes += bytesOf(neighbour)
     }

@@ -1,19 +1,19 @@
 import { compare } from './entries.js'
 import { Tree } from './tree.js'
 
-/** What a lease has asked of a lock. */
+/** A lease's claim on a lock, as a holder or a waiter. */
 export interface Place {
   readonly lease: number
   readonly value: string
-  /** How many it allows to hold the lock together with it. For a reader that is `PERMITS_MAX`. */
+  /** The maximum number of concurrent holders that this lease accepts; `PERMITS_MAX` for a reader. */
   readonly permits: number
-  /** It is a reader, which holds the lock together with readers only. */
+  /** Whether the lease is a reader, which shares the lock only with other readers. */
   readonly shared: boolean
 }
 
 interface Waiter extends Place {
   readonly lock: string
-  /** Higher than that of all who came before. It differs between priests, so no answer and no snapshot has it. */
+  /** An increasing arrival number. It differs between priests, so it must not appear in answers or snapshots. */
   readonly turn: number
 }
 
@@ -25,8 +25,8 @@ const byPermits = (a: By<'permits' | 'turn'>, b: By<'permits' | 'turn'>): number
   compare(a.lock, b.lock) || a.permits - b.permits || a.turn - b.turn
 
 /**
- * Those who wait for locks, sorted in three ways. So no step goes through a queue or copies one, however long it is.
- * This only finds them: `Locks` decides who gets a lock next.
+ * The waiters of all locks, indexed by arrival, lease and permits, so that no update scans or copies a queue. `Locks`
+ * decides who gets a lock next.
  */
 export class WaiterIndex {
   private inTurn = new Tree<By<'turn'>, Waiter>(byTurn)
@@ -34,7 +34,7 @@ export class WaiterIndex {
   private ofPermits = new Tree<By<'permits' | 'turn'>, undefined>(byPermits)
   private lastTurn = 0
 
-  /** How many wait, for all locks together. */
+  /** The total number of waiters. */
   get size(): number {
     return this.inTurn.size
   }
@@ -43,7 +43,7 @@ export class WaiterIndex {
     return this.inTurn.replacedBytes + this.ofLeases.replacedBytes + this.ofPermits.replacedBytes
   }
 
-  /** @param place of a lease that does not wait for this lock yet */
+  /** Appends a waiter to the lock's queue. Its lease must not be in that queue yet. */
   add(lock: string, { lease, value, permits, shared }: Place): void {
     this.lastTurn += 1
     const waiter = { lease, value, permits, shared, lock, turn: this.lastTurn }
@@ -52,7 +52,7 @@ export class WaiterIndex {
     this.ofPermits.set(waiter, undefined)
   }
 
-  /** @returns the place that the lease had, if it waited */
+  /** Removes and returns the lease's entry in the lock's queue, if it has one. */
   remove(lock: string, lease: number): Place | undefined {
     const waiter = this.ofLeases.get({ lock, lease })
     if (waiter === undefined) return undefined
@@ -71,7 +71,7 @@ export class WaiterIndex {
     return waiter?.lock === lock ? waiter : undefined
   }
 
-  /** Those who wait for a lock, in the order in which they came. */
+  /** Yields a lock's waiters in order of arrival. */
   *of(lock: string): Generator<Place, undefined> {
     for (const waiter of this.inTurn.values({ lock, turn: 0 })) {
       if (waiter.lock !== lock) return
@@ -79,7 +79,7 @@ export class WaiterIndex {
     }
   }
 
-  /** The smallest number of permits that one of those who wait has given; infinite if nobody waits. */
+  /** Returns the smallest `permits` among a lock's waiters; Infinity if it has none. */
   leastPermits(lock: string): number {
     const least = this.ofPermits.nextHigherKey({ lock, permits: 0, turn: 0 })
     return least?.lock === lock ? least.permits : Number.POSITIVE_INFINITY

@@ -19,21 +19,21 @@ import { isLocksAnswer, type LocksAnswer } from './lock-list.js'
 import { isListAnswer, type ListAnswer } from './questions.js'
 import { isTransactAnswer, type TransactAnswer } from './transactions.js'
 
-/** The answers of the key-value law, and how clients read them. The package exports all that this file does. */
+/** The answers of the key-value law, and their parsers for clients. Every export here is re-exported by the package. */
 
-/** The answer to an operation or question that the law cannot read or does not allow. Nothing was changed. */
+/** The answer to an operation or question that the law cannot parse or does not allow. Nothing was changed. */
 export interface Refusal {
   readonly refused: Reason
 }
-/** The version of a key is the number of the decree that wrote it. */
+/** The answer to a put. A key's version is the number of the decree that wrote it. */
 export interface PutAnswer {
   readonly version: number
 }
-/** Whether the key had a value. */
+/** The answer to a delete: whether the key had a value. */
 export interface DeleteAnswer {
   readonly deleted: boolean
 }
-/** `value` and `version` are those after the operation; null where the key has none. */
+/** The answer to a compare-and-set, with the key's resulting `value` and `version`; null if the key does not exist. */
 export interface CasAnswer extends Omit<GetAnswer, 'lease'> {
   readonly ok: boolean
 }
@@ -42,19 +42,19 @@ export interface LimitAnswer {
   readonly limit: number
   readonly used: number
 }
-/** The limit of a prefix after the decree and before it, each null for none, and the memory that its keys take. */
+/** A prefix's new and previous limit, each null for none, and the memory that its keys use. */
 export interface PrefixLimitAnswer {
   readonly limit: number | null
   readonly previous: number | null
   readonly used: number
 }
-/** Null where the key has no value. */
+/** The answer to a get. `value` and `version` are null if the key does not exist. */
 export interface GetAnswer {
   readonly value: string | null
   readonly version: number | null
-  /** What is left of its time to live, if it has one. */
+  /** The key's remaining TTL, if it has one. */
   readonly ttlMs?: number
-  /** The lease with which it ends, if it has one. It is told from feature level 4 on. */
+  /** The key's lease, if it has one. Reported from feature level 4 on. */
   readonly lease?: number
 }
 export type Answer =
@@ -77,8 +77,8 @@ export type Answer =
   | Refusal
 
 /**
- * The functions from here on read answers. @throws RangeError if the bytes are no such answer: they are of another law
- * or version
+ * Parses the answer to a put. The functions below do the same for the other answers.
+ * @throws RangeError if the bytes are not such an answer, as from another law or version
  */
 export const readPutAnswer = (answer: Uint8Array): PutAnswer | Refusal => readAnswer(answer, isPutAnswer)
 export const readDeleteAnswer = (answer: Uint8Array): DeleteAnswer | Refusal => readAnswer(answer, isDeleteAnswer)

@@ -6,18 +6,19 @@ import { type CasCondition, OPERATIONS, type Operation } from './operations.js'
 import { isPlainPut } from './plain-put.js'
 import { opFor, type Transact, type Transaction } from './transactions.js'
 
-/** How clients write operations. The package exports all that this file does. */
+/** Encoders with which clients build operations. Every export here is re-exported by the package. */
 
 /**
- * @param lease the key ends with it
- * @throws RangeError if the key or the value is over its limit, or the lease is no whole number from 1
+ * Encodes a put.
+ * @param lease the lease whose end deletes the key
+ * @throws RangeError if the key or the value is over its limit, or the lease is not a positive integer
  */
 export const putBody = (key: string, value: string, lease?: number): Uint8Array =>
   bodyOf({ op: 'put', key, value, lease })
 
 /**
- * The same for a short key and value of printable ASCII, without a quote or a backslash. Null for all else, also for
- * what is no text, so that nothing has to be checked before.
+ * Like {@link putBody}, for a short key and value in printable ASCII without quotes or backslashes. Returns null for
+ * anything else, including non-strings, so the caller need not validate first.
  */
 export function shortPutBody(key: unknown, value: unknown): Uint8Array | null {
   const body = isKey(key) && isValue(value) && value.length < SHORT_PUT_BYTES_MAX ? putBody(key, value) : null
@@ -35,10 +36,12 @@ type CasChange = { readonly to: string } & CasCondition
 const casOf = (key: string, { to, if: value, ifVersion, ifAbsent }: Fields<CasChange>) =>
   ({ op: 'cas', key, to, if: value, ifVersion, ifAbsent }) as const
 
-/** @throws RangeError unless the limit is a whole number from `MEMORY_MAX_LEAST` on */
+/** @throws RangeError unless the limit is an integer of at least `MEMORY_MAX_LEAST` */
 export const limitBody = (bytes: number): Uint8Array => bodyOf({ op: 'limit', bytes })
 
-/** @param bytes null removes the limit. @throws RangeError unless the prefix could be a key, and `bytes` is from 1 */
+/**
+ * @param bytes null removes the limit. @throws RangeError unless the prefix is a valid key and `bytes` is at least 1
+ */
 export const limitPrefixBody = (prefix: string, bytes: number | null): Uint8Array =>
   bodyOf({ op: 'limitPrefix', prefix, bytes })
 
@@ -46,25 +49,28 @@ export const limitPrefixBody = (prefix: string, bytes: number | null): Uint8Arra
 export const transactBody = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL))
 
-/** These three write the form of attached-texts.ts. The answer to a put has no value, so it need not ask for that. */
+/**
+ * This and the next two encoders use the form of attached-texts.ts. A put's answer has no value, so a put need not ask
+ * for that form.
+ */
 export const attachedPut = (key: string, value: string, lease?: number): Uint8Array =>
   bodyOf({ op: 'put', key, value, lease }, encodeAttached)
 export const attachedCas = (key: string, change: CasChange): Uint8Array => bodyOf(casOf(key, change), encodeAsking)
 export const attachedTransaction = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL), encodeAsking)
 
-/** A transaction whose conditions may name earlier petitions of its session. It needs feature level 9. */
+/** Encodes a transaction whose conditions may refer to earlier petitions of its session. Needs feature level 9. */
 export const chainedTransaction = (transaction: Omit<Transact, 'op'>): Uint8Array =>
   bodyOf({ ...transaction, op: opFor(transaction, CHAINS_LEVEL) }, encodeAsking)
 
 /** @throws RangeError if the time to live is out of range */
 export const leaseBody = (ttlMs: number): Uint8Array => bodyOf({ op: 'lease', ttl: ttlMs })
-/** @throws RangeError if the lease is no whole number from 1 */
+/** @throws RangeError if the lease is not a positive integer */
 export const endBody = (lease: number): Uint8Array => bodyOf({ op: 'end', lease })
 /** @throws RangeError if the name or the value is over its limit, or a number is out of range */
 export const lockBody = (lock: string, { lease, permits, value, wait }: Omit<LockRequest, 'op' | 'lock'>): Uint8Array =>
   bodyOf({ op: 'lock', lock, lease, permits, value, wait })
-/** @throws RangeError if the name is over its limit, or the lease is no whole number from 1 */
+/** @throws RangeError if the name is over its limit, or the lease is not a positive integer */
 export const unlockBody = (lock: string, lease: number): Uint8Array => bodyOf({ op: 'unlock', lock, lease })
 /** @throws RangeError as {@link lockBody}; so do the next two */
 export const shareBody = (lock: string, { lease, value, wait }: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
@@ -74,6 +80,6 @@ export const stealBody = (lock: string, lease: number, value: string): Uint8Arra
 export const freeBody = (lock: string, lease: number, token: number): Uint8Array =>
   bodyOf({ op: 'free', lock, lease, token })
 
-/** The law's own reader checks the fields, and puts them in the order on which `levelOfOperation` relies. */
+/** Encodes an operation. The law's own parser validates the fields, and orders them as `levelOfOperation` expects. */
 const bodyOf = (fields: Fields<Operation> & Pick<Operation, 'op'>, encode?: typeof encodeAttached): Uint8Array =>
   encodeChecked(OPERATIONS[fields.op].read(fields, LATEST_LEVEL), encode)

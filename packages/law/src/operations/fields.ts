@@ -5,16 +5,16 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 import { encodeJson, readPlainJson } from '../plain-json.js'
 
 /**
- * What the JSON of operations, questions and answers is checked with.
+ * Helpers that validate the JSON of operations, questions and answers.
  *
- * The text of a refusal is part of the law's answer, which must be the same on every priest for ever. So the texts are
+ * A refusal's message is part of the law's answer, which must be the same on every priest forever. So the messages are
  * fixed in this folder, and never taken from the JavaScript engine, whose messages differ between versions.
  */
 
 /** Why the law refuses an operation or a question, as a sentence. */
 export type Reason = string
 
-/** The fields of any JSON object of the form T: each may be missing or have any type. */
+/** An unvalidated JSON object with the field names of T. Each field may be missing or have any type. */
 export type Fields<T> = Readonly<Partial<Record<T extends unknown ? keyof T : never, unknown>>>
 
 export const BAD_KEY = `the key is not a string of 1 to ${KEY_BYTES_MAX} bytes in UTF-8`
@@ -29,14 +29,16 @@ export const isValue = (value: unknown): value is string => typeof value === 'st
 
 export const isWhole = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0
 
-/** Also for the numbers of leases and tokens, which are those of decrees too. */
+/** Whether the value is a valid decree number. Versions, lease ids and lock tokens are all decree numbers. */
 export const isVersion = (version: unknown): version is number => Number.isSafeInteger(version) && Number(version) >= 1
 
-/** A code unit takes one to three bytes in UTF-8, so most texts need not be measured. */
+/**
+ * Whether `text` has at most `bytesMax` bytes in UTF-8. A code unit takes one to three, so most strings need no count.
+ */
 export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
-/** Null for bytes that are no JSON object in UTF-8, with or without attached texts. */
+/** Parses a JSON object, with or without attached strings. Returns null if the bytes are not one. */
 export function decodeFields<T>(bytes: Uint8Array): Fields<T> | null {
   const json = jsonPartOf(bytes)
   const fields = fieldsOf<T>(readPlainJson(json)) ?? parsed<T>(decodeUtf8(json) ?? '')
@@ -44,8 +46,8 @@ export function decodeFields<T>(bytes: Uint8Array): Fields<T> | null {
 }
 
 /**
- * The same for bytes that anybody may have sent, which may be too costly to parse.
- * @param what begins the reason for such bytes
+ * Like {@link decodeFields}, for untrusted bytes. Refuses JSON that is too expensive to parse.
+ * @param what the start of the refusal's message
  */
 export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): Fields<T> | Reason {
   if (level < ATTACHED_LEVEL || !isAttachedForm(bytes)) return parseUnlessCostly(bytes, level, what)
@@ -55,7 +57,10 @@ export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: st
   return `${what}: its attached texts are not UTF-8, or do not fit their lengths and places`
 }
 
-/** A request for a law that takes no attached texts. Unreadable bytes stay as they are, and it refuses them. */
+/**
+ * Converts a request to plain JSON, for a law that does not accept attached strings. Malformed bytes are returned
+ * unchanged, for the law to refuse.
+ */
 export function asPlainJson(bytes: Uint8Array): Uint8Array {
   const json = jsonPartOf(bytes)
   if (json.length >= bytes.length - 1) return json.length > 0 ? json : bytes
@@ -67,7 +72,7 @@ function parseUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): F
   const plain = fieldsOf<T>(readPlainJson(bytes))
   if (plain !== null) return plain
   const text = decodeUtf8(bytes) ?? ''
-  // Without transactions and renewals, JSON has 4 values at most.
+  // Below TRANSACTIONS_LEVEL there are no transactions or renewals, so a valid request has at most 4 values.
   const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : 1_024
   if (!isCostlyJson(bytes, valuesMax, text)) return parsed(text) ?? 'not a JSON object in UTF-8'
   return `${what}: its JSON is over ${SHORT_JSON_BYTES} bytes long and has more than ${valuesMax} values`
@@ -81,17 +86,17 @@ function parsed<T>(text: string): Fields<T> | null {
   }
 }
 
-/** Null for what is no object. */
+/** Returns `json` if it is an object, and otherwise null. */
 export const fieldsOf = <T>(json: unknown): Fields<T> | null =>
   typeof json === 'object' && json !== null ? (json as Fields<T>) : null
 
-/** Whether bytes begin with these. */
+/** Whether `bytes` begins with `start`. */
 export function startsWith(bytes: Uint8Array, start: Uint8Array): boolean {
   for (let i = 0; i < start.length; i++) if (bytes[i] !== start[i]) return false
   return true
 }
 
-/** @throws RangeError with the reason, if it is one */
+/** Encodes a validator's result. @throws RangeError if that is a refusal's reason instead of an object */
 export function encodeChecked(json: object | Reason, encode: (json: object) => Uint8Array = encodeJson): Uint8Array {
   if (typeof json === 'string') throw new RangeError(json)
   return encode(json)

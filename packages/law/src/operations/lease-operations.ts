@@ -4,7 +4,7 @@ import { BAD_LEASE, type Fields, fieldsOf, isVersion, isWhole, type Reason } fro
 
 /** The JSON of leases and locks. They exist from feature level 3 on; `share`, `steal` and `free` from 4 on. */
 
-/** A lease ends when its owner has not renewed it for `ttl` ms. Its number is that of this decree. */
+/** Creates a lease, which ends if its owner does not renew it for `ttl` ms. Its id is the number of this decree. */
 export interface GrantLease {
   readonly op: 'lease'
   readonly ttl: number
@@ -13,36 +13,36 @@ export interface EndLease {
   readonly op: 'end'
   readonly lease: number
 }
-/** Takes a lock for a lease, or a place in the queue of those who wait for it. */
+/** Acquires a lock for a lease, or joins the lock's queue. */
 export interface LockRequest {
   readonly op: 'lock'
   readonly lock: string
   readonly lease: number
-  /** How many may hold the lock at the same time. Where the requests differ, the smallest number holds. */
+  /** The maximum number of concurrent holders. If requests differ, the smallest number applies. */
   readonly permits: number
-  /** Others can read it, for instance the address of a leader. */
+  /** A value that other clients can read, such as a leader's address. */
   readonly value: string
-  /** Whether to wait where the lock is not free. */
+  /** Whether to join the queue if the lock is not free. */
   readonly wait: boolean
 }
-/** Gives a lock back, or the place in its queue. */
+/** Releases a lock, or leaves its queue. */
 export interface Unlock {
   readonly op: 'unlock'
   readonly lock: string
   readonly lease: number
 }
-/** The request of a reader: it holds the lock together with other readers, and with nobody else. */
+/** Acquires a lock as a reader, which shares it with other readers only. */
 export interface ShareRequest extends Omit<LockRequest, 'op' | 'permits'> {
   readonly op: 'share'
 }
-/** Takes a lock from all who hold it, for this lease alone. Those who wait keep their places. */
+/** Takes a lock from all its holders, and grants it to this lease alone. Waiters keep their places in the queue. */
 export interface StealRequest extends Omit<LockRequest, 'op' | 'permits' | 'wait'> {
   readonly op: 'steal'
 }
 export type AnyLockRequest = LockRequest | ShareRequest | StealRequest
 /**
- * Takes a lock from one holder, whoever asks. It names the token, so that a repeated or late one does not hit the next
- * holder; and the holder's lease, since readers may share a token.
+ * Takes a lock from one holder on another client's request. It names the token, so that a repeated or late request does
+ * not evict the next holder, and the holder's lease, since readers may share a token.
  */
 export interface FreeLock {
   readonly op: 'free'
@@ -55,29 +55,29 @@ export type LeaseOperation = GrantLease | EndLease | AnyLockRequest | Unlock | F
 export interface LeaseAnswer {
   readonly lease: number
 }
-/** False where the lease had ended before. */
+/** The answer to `end`. `ended` is false if the lease had already ended. */
 export interface EndAnswer {
   readonly ended: boolean
 }
 /**
- * The token is the number of the decree that granted the lock; null where others hold it. `waiting` is the place in the
- * queue, from 1. A request that is repeated by the same lease gets no second place.
+ * The answer to a lock request. `token` is the number of the decree that granted the lock, or null if others hold it.
+ * `waiting` is the position in the queue, from 1. A lease that repeats its request is not queued twice.
  */
 export interface LockAnswer {
   readonly token: number | null
   readonly waiting?: number
 }
-/** False where the lease neither held the lock nor waited for it. */
+/** The answer to `unlock`. `released` is false if the lease neither held the lock nor waited for it. */
 export interface UnlockAnswer {
   readonly released: boolean
 }
 
-/** False where the lease did not hold the lock with that token. */
+/** The answer to `free`. `freed` is false if the lease did not hold the lock with that token. */
 export interface FreeAnswer {
   readonly freed: boolean
 }
 
-/** How the law refuses what needs a lease that has ended, or that never was. */
+/** Returns the refusal for an operation whose lease has ended or never existed. */
 export const leaseEnded = (lease: number): Reason => `lease ${lease} has ended`
 
 const BAD_TTL = `the "ttl" of a lease is a whole number of ms from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`
@@ -109,8 +109,8 @@ export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseO
 export const isLock = (lock: unknown): lock is string => isLockText(lock) && lock.length > 0
 
 /**
- * Measured as JSON, since the answer to a renewal names all locks of a lease, and an answer has a limit. A character
- * takes up to six bytes there.
+ * Checks a lock's name or value by its size as JSON, where a character takes up to six bytes. A renewal's answer lists
+ * all locks of a lease, and must fit the size limit for answers.
  */
 const isLockText = (text: unknown): text is string =>
   typeof text === 'string' &&
@@ -124,42 +124,42 @@ export const isFreeAnswer = (fields: Fields<FreeAnswer>): boolean => typeof fiel
 export const isLockAnswer = ({ token, waiting }: Fields<LockAnswer>): boolean =>
   isVersion(token) || (token === null && (waiting === undefined || isVersion(waiting)))
 
-/** Who holds a lock. */
+/** A holder of a lock. */
 export interface Holder {
   readonly lease: number
   readonly token: number
   readonly value: string
   /** Parliament time in ms at which the lock was granted. */
   readonly since: number
-  /** It is a reader. */
+  /** Set if the holder is a reader. */
   readonly shared?: true
 }
-/** What anybody can ask about a lock. */
+/** A lock's holders and waiters, as a query returns them. */
 export interface LockState {
-  /** Parliament time in ms, of the last decree that the law has carried out. */
+  /** The parliament time of the last applied decree, in ms. */
   readonly time: number
-  /** How many may hold the lock; null while nobody does. */
+  /** The maximum number of concurrent holders; null while the lock is not held. */
   readonly permits: number | null
   readonly holders: readonly Holder[]
-  /** In the order of the queue; the first {@link WAITING_SHOWN_MAX}. */
+  /** The first {@link WAITING_SHOWN_MAX} waiters, in queue order. */
   readonly waiting: readonly { readonly lease: number; readonly value: string; readonly shared?: true }[]
-  /** How many wait. From feature level 4 on. */
+  /** The total number of waiters. Reported from feature level 4 on. */
   readonly waitingCount?: number
 }
-/** The most waiters that an answer names. */
+/** The maximum number of waiters that an answer lists. */
 export const WAITING_SHOWN_MAX = 500
 
 /** A lease that was renewed, with the locks that it holds. */
 export interface RenewedLease {
   readonly lease: number
   readonly locks: readonly { readonly lock: string; readonly token: number }[]
-  /** The locks that it waits for, where the question has asked for them. From feature level 4 on. */
+  /** The locks that the lease waits for, if the renewal asked for them. Reported from feature level 4 on. */
   readonly queues?: readonly string[]
 }
 export interface RenewAnswer {
   /**
-   * In the order of the question; null for a lease that has ended. If they would be too long for an answer, only the
-   * first ones are there, at least one. The others were not renewed and must be asked for again.
+   * The leases in the order requested; null for one that has ended. If the answer would be too long, it has only the
+   * first ones, at least one. The rest were not renewed, and must be requested again.
    */
   readonly leases: readonly (RenewedLease | null)[]
 }

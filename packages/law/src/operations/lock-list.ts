@@ -1,25 +1,25 @@
 import { LOCK_TEXT_BYTES_MAX } from '../limits.js'
 import { type Fields, fieldsOf, fits, isVersion, isWhole, type Reason } from './fields.js'
 
-/** The JSON of the list of locks. It exists from feature level 4 on. */
+/** The JSON for listing locks, from feature level 4 on. */
 
-/** Asks who holds locks and who waits for them, in the order of the locks' names as UTF-16. */
+/** Lists the holders and waiters of locks, in the UTF-16 order of the locks' names. */
 export interface LocksQuestion {
   readonly locks: LockRange
 }
-/** A page may end within a long queue. The `next` of its answer says where to go on. */
+/** The locks to list. A page may end within a long queue, and the answer's `next` says where to continue. */
 export interface LockRange {
   /** Only locks whose names begin with this text. */
   readonly prefix?: string
   /** Only locks from this one on. */
   readonly from?: string
-  /** Without the first so many places of the lock `from`. */
+  /** The number of holders and waiters to skip in the lock `from`. */
   readonly skip?: number
 }
 
 /**
- * A place in a lock, and how many come before it there. The holders come first; only they have a token, and the time
- * for which they have held the lock.
+ * A holder or waiter of a lock; `before` is its index within that lock. Holders come first, and only they have `token`
+ * and `heldMs`.
  */
 export type LockEntry = readonly [
   lock: string,

@@ -26,7 +26,7 @@ import { type LeaseOperation, leaseOperationOf } from './lease-operations.js'
 import { namesOf, type Row, type Shown, writes } from './row.js'
 import { accessesOfTransaction, TRANSACT_LEVELS, TRANSACT_OPS, type Transact, transactionOf } from './transactions.js'
 
-/** The table of the operations of the key-value law: all that a decree can ask of it. */
+/** The table of the key-value law's operations: everything that a decree can ask it to do. */
 
 /** The condition of a cas (compare and set): the key has this value, this version, or no value. */
 export type CasCondition = { readonly if: string } | { readonly ifVersion: number } | { readonly ifAbsent: true }
@@ -47,7 +47,7 @@ export interface Put {
   readonly value: string
 }
 
-/** A put whose key ends with a lease. It is an operation from feature level 3 on; before, the lease is not read. */
+/** A put whose key is deleted when a lease ends. Below feature level 3, `lease` is ignored. */
 export interface LeasedPut extends Put {
   readonly lease: number
 }
@@ -59,8 +59,8 @@ export interface Limit {
 }
 
 /**
- * Sets how much memory the keys with a prefix may take, from feature level 5 on; null removes the limit. It is no field
- * of `limit`, since an older law would ignore that field and limit the whole store.
+ * Sets the memory limit for the keys with a prefix, from feature level 5 on; null removes the limit. It is a separate
+ * operation, since an older law would ignore a `prefix` field in `limit` and limit the whole store.
  */
 export interface LimitPrefix {
   readonly op: 'limitPrefix'
@@ -69,21 +69,24 @@ export interface LimitPrefix {
 }
 
 export interface OperationRow<T> extends Row<T> {
-  /** Checks the fields, and gives those that the law knows at this feature level, with `op` as the first. */
+  /** Validates the fields, and returns those known at this feature level, with `op` first. */
   read(fields: Fields<T>, level: number): Operation | Reason
   readonly shown: Shown<T>
-  /** As `parliament ledger` prints it. */
+  /** Formats the operation as `parliament ledger` prints it. */
   text(operation: T): string
   /**
-   * An operation that names the `lease` of another entry of the rights is refused as if that lease had ended. This is
-   * an answer to give instead, or null if the operation may name any lease.
+   * By default, an operation on another owner's `lease` is refused as if that lease had ended. This is an answer to
+   * give instead, or null if the operation may use any lease.
    */
   readonly ifForeignLease?: Answer | null
 }
 
 type Named<Op, Each = Operation> = Each extends { readonly op: infer Ops } ? (Op extends Ops ? Each : never) : never
 
-/** The order counts: the refusal of an unknown operation lists those of each feature level in it. */
+/**
+ * The order of the rows matters: the refusal of an unknown operation lists each feature level's operations in this
+ * order.
+ */
 export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<Op>> } = {
   put: {
     level: FIRST_LEVEL,
@@ -137,7 +140,7 @@ export const OPERATIONS: { readonly [Op in Operation['op']]: OperationRow<Named<
     ...lockRow('free', LOCK_MODES_LEVEL),
     shown: { lock: 'string', lease: 'number', token: 'number' },
     text: ({ lock, lease, token }) => `free ${lock} of lease ${lease} with token ${token}`,
-    // It names the lease of a holder, which may be anybody's. The right to write the lock allows it.
+    // `free` names the holder's lease, which may be anyone's. The right to write the lock is sufficient.
     ifForeignLease: null,
   },
   limitPrefix: {
@@ -201,7 +204,9 @@ const BAD_PREFIX_LIMIT = `the limit of a prefix has "prefix", a string of 1 to $
 
 export const rowOfOperation = ({ op }: Operation): OperationRow<Operation> => OPERATIONS[op]
 
-/** Clients begin a body with the name of its operation. So a priest knows a large one without parsing it. */
+/**
+ * The first bytes of each operation. Clients put `op` first, so a priest can identify a large body without parsing it.
+ */
 const HEADS = namesOf(OPERATIONS).map((op) => ({
   op,
   level: OPERATIONS[op].level,
@@ -217,8 +222,8 @@ const COMMA = 0x2c
 const hasHead = (body: Uint8Array, { start }: Head): boolean => body[start.length] === COMMA && startsWith(body, start)
 
 /**
- * Returns the operation, or the reason why these bytes are none.
- * @param level the feature level, on which it depends which operations there are
+ * Parses an operation, or returns the reason for refusing it.
+ * @param level the feature level, which decides which operations exist
  */
 export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation | Reason {
   const fields = decodeUnlessCostly<Operation>(body, level, NO_OPERATION)
@@ -227,28 +232,29 @@ export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation
   if (head === undefined || head.level > level) return unknownOperation(level)
   const read = OPERATIONS[head.op].read(fields, level)
   if (typeof read === 'string' || !head.setsTtl || hasHead(body, head)) return read
-  // The president would not have seen that it must sweep first, and the key could end too early.
+  // The president recognises a TTL write by its first bytes, and sweeps first. Without that, the key could expire too
+  // early.
   return `${NO_OPERATION}: a ${head.op} begins with {"op":"${head.op}",`
 }
 
-/** Each level answers an operation that it does not know as the first release with that level does. */
+/**
+ * Returns the refusal of an unknown operation. At each feature level it must match the first release with that level.
+ */
 function unknownOperation(level: number): Reason {
   const known = HEADS.filter((head) => head.level <= level).sort((a, b) => a.level - b.level)
   return `${NO_OPERATION}: "op" is none of ${known.map(({ op }) => op).join(', ')}`
 }
 
-/** The name with which a body begins, if it is that of an operation. */
+/** Returns the operation's name from the first bytes of a body, if they show a known one. */
 export const nameOfOperation = (body: Uint8Array): Operation['op'] | undefined =>
   HEADS.find(({ start }) => startsWith(body, start))?.op
 
-/**
- * Whether a body may give a key a time to live. A president sweeps before it proposes one. It costs next to nothing.
- */
+/** A cheap check whether a body may set a TTL. The president sweeps before it proposes such a body. */
 export const maySetTtl = (body: Uint8Array): boolean => TTL_HEADS.some((head) => hasHead(body, head))
 
 /**
- * The feature level from which on the key-value law knows the operation in a body. It only looks at how the client
- * library begins the body; any other body is left to the law.
+ * Returns the feature level that a body's operation needs. It checks only the first bytes, as the client library writes
+ * them. Any other body gets `FIRST_LEVEL`, and is left for the law to judge.
  */
 export function levelOfOperation(body: Uint8Array): number {
   if (startsWith(body, LEASED_PUT_START)) return LEASES_LEVEL

@@ -1,7 +1,7 @@
 import { jsonPartOf } from '../attached-texts.js'
 import { encodeUtf8 } from '../encoding.js'
 
-// What the first and the last bytes of a page show, without the cost of parsing it.
+// Inspects the first and last bytes of a list page, to avoid parsing it.
 
 const LIST_BEGINS = encodeUtf8('{"entries":')
 const LOCKS_BEGIN = encodeUtf8('{"places":')
@@ -12,7 +12,7 @@ const isAt = (bytes: Uint8Array, at: number, part: Uint8Array): boolean =>
 
 export const isPageOfLocks = (answer: Uint8Array): boolean => isAt(answer, 0, LOCKS_BEGIN)
 
-/** Whether this is the answer to a list of which there are more pages. */
+/** Whether `answer` is a list page that is followed by more pages. */
 export const hasMore = (answer: Uint8Array): boolean =>
   (isAt(answer, 0, LIST_BEGINS) || isPageOfLocks(answer)) &&
   !isAt(answer, jsonPartOf(answer).length - LIST_ENDS.length, LIST_ENDS)

@@ -2,11 +2,11 @@ import { encodeUtf8 } from '../encoding.js'
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '../limits.js'
 
 /**
- * Recognises a plain put without a parser. Its key and value are printable ASCII without characters that JSON escapes,
- * so its body is already the JSON that a messagebook shows.
+ * Recognises a plain put without parsing it: one whose key and value are printable ASCII that needs no JSON escapes.
+ * Its body can be copied unchanged into a messagebook (message trace).
  */
 
-/** Compares bytes with fixed ones, four at a time. The last four may overlap those before. */
+/** Matches a fixed byte sequence, four bytes at a time. The last four may overlap the previous ones. */
 class BytePattern {
   private readonly words: number[] = []
   private readonly lastAt: number
@@ -30,7 +30,7 @@ const MIDDLE = encodeUtf8('","value":"')
 const END = encodeUtf8('"}')
 const START_PATTERN = new BytePattern(START)
 const MIDDLE_PATTERN = new BytePattern(MIDDLE)
-/** `"}` */
+/** The two bytes `"}`. */
 const END_WORD = 0x227d
 const QUOTE = 0x22
 const AROUND_BYTES = START.length + MIDDLE.length + END.length
@@ -51,10 +51,10 @@ function isPlainPutIn(view: DataView, from: number, to: number): boolean {
   return view.getUint16(valueEnd) === END_WORD && areAllPlain(view, valueAt, valueEnd)
 }
 
-/** Whether a character is ASCII that stands in a JSON string as it is. */
+/** Whether a byte is printable ASCII that needs no escape in a JSON string. */
 const isPlain = (byte: number): boolean => byte >= 0x20 && byte <= 0x7e && byte !== QUOTE && byte !== 0x5c
 
-/** Looks at four bytes at a time, and at the result once: most of the time for a decree is spent here. */
+/** Checks four bytes at a time, and tests the result only once, since most of the time per decree is spent here. */
 function areAllPlain(view: DataView, from: number, to: number): boolean {
   let at = from
   let marks = 0

@@ -20,7 +20,7 @@ import { BAD_LOCK, isLock } from './lease-operations.js'
 import { type LockRange, type LocksQuestion, locksQuestionOf } from './lock-list.js'
 import { namesOf, type Row, reads } from './row.js'
 
-/** The table of the questions to the key-value law, and how clients write them. */
+/** The table of the key-value law's questions (queries), and their encoders for clients. */
 
 export interface GetQuestion {
   readonly op: 'get'
@@ -37,29 +37,29 @@ export interface ListRange {
   readonly from?: string
   /** Only keys before this one. */
   readonly to?: string
-  /** Only keys after this one: the `next` of the page before. */
+  /** Only keys after this one. Pass the `next` of the previous page. */
   readonly after?: string
-  /** At most so many entries; never more than {@link LIST_ENTRIES_MAX}. */
+  /** The maximum number of entries, capped at {@link LIST_ENTRIES_MAX}. */
   readonly limit?: number
-  /** Without the values. */
+  /** Returns only the keys, without their values. */
   readonly keys?: true
 }
 /** Asks who holds a lock and who waits for it. */
 export interface LockQuestion {
   readonly lock: string
-  /** Only the place of this lease is named. Below feature level 4 it is not read. */
+  /** Lists only this lease among the holders and waiters. Ignored below feature level 4. */
   readonly lease?: number
 }
 /**
- * Asks which of these leases live, and which locks they hold. The president renews them when it answers a linearizable
- * inquiry of this form.
+ * Asks which of these leases are alive, and which locks they hold. The president renews them when it answers this
+ * question as a linearizable read.
  */
 export interface RenewQuestion {
   readonly renew: readonly number[]
-  /** Also asks which locks they wait for. Below feature level 4 it is not read. */
+  /** Also asks which locks the leases wait for. Ignored below feature level 4. */
   readonly queues?: true
 }
-/** By the first field of each, which names it. */
+/** The questions, keyed by the first field of each, which identifies it. */
 interface Questions {
   op: GetQuestion
   lock: LockQuestion
@@ -69,7 +69,7 @@ interface Questions {
 }
 export type Question = Questions[keyof Questions]
 
-/** `value` is null where only keys were asked for. */
+/** One key of a list. `value` is null if only keys were requested. */
 export type ListEntry = readonly [key: string, value: string | null, version: number]
 export interface ListAnswer {
   readonly entries: readonly ListEntry[]
@@ -79,9 +79,9 @@ export interface ListAnswer {
 
 /** @throws RangeError if the key is over its limit */
 export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf({ op: 'get', key }))
-/** @throws RangeError if a key is over its limit, or the limit is no whole number from 1 */
+/** @throws RangeError if a key is over its limit, or the limit is not a positive integer */
 export const listQuestion = (list: ListRange): Uint8Array => encodeChecked(questionOf({ list }))
-/** Either of these two, for an answer in the form of attached-texts.ts. */
+/** Encodes a get or a list that asks for its answer in the form of attached-texts.ts. */
 export const attachedQuestion = (question: GetQuestion | ListQuestion): Uint8Array =>
   encodeChecked(questionOf(question), encodeAsking)
 /** @throws RangeError if the name is over its limit */
@@ -93,17 +93,17 @@ export const renewQuestion = (leases: readonly number[], queues = false): Uint8A
   encodeChecked(questionOf({ renew: leases, queues }))
 
 /**
- * For those who only need the number of the decree in an answer. It asks for the empty key, which there cannot be, so
- * the answer shows nothing and anybody may ask it, whatever their rights.
+ * A question for callers that only need the decree number of an answer. It asks for the empty key, which cannot exist,
+ * so the answer reveals nothing and needs no rights.
  */
 export const EMPTY_QUESTION = encodeUtf8('{"op":"get","key":""}')
 
 export interface QuestionRow<T> extends Row<T> {
-  /** Checks the fields, and gives those that the law knows at this feature level, with its own name as the first. */
+  /** Validates the fields, and returns those known at this feature level, with the identifying field first. */
   read(fields: Fields<T>, level: number): Question | Reason
 }
 
-/** The order counts: of a question with several of these fields, the first row reads it. */
+/** The order of the rows matters: a question with several of these fields is parsed by the first matching row. */
 const QUESTIONS: { readonly [Name in keyof Questions]: QuestionRow<Questions[Name]> } = {
   op: {
     level: FIRST_LEVEL,
@@ -144,13 +144,13 @@ export const rowOfQuestion = (question: Question): QuestionRow<Question> =>
   QUESTIONS[QUESTION_NAMES.find((name) => name in question) as keyof Questions]
 
 /**
- * The feature level from which on the key-value law knows a question. It only looks at how the client library begins
- * it; any other question is left to the law.
+ * Returns the feature level that a question needs. It checks only the first bytes, as the client library writes them.
+ * Any other question gets `FIRST_LEVEL`, and is left for the law to judge.
  */
 export const levelOfQuestion = (question: Uint8Array): number =>
   HEADS.find(({ start }) => startsWith(question, start))?.level ?? FIRST_LEVEL
 
-/** Whether a question looks like one that renews leases. It costs next to nothing for others. */
+/** A cheap check, by its first bytes, whether a question renews leases. */
 export const isRenewal = (question: Uint8Array): boolean => startsWith(question, RENEW_START)
 
 const NO_QUESTION = 'not a question to this law'
@@ -160,19 +160,19 @@ const BAD_RANGE =
   'a list has texts of up to 1024 bytes as "prefix", "from", "to" and "after", a whole number from 1 as "limit", and true as "keys"'
 const BAD_RENEWAL = `"renew" is not a list of 1 to ${RENEWED_MAX} leases, which are whole numbers from 1`
 
-/** Returns the question, or the reason why these bytes are none. @param level the feature level */
+/** Parses a question, or returns the reason for refusing it. @param level the feature level */
 export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Question | Reason {
   const fields = decodeUnlessCostly<Question>(question, level, NO_QUESTION)
   const read = typeof fields === 'string' ? fields : questionOf(fields, level)
-  // The president renews only what it recognises by its start. Without this, a lease would end although its owner was
-  // told that it lives.
+  // The president recognises a renewal by its first bytes. Refuse any other spelling, or the lease would expire
+  // although its owner got a successful answer.
   return typeof read === 'object' && 'renew' in read && !isRenewal(question) ? NOT_AT_START : read
 }
 
 function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Question | Reason {
   for (const head of HEADS)
     if (head.level <= level && fields[head.name] !== undefined) return QUESTIONS[head.name].read(fields, level)
-  // Each level answers a question that it does not know as the first release with that level does.
+  // At each feature level, this refusal must match that of the first release with that level.
   return level < LEASES_LEVEL ? NOT_GET : `${NO_QUESTION}: it has neither "op":"get" nor "list", "lock" or "renew"`
 }
 

@@ -1,33 +1,33 @@
 /**
- * What the tables of this folder have in common: `OPERATIONS`, `STEPS` and `QUESTIONS`. Other packages read their rows
- * and name no operation themselves. Nothing in this folder needs the state of the law, so clients load it alone.
+ * The common types of this folder's tables: `OPERATIONS`, `STEPS` and `QUESTIONS`. Other packages use their rows
+ * instead of naming operations themselves. Nothing in this folder needs the law's state, so clients can load it alone.
  * docs/internals/HACKING.md says how to add a row.
  */
 
 export interface Row<T> {
-  /** The feature level from which on the law knows it. Below that it is answered like any unknown name. */
+  /** The feature level that introduced this row. Below it, the law treats the row's name as unknown. */
   readonly level: number
-  /** All that it reads and writes. An entry of the rights must be allowed each of these. */
+  /** Returns everything that the request reads and writes. The caller's rights must allow each access. */
   accesses(of: T): readonly Access[]
 }
 
-/** What a name stands for, as a refusal calls it. */
+/** What an access's `name` refers to, in the wording of a refusal. */
 export type Subject = 'the key' | 'the lock' | 'the keys with the prefix' | 'the locks with the prefix'
 
 export type Access =
   /** A write includes a read, since its answer may show the value. */
   | { readonly kind: 'read' | 'write'; readonly subject: Subject; readonly name: string }
-  /** Reads the keys with a prefix that are not before `from`, and before `to`. */
+  /** Reads the keys with `prefix` from `from` (inclusive) to `to` (exclusive). */
   | { readonly kind: 'range'; readonly prefix: string; readonly from: string; readonly to: string }
-  /** Begins a lease, which is of use only to somebody who may write. */
+  /** Creates a lease, which is useful only to a client that may write. */
   | { readonly kind: 'lease' }
-  /** Needs the secret of the parliament itself. `what` follows "may not" in the refusal. */
+  /** Needs the parliament's main secret. `what` follows "may not" in the refusal. */
   | { readonly kind: 'govern'; readonly what: string }
 
 export const reads = (subject: Subject, name: string): Access[] => [{ kind: 'read', subject, name }]
 export const writes = (subject: Subject, name: string): Access[] => [{ kind: 'write', subject, name }]
 
-/** The fields that the text for people shows, with their types. A reader of messagebooks checks these. */
+/** The fields that a row's `text` prints, with their types. They are validated when a messagebook (trace) is read. */
 export type Shown<T> = {
   readonly [Field in T extends unknown ? keyof T : never]?: 'string' | 'number'
 }

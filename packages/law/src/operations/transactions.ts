@@ -17,8 +17,8 @@ import { type Access, namesOf, type Row, reads, writes } from './row.js'
 /** Transactions, which have several conditions and steps in one decree, and the table of the steps. */
 
 /**
- * Each feature level that adds a condition, a step or a field needs an operation of its own. Within a known operation
- * an older priest would ignore the new field, and tell of success. They stand in the order of their levels.
+ * The transaction operations, in order of feature level. Each level that adds a condition, step or field needs a new
+ * operation name. Under a known name, an older priest would ignore the new field and report success.
  */
 export const TRANSACT_LEVELS = {
   transact: TRANSACTIONS_LEVEL,
@@ -27,56 +27,56 @@ export const TRANSACT_LEVELS = {
 } as const
 type TransactLevel = (typeof TRANSACT_LEVELS)[Transact['op']]
 
-/** What a key has (null: no value), or that a lock is held with this token. */
+/** A condition of a transaction: a key has this value (null for none) or version, or a lock is held with this token. */
 export type Condition =
   | { readonly key: string; readonly is: string | null }
   | { readonly key: string; readonly version: number }
   | { readonly held: string; readonly token: number }
 
 /**
- * That the key has the value which an earlier petition of the same session wrote. `after` is the `seq` of that one. The
- * condition does not hold unless the session still keeps its answer. It needs {@link CHAINS_LEVEL}.
+ * A condition that the key still has the value written by petition `after` (a `seq`) of the same session. It is false
+ * unless the session still keeps that petition's answer. Needs {@link CHAINS_LEVEL}.
  */
 export interface ChainCondition {
   readonly key: string
   readonly after: number
 }
 
-/** By the field that names the step. Its value is a key. */
+/** The steps of a transaction, keyed by the field that identifies each. That field's value is a key. */
 interface Steps {
   put: TransactPut
   increment: TransactIncrement
   delete: { readonly delete: string }
-  /** Deletes keys that begin with this text, but only so many that a decree stays short. */
+  /** Deletes keys with this prefix, at most `DELETED_MAX` per decree. */
   deletePrefix: { readonly deletePrefix: string }
   get: { readonly get: string }
 }
 export type StepName = keyof Steps
-/** A step sees what those before it have changed. */
+/** A step of a transaction. It sees the changes of the steps before it. */
 export type TransactOperation = Steps[StepName]
 
 export interface TransactPut {
   readonly put: string
   readonly value: string
-  /** The key ends with this lease. If the lease has ended, the whole transaction is refused. */
+  /** The key is deleted when this lease ends. If the lease has already ended, the whole transaction is refused. */
   readonly lease?: number
-  /** The key ends after this time. Without it, and without `keepTtl`, the key has no time to live any more. */
+  /** The key expires after this many ms. Without `ttlMs` or `keepTtl`, the put removes any existing TTL. */
   readonly ttlMs?: number
-  /** The key ends when it would have ended without this put. */
+  /** Keeps the key's current expiry time. */
   readonly keepTtl?: true
 }
 
 /** Adds to a value that is a whole number. The key keeps its lease and its time to live. */
 export interface TransactIncrement {
   readonly increment: string
-  /** By default 1. */
+  /** The amount to add. By default 1. */
   readonly by?: number
-  /** Counts only if this creates the key. */
+  /** The key's TTL, which is set only if this step creates the key. */
   readonly ttlMs?: number
 }
 
 export interface Transaction {
-  /** All must hold; without any the operations in `then` are carried out. */
+  /** The conditions. `then` runs if all of them hold or there are none, and otherwise `else` runs. */
   readonly if?: readonly Condition[]
   readonly then: readonly TransactOperation[]
   readonly else?: readonly TransactOperation[]
@@ -92,35 +92,35 @@ export interface StepAnswers {
   put: { readonly version: number }
   increment: IncrementResult
   delete: { readonly deleted: boolean }
-  /** How many keys it has deleted, and whether more are left. */
+  /** The number of deleted keys, and whether more are left. */
   deletePrefix: { readonly deleted: number; readonly more: boolean }
   get: { readonly value: string | null; readonly version: number | null; readonly ttlMs?: number }
 }
 export type TransactResult = StepAnswers[StepName]
 
 export interface IncrementResult {
-  /** The sum. */
+  /** The value after the increment. */
   readonly value: number
   readonly version: number
-  /** What is left of the time to live, if the key has one. */
+  /** The key's remaining TTL, if it has one. */
   readonly ttlMs?: number
 }
 
 export interface TransactAnswer {
-  /** Whether all conditions held, so that `then` was carried out; otherwise it was `else`. */
+  /** True if all conditions held and `then` ran; false if `else` ran. */
   readonly ok: boolean
   readonly results: readonly TransactResult[]
 }
 
 export interface StepRow<T, Name = keyof T> extends Row<T> {
   readonly level: TransactLevel
-  /** The fields beside its name, each with the feature level from which on it is read. */
+  /** The step's other fields, each with the feature level that introduced it. */
   readonly fields: { readonly [Field in Exclude<keyof T, Name>]: TransactLevel }
-  /** Checks the fields. @param key the value of its name, which is checked already, as is any `ttlMs` */
+  /** Validates the fields. `key` is the value of the identifying field; it and any `ttlMs` are already validated. */
   read(key: string, fields: Fields<T>, level: number): T | Reason
-  /** For a line on the chamber page. */
+  /** Formats the step for the web console. */
   text(step: T): string
-  /** Whether a client can take this for its result. */
+  /** Whether `result` has the shape of this step's result. */
   isResult(result: Fields<TransactResult>): boolean
 }
 
@@ -206,20 +206,23 @@ export interface StepWrite {
   readonly name: string
 }
 
-/** What a step may change, by the accesses in its row. */
+/** Returns the keys and prefixes that a step may change, derived from its row's `accesses`. */
 export const writesOfStep = (step: TransactOperation): StepWrite[] =>
   rowOfStep(step)
     .accesses(step)
     .filter((access): access is Extract<Access, { name: string }> => access.kind === 'write')
     .map(({ subject, name }) => ({ kind: subject === 'the key' ? 'key' : 'prefix', name }))
 
-/** Both branches count, and all conditions, since the branch that is taken tells the value of a key. */
+/**
+ * Lists the accesses of both branches, and counts each condition as a read, since the branch taken reveals a key's
+ * value.
+ */
 export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }: Transact): Access[] => [
   ...conditions.flatMap((one) => ('held' in one ? reads('the lock', one.held) : reads('the key', one.key))),
   ...[...then, ...otherwise].flatMap((step) => rowOfStep(step).accesses(step)),
 ]
 
-/** The steps that came after `transact`, and the fields that came after their step, each with its level. */
+/** The steps and fields that were added at a later feature level than `transact` or their step, each with its level. */
 const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
   const { level, fields } = STEPS[name]
   const later = Object.entries<number>(fields).filter(([, since]) => since > level)
@@ -228,8 +231,8 @@ const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
 export const TRANSACT_OPS = namesOf(TRANSACT_LEVELS)
 
 /**
- * The oldest operation that can carry out a transaction, so that priests of older releases still do where they can.
- * @param least the level that its conditions need
+ * Returns the oldest operation that supports this transaction, so that older releases can apply it where possible.
+ * @param least the feature level that its conditions need
  */
 export function opFor(
   { then, else: otherwise }: Omit<Transaction, 'if'>,
@@ -312,7 +315,10 @@ export interface EarlierPetitions {
   decreeOf(seq: number): number | undefined
 }
 
-/** Turns each `after` into the version that it stands for. One whose decree is not known stays, and does not hold. */
+/**
+ * Replaces each `after` condition with the version that the petition wrote. If that is unknown, the condition stays and
+ * is false.
+ */
 export function withVersions(transact: Transact, earlier: EarlierPetitions | undefined): Transact {
   if (!transact.if.some((condition) => 'after' in condition)) return transact
   const conditions = transact.if.map((condition) => {
