@@ -26,10 +26,10 @@ import {
 import { object, withoutEval } from './without-eval.js'
 
 /**
- * What citizens and priests send each other. A citizen numbers its requests from 1 (`id`), and each answer names the
- * id of its request. Petitions, inquiries and answers have a body behind the head, which says how long it is
- * (`bytes`). `left` is how many ms are left until the request's deadline. There are many of them, so the head of a
- * frame has one list for each property in which they differ (`ids`, `seqs`, ...), and what they have in common once.
+ * The client protocol, between citizens and priests. A citizen numbers its requests from 1 (`id`), and each reply
+ * carries its request's id. Petitions (writes), inquiries (reads) and answers have a body after the JSON header, which
+ * gives its length (`bytes`). `left` is the ms until the request's deadline. Frequent messages are batched by column:
+ * the header has one list for each field that varies (`ids`, `seqs`, ...), and states shared fields once.
  */
 const digestSchema = z.string().regex(/^[0-9a-f]{16}$/)
 const bytesSchema = z.number().int().min(0)
@@ -42,8 +42,8 @@ const LEFT_MS_MAX = 3_600_000
 const leftSchema = z.number().int().min(0).max(LEFT_MS_MAX)
 
 /**
- * What a watch is about: one key, all keys with a prefix, or one lock. With `lease` it is only about the grant of the
- * lock to that lease. A priest of an older release ignores this field, and tells of all holders.
+ * The subject of a watch: one key, all keys with a prefix, or one lock. `lease` narrows it to the lock's grant to that
+ * lease. Older priests ignore `lease`, and report all holders.
  */
 const topicSchema = () =>
   z.union([
@@ -57,8 +57,8 @@ export const LEVELS = ['linearizable', 'decree', 'at-least', 'local'] as const
 export type Level = (typeof LEVELS)[number]
 
 /**
- * Petitions of one session. Each has a number in the session (`seqs`), by which the law recognises a retry and
- * executes it only once. `acked`: the citizen has the answers up to this number, so the law need not keep them.
+ * A batch of writes from one session. The law deduplicates retries by their sequence numbers (`seqs`). The citizen has
+ * received the answers up to `acked`, so the law may discard them.
  */
 const petitionsSchema = withoutEval(() =>
   object({
@@ -72,7 +72,7 @@ const petitionsSchema = withoutEval(() =>
   }).refine(({ ids, seqs, bytes }) => haveOneLength(ids, seqs, bytes) && !seqs.includes(0), LENGTHS_DIFFER),
 )
 
-/** From version 3 on. Inquiries that differ only in their ids and questions. */
+/** A batch of reads that differ only in their ids and bodies. Since protocol version 3. */
 const inquiriesSchema = withoutEval(() =>
   object({
     type: z.literal('inquiries'),
@@ -87,14 +87,17 @@ const inquiriesSchema = withoutEval(() =>
 
 const leasesSchema = () => columnSchema(Number.MAX_SAFE_INTEGER, LEASES_NAMED_MAX)
 
-/** Asks for the `most` busiest clients, or for all. With `leases` it asks only for those that keep one of them. */
+/** Requests a priest's clients: all, or the `most` busiest. With `leases`, only those that hold one of these leases. */
 const clientsQuestionSchema = () =>
   object({
     most: numberSchema.optional(),
     leases: leasesSchema().optional(),
-    /** Asks only for connected clients of this kind. Priests up to 0.8 ignore it. */
+    /** Restricts the list to connected clients of this kind. Priests up to 0.8 ignore it. */
     only: z.enum(['accounts', 'older secrets']).optional(),
-    /** The main secret is also told what the priest has loaded of its charter. Priests up to 0.9 ignore it. */
+    /**
+     * Also requests the charter (configuration) that the priest has loaded. Needs the main secret. Priests up to 0.9
+     * ignore it.
+     */
     charter: z.literal(true).optional(),
   })
 export type ClientsQuestion = z.infer<ReturnType<typeof clientsQuestionSchema>>
@@ -102,54 +105,58 @@ export type ClientsQuestion = z.infer<ReturnType<typeof clientsQuestionSchema>>
 const requestSchema = () =>
   z.discriminatedUnion('type', [
     /**
-     * The first frame: the versions that the citizen speaks, and the last decree that it has seen (null and 0 for
-     * none).
+     * The handshake: the citizen's protocol versions, and the parliament and last decree that it has seen (null and 0
+     * for none).
      */
     object({
       type: z.literal('hello'),
       versions: versionsSchema,
       parliament: parliamentSchema.nullable(),
       seen: numberSchema,
-      /** From 0.8 on: who the citizen says that it is. */
+      /** The citizen's self-reported identity. Since 0.8. */
       client: object({
         name: z.string().optional(),
         host: z.string().optional(),
         pid: numberSchema.optional(),
         release: z.string().optional(),
       }).optional(),
-      /** From 0.8 on: the leases that it keeps. Their next renewal, which would show that too, may be hours away. */
+      /**
+       * The citizen's leases, since their next renewal, which also identifies the holder, may be hours away. Since 0.8.
+       */
       leases: leasesSchema().optional(),
     }),
     /**
-     * Opens a session. The number of the decree that opens it is the session's number. With `ownId` the body of the
-     * answer may have an id that takes the place of that number (see {@link encodeSessionId}).
+     * Opens a session, identified by the number of the decree that opens it. With `ownId`, the answer's body may
+     * contain an id to use instead (see {@link encodeSessionId}).
      */
     object({ type: z.literal('session'), id: numberSchema, left: leftSchema, ownId: z.literal(true).optional() }),
     petitionsSchema,
-    /** A question to the law. It is answered from a state that has at least the decree `seen`. */
+    /** A read. It is answered from a state that includes at least decree `seen`. */
     object({
       type: z.literal('inquiry'),
       id: numberSchema,
       level: z.enum(LEVELS),
       seen: numberSchema,
-      /** The citizen has seen that decree itself. It was not only asked for it by its program, which may be ahead. */
+      /** Set if the citizen observed decree `seen` itself. A number supplied by its caller may not have passed yet. */
       hasSeen: z.literal(true).optional(),
       left: leftSchema,
       /**
-       * From version 2 on. If the answer says that more follows, the priest whose law answers keeps the state for the
-       * next pages.
+       * If the answer has further pages, the answering priest keeps a copy of the state for them. Since protocol
+       * version 2.
        */
       keep: z.literal(true).optional(),
       /**
-       * Asks the state that was kept so: as of this decree, at this priest. A page of keys ends before it has more than
-       * `room` bytes. Priests before 0.6 ignore that.
+       * Reads from the copy that priest `by` kept at `decree` (see `keep`). `room` caps the bytes of a page of keys,
+       * and is ignored by priests before 0.6.
        */
       copy: object({ decree: numberSchema, by: nameSchema, room: numberSchema.optional() }).optional(),
-      /** A priest that forwards it says which of its citizens asks, for their turns. Priests before 0.8 ignore that. */
+      /**
+       * Set by a forwarding priest: which of its citizens is asking, for fair scheduling. Priests before 0.8 ignore it.
+       */
       client: numberSchema.optional(),
       /**
-       * A priest that forwards it names the ballot above which it has promised nothing. A citizen cannot give it,
-       * and priests before 0.8 ignore it.
+       * Set by a forwarding priest: it has promised no ballot above this one. Citizens cannot set it, and priests
+       * before 0.8 ignore it.
        */
       vouch: z.tuple([numberSchema, z.string()]).readonly().optional(),
       bytes: bytesSchema,
@@ -158,19 +165,24 @@ const requestSchema = () =>
     object({
       type: z.literal('status'),
       id: numberSchema,
-      /** The answer has the last decrees as texts, unless rights are limited or the priest is older. */
+      /** Requests the latest decrees as strings. Omitted for clients with limited rights, and by older priests. */
       decrees: z.literal(true).optional(),
-      /** The answer has a body with the priest's clients, from 0.8 on. A team gets its own, and at 0.8 none. */
+      /**
+       * Requests the client list as the reply's body. Since 0.8. A caller with limited rights gets only its own clients
+       * (none in 0.8).
+       */
       clients: clientsQuestionSchema().optional(),
-      /** The answer has a body with the priest's samples instead. It needs the main secret, and version 5. */
+      /** Requests the priest's metric samples as the body instead. Needs the main secret and protocol version 5. */
       samples: z.literal(true).optional(),
-      /** The status tells a team its rights, and the main secret `oldSecretClients`. Priests up to 0.8 drop this. */
+      /**
+       * Requests the caller's `rights`, or `oldSecretClients` if it has the main secret. Priests up to 0.8 ignore it.
+       */
       rights: z.literal(true).optional(),
     }),
     /**
-     * From version 2 on. Follows what changes after the decree `after`. If that is null, or if the priest does not keep
-     * the changes since then any more, it first sends the state. It begins once its law has the decrees `after` and
-     * `seen`.
+     * Streams the changes after decree `after`. If that is null, or the priest has discarded those changes, it first
+     * sends the current state. The watch starts once the priest has applied `after` and `seen`. Since protocol
+     * version 2.
      */
     object({
       type: z.literal('watch'),
@@ -179,49 +191,55 @@ const requestSchema = () =>
       after: numberSchema.nullable(),
       seen: numberSchema,
       /**
-       * From version 4 on. The citizen wants each change, and has room for so many bytes of events. Without it the
-       * priest sends as fast as the network takes it, and sends the state where that is cheaper.
+       * Flow-control credit in bytes; if set, every change is delivered. Otherwise the priest sends at network speed,
+       * and substitutes the state where that is cheaper. Since protocol version 4.
        */
       room: numberSchema.optional(),
       /**
-       * Makes it a reading of the history, which ends at this decree. Its events also have their causes, and without
-       * `after` it begins at the oldest one. A priest before 0.7 ignores this, and names no `reach`.
+       * Turns the watch into a history read that ends at this decree. Its events include their causes, and without
+       * `after` it starts at the oldest. Priests before 0.7 ignore this, and reply without `reach`.
        */
       upTo: numberSchema.optional(),
       /**
-       * With `upTo`: the state after that decree is wanted. The priest sends the changes after a snapshot as `[key,
-       * value, effect]`, and then that snapshot's keys in events with its decree. A priest before 0.8 ignores this, and
-       * names no `past`.
+       * Requests the past state as of decree `upTo`. The priest sends the changes since a snapshot as `[key, value,
+       * effect]`, then the snapshot's keys in events with the snapshot's decree. Priests before 0.8 ignore this, and
+       * reply without `past`.
        */
       past: z.literal(true).optional(),
-      /** A check follows. Before its answer, a priest from 0.7 on says by `watching` how far this watch has got. */
+      /**
+       * Announces a freshness check (a linearizable read). Before answering it, a priest since 0.7 reports this watch's
+       * position in `watching`.
+       */
       checks: z.literal(true).optional(),
-      /** No majority has confirmed `seen`, so a priest without a vote refuses. Priests before 0.7 ignore it. */
+      /**
+       * No majority has confirmed `seen`, so a non-voting priest, whose state may be incomplete, refuses. Priests
+       * before 0.7 ignore it.
+       */
       unconfirmed: z.literal(true).optional(),
-      /** Its states and events may have attached texts. Priests before 0.7 ignore it. */
+      /** Lets states and events carry values as raw bytes attached to their JSON. Priests before 0.7 ignore it. */
       attached: z.literal(true).optional(),
     }),
     /**
-     * From version 4 on. The reader of a watch has room for so many more bytes. There is no reply. From the first one
-     * with the id `ALL_WATCHES` on, the events and states of the whole connection need such room too.
+     * Grants a watch `room` more bytes of flow-control credit, with no reply. Once the id `ALL_WATCHES` has been used,
+     * events and states also need connection-wide credit. Since protocol version 4.
      */
     object({ type: z.literal('more'), id: numberSchema, room: numberSchema }),
-    /** Ends a watch. There is no reply, and events that were on their way still arrive. */
+    /** Cancels a watch. There is no reply, and events in flight still arrive. */
     object({ type: z.literal('unwatch'), id: numberSchema }),
     /**
-     * Backups need feature level 3; a priest of an older release closes the connection. `save` becomes a decree, and
-     * all priests save the state of the law as of that decree. The answer names it.
+     * Starts a backup: `save` becomes a decree at which all priests snapshot the law, and the answer gives its number.
+     * Needs feature level 3; an older priest closes the connection.
      */
     object({
       type: z.literal('save'),
       id: numberSchema,
       left: leftSchema,
-      /** From feature level 6 on: puts a law of the user's own into this mode, which the answer repeats. */
+      /** Switches a user-defined law to this mode, which the answer echoes. Since feature level 6. */
       law: z.enum(['running', 'paused', 'paused briefly']).optional(),
     }),
     /**
-     * Asks for a part of what was saved as of a decree. The answer has the bytes from `offset` on, and none at the end.
-     * Where that is null, it has the beginning of the backup file, which comes before them.
+     * Downloads a chunk of the snapshot saved at `decree`, starting at `offset`. An empty answer marks the end. A null
+     * `offset` returns the backup file's header, which precedes the snapshot.
      */
     object({
       type: z.literal('saved'),
@@ -231,19 +249,18 @@ const requestSchema = () =>
       offset: numberSchema.nullable(),
     }),
     /**
-     * From version 3 on, at feature level 4. The president answers it like a linearizable inquiry, with a `RollAnswer`.
-     * With `preside` it then hands over to that priest, if it is ready.
+     * Reads the roll linearizably at the president, returning a `RollAnswer`. With `preside`, the president then hands
+     * over to that priest, if it is ready. Needs protocol version 3 and feature level 4.
      */
     object({ type: z.literal('roll'), id: numberSchema, left: leftSchema, preside: nameSchema.optional() }),
     /**
-     * Becomes the decree that wants these names on the roll, and has the same answer. If its `changedAt` is not the
-     * number of that decree, it had no effect, because it did not follow the decree `after` or that one is not settled.
+     * Proposes changing the roll to `names`, and returns a `RollAnswer`. If its `changedAt` is not this decree's
+     * number, the decree had no effect: `after` was not the latest change, or that change is not settled.
      */
     object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
     /**
-     * From version 5 on, at feature level 9. The president answers it like a linearizable inquiry, with all accounts.
-     * With `change`, which is the text of a decree `account`, it becomes that decree. The answer is then empty unless
-     * the decree has had its effect.
+     * Reads all accounts linearizably at the president. With `change`, the JSON of an `account` decree, it proposes
+     * that decree, and the answer is empty if it had no effect. Needs protocol version 5 and feature level 9.
      */
     object({ type: z.literal('accounts'), id: numberSchema, left: leftSchema, change: z.string().optional() }),
   ])
@@ -252,19 +269,19 @@ type RequestHead = z.infer<ReturnType<typeof requestSchema>>
 export const STATES = ['legislator', 'learner', 'catching up', 'readmitted'] as const
 
 /**
- * Whether a priest's law answers. Only one that is `good` does; one that is `rebuilding` is being replayed from the
+ * The health of a priest's law. Only a `good` one answers requests; a `rebuilding` one is being replayed from the
  * ledger.
  */
 export const LAW_STATES = ['good', 'rebuilding', 'in doubt', 'not deterministic'] as const
 export type LawState = (typeof LAW_STATES)[number]
 
 /**
- * Whether a majority has saved the same state as a priest: `agreed`; `disputed` where no majority can agree on any
- * state; and `new` until enough priests have told.
+ * Whether a priest's snapshot matches a majority's: `agreed` if so, `disputed` if no majority can agree on any state,
+ * and `new` until enough priests have reported.
  */
 export const SNAPSHOT_STATES = ['new', 'agreed', 'disputed'] as const
 
-/** From this `usedPercent` on, the store counts as nearly full: priests and commands warn. */
+/** At or above this `usedPercent`, priests and commands warn that the store is nearly full. */
 export const STORE_WARN_PERCENT = 80
 
 const makeStatusSchema = () =>
@@ -276,43 +293,47 @@ const makeStatusSchema = () =>
     role: z.enum(['legislator', 'learner']),
     /** A learner first catches up, then is readmitted, and votes again once its readmission is in force. */
     state: z.enum(STATES),
-    /** Why it is a learner, or has not been founded; null for a legislator. */
+    /** Why the priest is a learner or not founded; null for a legislator. */
     why: z.string().nullable(),
     president: z.string().nullable(),
     ballot: z.tuple([z.number(), z.string()]).nullable(),
     /**
-     * The highest ballot that it has promised on disk; null for none. It is missing until its ledger is open. Priests
-     * up to 0.10 tell neither this nor the next two.
+     * The highest ballot that the priest has durably promised; null for none, absent until its ledger is open. Priests
+     * up to 0.10 omit this and the next two fields.
      */
     promised: z.tuple([z.number(), z.string()]).nullable().optional(),
-    /** Only from the president: the legislators on whose LastVotes it proposes, named as in ballots. */
+    /**
+     * President only: the legislators whose LastVote (promise) messages form its ballot's quorum, named as in ballots.
+     */
     quorum: z.array(z.string()).optional(),
-    /** Only from the president: the decree that has passed last in its ballot, and the first majority that voted. */
+    /** President only: the latest decree passed in its ballot, and the first majority that voted for it. */
     lastPassed: object({ decree: numberSchema, voters: z.array(z.string()) }).optional(),
     passed: numberSchema,
     applied: numberSchema,
     /**
-     * Digests of the decrees up to `applied`, and of the law's answers to them. Two priests whose digests differ at the
-     * same decree hold different decrees or states. Null while the priest has no law.
+     * Running checksums of the decrees up to `applied`, and of the law's answers. Priests whose checksums differ at the
+     * same decree have diverged. Null while the priest has no law.
      */
     law: object({ state: z.enum(LAW_STATES), decrees: digestSchema, answers: digestSchema }).nullable(),
-    /** Named only with a law of the user's own. The last three are for one of `defineLaw`. */
+    /** Present only with a user-defined law. The last three fields are for laws made with `defineLaw`. */
     ownLaw: object({
       isPaused: z.boolean(),
-      /** Why it carries out no more decrees, and what to do; null while it does. */
+      /** Why this priest has halted its law, and what to do; null if it has not. A pause is not a halt. */
       halted: z.string().nullable(),
-      /** A start checks the answers up to this decree. */
+      /** At startup, the priest verifies the law's answers up to this decree. */
       boundTo: numberSchema,
-      /** It has missed the last change of the law, so its answers wait until a majority has confirmed them. */
+      /** The priest missed the last change of the law, so it withholds answers until a majority has confirmed them. */
       isUnproven: z.boolean().optional(),
-      /** Its answers differ from those of another priest, and wait until a majority has confirmed them. */
+      /**
+       * The priest's answers differ from another priest's, so it withholds them until a majority has confirmed them.
+       */
       isDisputed: z.boolean().optional(),
-      /** The revision of this priest's law, and that of the state. Both are missing while both are 1. */
+      /** The revision of this priest's law code, and (`revisionInForce`) of the state. Omitted while both are 1. */
       revision: numberSchema.optional(),
       revisionInForce: numberSchema.optional(),
-      /** Why this priest, as president, would not migrate the state now. */
+      /** Why this priest, as president, would not resume the law or migrate its state now. */
       obstacle: z.string().optional(),
-      /** The commands that this priest has. */
+      /** The command names that this priest's law defines. */
       commands: z.array(z.string()).optional(),
       inForce: z.array(z.string()).optional(),
       memory: object({
@@ -322,24 +343,24 @@ const makeStatusSchema = () =>
         usedPercent: numberSchema,
       }).optional(),
     }).optional(),
-    /** The feature level of the parliament. A priest of the first release does not name it. */
+    /** The parliament's feature level. The first release omits it. */
     level: numberSchema.optional(),
-    /** The highest feature level that the program of this priest supports; not named by the first release either. */
+    /** The highest feature level that this priest's release supports. The first release omits it. */
     latestLevel: numberSchema.optional(),
-    /** The level above which this priest lets no parliament rise; named only where it was given one. */
+    /** The cap that this priest puts on the parliament's feature level (`--hold-level`), if any. */
     holdLevel: numberSchema.optional(),
     lag: numberSchema,
-    /** The first decree that the ledger still has. Older releases do not name it, nor the last snapshot. */
+    /** The first decree still in the ledger. Older releases omit this and `snapshot`. */
     keptFrom: numberSchema.optional(),
-    /** The oldest decree whose changes this priest can tell. Only a priest with keys names it, from 0.6 on. */
+    /** The oldest decree in this priest's history of changes. Only with a key-value store, and since 0.6. */
     historyFrom: numberSchema.optional(),
-    /** The first date in that history, in ISO 8601. It is missing while none is known, and before 0.7. */
+    /** The earliest date in that history, in ISO 8601. Omitted while unknown, and before 0.7. */
     historySince: z.string().optional(),
     snapshot: object({ decree: numberSchema, bytes: numberSchema, state: z.enum(SNAPSHOT_STATES) })
       .nullable()
       .optional(),
     /**
-     * Only while the priest gets its state, and not up to 0.9. `done` and `of` are bytes of a snapshot, or decrees for
+     * Progress while the priest restores its state (since 0.10). `done` and `of` count snapshot bytes, or decrees for
      * `replaying`.
      */
     progress: object({
@@ -348,44 +369,53 @@ const makeStatusSchema = () =>
       of: numberSchema,
     }).optional(),
     /**
-     * How full the built-in key-value store is. `limitBytes` is null where no memory limit is set; `usedPercent` is
-     * then of the limits for keys and characters. A priest with another law, or of an older release, names none.
+     * Usage of the built-in key-value store. Without a memory limit, `limitBytes` is null and `usedPercent` refers to
+     * the limits on keys and characters. Omitted with another law, and by older releases.
      */
     store: object({
       keys: numberSchema,
       usedBytes: numberSchema,
       limitBytes: numberSchema.nullable(),
       usedPercent: numberSchema,
-      /** The prefixes that have a memory limit, if any has. An entry of the rights gets those that it may read. */
+      /** The prefixes with a memory limit, if any. A client with limited rights sees those that it may read. */
       prefixes: z
         .array(
           object({ prefix: z.string(), usedBytes: numberSchema, limitBytes: numberSchema, usedPercent: numberSchema }),
         )
         .optional(),
     }).optional(),
-    /** Its synced ledger has all decrees up to here. Older releases tell neither this nor the next two. */
+    /**
+     * The durable commit index: all decrees up to here are in the synced ledger. Older releases omit this and the next
+     * two fields.
+     */
     held: numberSchema.optional(),
-    /** The roll in force, and whom this priest hears vote. */
+    /** The current voting members. `present` is whether this priest sees the member as up and voting. */
     seats: z.array(object({ name: nameSchema, present: z.boolean() })).optional(),
-    /** On the disk of the ledger, as it was read within the last second. Not every disk tells it. */
+    /** Free space on the ledger's disk, read within the last second. Not every disk reports it. */
     diskFreeBytes: numberSchema.optional(),
-    /** The roll as of `applied`. Older releases do not name it, nor does a priest without a law. */
+    /** The roll as of `applied`. Omitted by older releases, and by a priest without a law. */
     roll: makeRollStateSchema().optional(),
     /**
-     * How many connections to this priest rest on another main secret than its own, also through an account. While
-     * there are any, the old secret is still needed. Priests without a secret and older ones leave it out.
+     * How many connections use a main secret other than this priest's own, directly or through an account. While there
+     * are any, the old secret is still needed. Omitted by older priests and those without a secret.
      */
     onOtherSecrets: numberSchema.optional(),
     /**
-     * During a change of the main secret, how many other programs are connected with that of `accepted-old`, also
-     * through an account. Only commands and the console ask for it, and priests up to 0.9 do not tell it.
+     * During rotation of the main secret, how many other programs are connected with the one in `accepted-old`,
+     * directly or through an account. Only commands and the console request it, and priests up to 0.9 omit it.
      */
     oldSecretClients: numberSchema.optional(),
-    /** True while a file with its secrets, rights or certificates cannot be used, so that its next start would fail. */
+    /** True while a file of secrets, rights or certificates is unusable, so that the priest's next start would fail. */
     unusableFiles: z.boolean().optional(),
-    /** The entry of the rights whose secret the citizen has. `law` is null for it, since digests can betray values. */
+    /**
+     * The access-rights entry that the caller authenticated as. `law` is null for such callers, since checksums can
+     * reveal values.
+     */
     entry: z.string().optional(),
-    /** What that entry or account may do, if it has asked. `read` includes `write`, and only accounts have limits. */
+    /**
+     * The rights of the caller's entry or account, if requested. `read` includes `write`, and only accounts have
+     * limits.
+     */
     rights: object({
       isAccount: z.boolean(),
       read: z.array(z.string()),
@@ -393,34 +423,37 @@ const makeStatusSchema = () =>
       rate: numberSchema.nullable(),
       bandwidth: numberSchema.nullable(),
     }).optional(),
-    /** Equal at priests whose rights files have the same entries and secrets. Only the main secret is told it. */
+    /**
+     * A checksum of the rights file's entries and secrets, for comparing priests. Sent only to callers with the main
+     * secret.
+     */
     rightsDigest: z.string().optional(),
     ledgerBytes: numberSchema,
     rss: numberSchema,
-    /** How much data its heap can keep before the process ends. Older releases do not name it. */
+    /** How much data the heap can hold before the process crashes. Older releases omit it. */
     heapLimitBytes: numberSchema.optional(),
-    /** The largest store that its heap and container can hold. Named only while the store's limit is above that. */
+    /** The largest store that fits the priest's heap and container. Present only while the store's limit is higher. */
     safeLimitBytes: numberSchema.optional(),
-    /** The version of its program. Priests before 0.7 tell neither this nor the next three. */
+    /** The priest's software version. Priests before 0.7 omit this and the next three fields. */
     release: z.string().optional(),
     /** Null before the founding. */
     parliament: parliamentSchema.nullable().optional(),
-    /** Whether it is meant to stay a learner. */
+    /** Whether the priest is configured to stay a learner (non-voting). */
     noSeat: z.boolean().optional(),
-    /** When its certificate or an authority ends, in ISO 8601. Only a priest with TLS names it. */
+    /** When the priest's certificate or one of its issuers expires, in ISO 8601. Only with TLS. */
     certificateEndsAt: z.string().optional(),
-    /** True if it should preside only when no other priest can. */
+    /** True if the priest should be president only when no other can. */
     lastResort: z.boolean().optional(),
     pid: z.number().int(),
   })
 
-/** What a priest tells of itself: one line of `parliament status`. */
+/** A priest's status report: one line of `parliament status`. */
 export const statusSchema = /* @__PURE__ */ makeStatusSchema()
 export type PriestStatus = z.infer<typeof statusSchema>
 
 /**
- * Answers of the law of the priest `by`. `decrees`: the number of the petition's decree, or of the last decree that
- * the law had executed when it answered an inquiry.
+ * A batch of answers from the law of priest `by`. `decrees` has a write's decree number, or for a read the last decree
+ * applied when it was answered.
  */
 const answersSchema = withoutEval(() =>
   object({
@@ -433,7 +466,7 @@ const answersSchema = withoutEval(() =>
   }).refine(({ ids, decrees, bytes }) => haveOneLength(ids, decrees, bytes), LENGTHS_DIFFER),
 )
 
-/** Each body has all changes of one decree that concern the watch with this id. */
+/** A batch of watch events. Each body has all changes of one decree that match the watch with that id. */
 const eventsSchema = withoutEval(() =>
   object({
     type: z.literal('events'),
@@ -446,8 +479,8 @@ const eventsSchema = withoutEval(() =>
 const replySchema = () =>
   z.discriminatedUnion('type', [
     /**
-     * The answer to a hello. `priests`: the address of each priest for citizens. `president`: whom this priest follows.
-     * From version 3 on it is sent again whenever addresses or seats change.
+     * The reply to a hello. `priests` has each priest's address for citizens, and `president` is the one this priest
+     * follows. Since protocol version 3 it is resent whenever addresses or membership change.
      */
     object({
       type: z.literal('welcome'),
@@ -456,11 +489,11 @@ const replySchema = () =>
       name: nameSchema,
       president: nameSchema.nullable(),
       priests: recordSchema(z.string()),
-      /** It has the built-in law, and takes bodies with attached texts at any feature level. */
+      /** The priest runs the built-in law, and accepts values attached as raw bytes at any feature level. */
       attached: z.literal(true).optional(),
-      /** The feature level that its law has reached, from 9 on. The welcome is sent again when that rises. */
+      /** The feature level that the priest's law has reached, if 9 or higher. The welcome is resent when it rises. */
       level: numberSchema.optional(),
-      /** It is far away or weak, so its citizens should go elsewhere unless it presides. */
+      /** The priest is distant or slow, so citizens should prefer another unless it is president. */
       lastResort: z.literal(true).optional(),
     }),
     answersSchema,
@@ -476,49 +509,56 @@ const replySchema = () =>
       id: numberSchema,
       status: rareSchema(makeStatusSchema),
       decrees: z.array(z.tuple([numberSchema, z.string()])).optional(),
-      /** Of a body with its clients or samples, which could be longer than a head may be. */
+      /** The length of the body with the clients or samples, which could exceed the size limit of a header. */
       bytes: bytesSchema.optional(),
     }),
-    /** A watch begins after this decree, as its citizen has asked. One that is behind is also told its progress so. */
+    /**
+     * Confirms that a watch starts after `decree`, as requested. Also reports the progress of a watch that is behind.
+     */
     object({
       type: z.literal('watching'),
       id: numberSchema,
       decree: numberSchema,
-      /** In the first reply to a reading of the history: `historyFrom` and `historySince` of the status. */
+      /** In the first reply to a history read: the status fields `historyFrom` and `historySince`. */
       reach: object({ from: numberSchema, since: z.string().nullable() }).optional(),
       /**
-       * In the first reply to a reading of the past: the decree of the snapshot, or 0 for the empty state, and the
-       * oldest decree before which this priest can tell the state.
+       * In the first reply to a read of a past state: `base` is the snapshot's decree (0 for the empty state), and
+       * `oldest` the oldest decree whose preceding state this priest can reconstruct.
        */
       past: object({ base: numberSchema, oldest: numberSchema.nullable() }).optional(),
-      /** A reading of the past is complete. */
+      /** Marks the end of a read of a past state. */
       isLast: z.literal(true).optional(),
     }),
     /**
-     * What a watch is about, as of this decree: the law's answer to the question for it. The first reply to a watch
-     * without `after`. Later it means that changes were left out; with `lacks`, that another priest may have them.
+     * The state of a watch's topic as of `decree`. It is the first reply to a watch without `after`. Later, it means
+     * that changes were skipped; with `lacks`, another priest may have them.
      */
     object({
       type: z.literal('state'),
       id: numberSchema,
       decree: numberSchema,
       lacks: z.literal(true).optional(),
-      /** For a reading of the history: the changes were not cut, but the disk cannot give them. 0.7 does not say so. */
+      /**
+       * For a history read: the changes are missing because they are unreadable on disk, not truncated. 0.7 omits this.
+       */
       isDamaged: z.literal(true).optional(),
-      /** It would have fitted into one page, but not into the window. The citizen makes one event of its parts. */
+      /**
+       * The state fits one page, but was split to fit the flow-control window. The citizen merges the parts into one
+       * event.
+       */
       isSplit: z.literal(true).optional(),
       bytes: bytesSchema,
     }),
     eventsSchema,
     /**
-     * All events up to this decree were sent, for each watch of this connection that has begun and is not named in
-     * `behind`. A priest that hears no president does not say so.
+     * All events up to `decree` have been sent, for each started watch of this connection that is not in `behind`. A
+     * priest that has lost contact with the president does not send this.
      */
     object({ type: z.literal('seen'), decree: numberSchema, behind: z.array(numberSchema).optional() }),
   ])
 type ReplyHead = z.infer<ReturnType<typeof replySchema>>
 
-/** A decree for the law. */
+/** A write request, which becomes a decree. */
 export interface Petition {
   readonly type: 'petition'
   readonly id: number
@@ -553,9 +593,9 @@ type Status = Omit<Extract<ReplyHead, { type: 'status' }>, 'bytes'>
 type StatusWithBody = Status & { readonly body: Uint8Array }
 type InquiryHead = Extract<RequestHead, { type: 'inquiry' }>
 type Inquiry = Omit<InquiryHead, 'bytes'> & { readonly body: Uint8Array }
-/** What a citizen asks for, with its body. */
+/** A decoded request from a citizen, with its body. */
 export type CitizenRequest = Petition | Inquiry | Exclude<RequestHead, { type: 'petitions' | 'inquiry' | 'inquiries' }>
-/** What a citizen is answered, with its body. */
+/** A decoded reply to a citizen, with its body. */
 export type CitizenReply =
   | Answer
   | WatchEvent
@@ -567,7 +607,7 @@ export type CitizenReply =
 const requestHeads = new HeadCodec(requestSchema, [petitionsSchema, inquiriesSchema], 'request of a citizen')
 const replyHeads = new HeadCodec(replySchema, [answersSchema, eventsSchema], 'reply of a priest')
 
-/** @param version of the messages that the receiver speaks; by default the first one */
+/** @param version the receiver's protocol version */
 export function encodeRequests(requests: readonly CitizenRequest[], version = 1): FrameParts {
   const heads: RequestHead[] = []
   for (const request of requests) {
@@ -589,7 +629,7 @@ export function encodeReplies(replies: readonly CitizenReply[]): FrameParts {
   return encodeFrameOf(replyHeads.write(heads), bodiesOf(replies))
 }
 
-// A message joins the last head if it has the rest of that head in common with those before it.
+// Adds a write to the last batch in `heads` if their shared fields match; otherwise starts a new batch.
 
 function addPetition(heads: RequestHead[], { id, session, seq, acked, left, body }: Petition): void {
   const last = heads.at(-1)
@@ -645,20 +685,17 @@ function bodiesOf(messages: readonly (CitizenRequest | CitizenReply)[]): Uint8Ar
   return bodies
 }
 
-/**
- * @throws BadFrame when the heads stand for more messages than a frame may have, or the bodies are longer than they
- * say
- */
+/** @throws BadFrame if the frame has too many messages, or bytes left over after their bodies */
 function checked<M>(messages: M[], reader: BodySplitter): M[] {
   if (messages.length > MESSAGES_MAX) throw new BadFrame(`the frame has over ${MESSAGES_MAX} messages`)
   reader.end()
   return messages
 }
 
-/** The id of a session, as the body of the answer to the request that opened it: a decimal number in ASCII. */
+/** Encodes a session id, in ASCII decimal, as the body of the answer to a `session` request. */
 export const encodeSessionId = (id: number): Uint8Array => utf8(String(id))
 
-/** @returns null for an empty body: the session has only the number of its decree */
+/** @returns null for an empty body, in which case the session's id is the number of the decree that opened it */
 export function decodeSessionId(body: Uint8Array): number | null {
   const text = textOf(body)
   return /^[1-9]\d{0,15}$/.test(text) && Number.isSafeInteger(Number(text)) ? Number(text) : null

@@ -1,16 +1,21 @@
-/** Where a watch is. Users store it as a cursor, so its text must stay readable for all later releases. */
+/** A watch's position. Users store it as a cursor string, so all later releases must be able to parse that format. */
 export interface Place {
-  /** Null for a bare number, which counts in any parliament. */
+  /** The parliament's id; null for a bare decree number, which is valid in any parliament. */
   readonly parliament: string | null
-  /** All changes up to this decree were handled. Null within a state, which has to begin again. */
+  /** All changes up to this decree were handled. Null partway through a full state, which must then be read again. */
   readonly decree: number | null
 }
 
-/** It begins with a letter, so that nothing takes it for a number, and needs no escapes in a URL or a shell. */
+/**
+ * Formats a cursor. It starts with a letter so that it is not mistaken for a number, and needs no escaping in URLs or
+ * shells.
+ */
 export const cursorOf = (parliament: string | null, decree: number | null): string =>
   `p${parliament}.${decree ?? 'state'}`
 
-/** A cursor that was kept in a file may come back with a line end, a byte order mark, or the quotes of JSON. */
+/**
+ * A cursor stored in a file may come back with JSON quotes, or with a newline or byte order mark, which `trim` removes.
+ */
 const CURSOR = /^"?p([0-9a-f]{32})\.(?:(\d{1,16})|state)"?$/
 
 /** Reads the option `after` of a watch. @returns null if it is neither a cursor nor the number of a decree */
@@ -23,19 +28,19 @@ export function placeOf(after: unknown): Place | null {
   return Number.isSafeInteger(Number(digits)) ? { parliament, decree: Number(digits) } : null
 }
 
-/** A place within a decree, where a consumer is that has handled only a part of it. */
+/** A position within a decree, for a consumer that has handled only some of its changes. */
 export interface CountedPlace extends Place {
   readonly decree: number
-  /** So many changes of the next decree were handled too. */
+  /** How many changes of the next decree were also handled. */
   readonly count: number
 }
 
-/** A consumer stores `CURSOR+COUNT`. In the query of a URL, that plus becomes a space unless it is escaped. */
+/** Matches the end of `CURSOR+COUNT`. A space is accepted too, since an unescaped plus in a URL query becomes one. */
 const COUNT = /[+ ](\d{1,9})(?="?$)/
 
 /**
- * Reads the option `after` of a history.
- * @returns null for anything else, also for the cursor of an unfinished state
+ * Parses the `after` option of a history read.
+ * @returns null if it is invalid, or a cursor from partway through a state
  */
 export function countedPlaceOf(after: unknown): CountedPlace | null {
   const [cursor, count = 0] = typeof after === 'string' ? after.trim().split(COUNT) : [after]

@@ -9,16 +9,16 @@ export type Outcome = 'none' | 'unknown'
  * explains each.
  */
 export const ERROR_CODES = {
-  /** No president was heard until the deadline. */
+  /** No president was reachable before the deadline. */
   NO_PRESIDENT: 'none',
-  /** No majority of the roll answered until the deadline. */
+  /** No majority of the roll answered before the deadline. */
   NO_MAJORITY: 'none',
-  /** None of the addresses answered until the deadline. */
+  /** None of the addresses answered before the deadline. */
   UNREACHABLE: 'none',
-  /** A president got the decree, and did not answer until the deadline. */
+  /** A president received the write, but did not answer before the deadline. */
   OUTCOME_UNKNOWN: 'unknown',
   /**
-   * The session ended, because 10,000 others were used since or their answers needed the room. A decree of it may
+   * The session was evicted, because 10,000 others were used since or their answers needed the memory. The write may
    * have passed.
    */
   SESSION_ENDED: 'unknown',
@@ -26,37 +26,41 @@ export const ERROR_CODES = {
   SESSION_FULL: 'none',
   /** A queue is full and nothing was written. Try again after a pause. */
   OVERLOADED: 'none',
-  /** The ledger's disk is nearly full. Petitions are refused, inquiries are still answered. */
+  /** The ledger's disk is nearly full. Writes are refused, but reads are still answered. */
   DISK_FULL: 'none',
-  /** The law refused the decree, which has a number and changed nothing; or the law threw an error at an inquiry. */
+  /**
+   * The law refused the write, whose decree has a number but changed nothing; or the law threw an error during a read.
+   */
   REFUSED_BY_LAW: 'none',
   /**
-   * A lease was lost or has ended, and with it its locks and keys. If that happened while work went on under a lock,
-   * the outcome is `unknown`. The client library says this, never a priest.
+   * A lease was lost or has ended, along with its locks and keys. If work was running under a lock at the time, the
+   * outcome is `unknown`. Raised by the client library, never by a priest.
    */
   LEASE_ENDED: 'none',
-  /** Others held the lock for as long as the caller wanted to wait. The client library says this, never a priest. */
+  /** Others held the lock for the caller's whole wait. Raised by the client library, never by a priest. */
   LOCKED: 'none',
   /**
-   * A key, value or body is over a limit of docs/reference/LIMITS.md, or the law's answer is. In the latter case the
-   * outcome of a decree is `unknown`: it has passed.
+   * A key, value, body or the law's answer exceeds a limit in docs/reference/LIMITS.md. If a write's answer does, its
+   * decree has passed, and the outcome is `unknown`.
    */
   TOO_LARGE: 'none',
-  /** An invalid argument, another law than the key-value law, or a priest that god does not know. */
+  /** An invalid argument, a law other than the key-value law, or a priest that god (the supervisor) does not know. */
   BAD_REQUEST: 'none',
   /** A peer, citizen or folder belongs to another parliament. */
   WRONG_PARLIAMENT: 'none',
   /** The secret differs from the parliament's, or only one side has one. */
   WRONG_SECRET: 'none',
-  /** The rights of the citizen's secret do not allow this. Released citizens do not know the code, and get others. */
+  /**
+   * The citizen's secret lacks the right for this call. Older clients do not know this code, and get a different one.
+   */
   FORBIDDEN: 'none',
   /** No parliament has been founded here yet. */
   UNFOUNDED: 'none',
   /** This priest's law is behind what the citizen has already seen. */
   BEHIND: 'none',
   /**
-   * The next page was asked for too late, or its priest is gone: the state that the first page showed is not kept any
-   * more. Only citizens that ask for pages get it, since released ones do not know the code.
+   * A paged read cannot continue: the next page was requested too late, or the priest that kept its state is gone. Only
+   * paged reads get this code, since older clients do not know it.
    */
   STATE_GONE: 'none',
   /** The call was aborted by its caller. */
@@ -65,7 +69,7 @@ export const ERROR_CODES = {
   CLOSED: 'unknown',
   /** A flag, setting, file or folder is wrong; nothing was started. */
   USAGE: 'none',
-  /** The user's law gave different answers to the same decrees, so none of its answers is given any more. */
+  /** A user-defined law gave different answers to the same decrees, so all its answers are withheld. */
   LAW_NOT_DETERMINISTIC: 'unknown',
   /** The ledger could not be read, written or synced. */
   LEDGER_FAILED: 'unknown',
@@ -90,10 +94,10 @@ export const ERROR_REASONS = [
   'secret-unknown',
 ] as const
 
-/** What tells apart the causes that one code covers. docs/reference/ERRORS.md explains each, and more may come. */
+/** Distinguishes the causes that share an error code. docs/reference/ERRORS.md explains each; more may be added. */
 export type ErrorReason = (typeof ERROR_REASONS)[number]
 
-/** What the calls of the library reject with. Its `message` is for people; `cause` is the last attempt's error. */
+/** The error with which the library's calls reject. `message` is for people; `cause` is the last attempt's error. */
 export class ParliamentError extends Error {
   override readonly name = 'ParliamentError'
   /** What went wrong. Codes are stable, and docs/reference/ERRORS.md says what to do about each. */
@@ -101,14 +105,14 @@ export class ParliamentError extends Error {
   /** `none` if the call has changed nothing and never will; `unknown` if its decree may have passed, or may yet. */
   readonly outcome: Outcome
   /**
-   * Tells apart what one code covers, such as a full store or a conflict. Many errors have none, and later releases may
-   * add more. It is not enumerable, so errors compare and print as they do without it.
+   * The specific cause within `code`, such as a full store or a conflict. Many errors have none, and later releases may
+   * add more. It is not enumerable, so it does not affect how errors compare or print.
    */
   declare readonly reason?: ErrorReason
 
   /**
-   * @param outcome the code's usual one, unless the caller knows more
-   * @param options without a `reason`, an error that only rewords a cause of the same code has the reason of that
+   * @param outcome defaults to the usual outcome of `code`
+   * @param options without a `reason`, the error inherits that of a `cause` with the same code
    */
   constructor(
     code: ErrorCode,
@@ -128,15 +132,15 @@ export class ParliamentError extends Error {
 
 /** Why one side closed a connection: our own WebSocket close codes. docs/internals/PROTOCOL.md explains each. */
 export const CLOSE = {
-  /** The side that closes is leaving, or it reconnects because what its hello says has changed. */
+  /** The closing side is shutting down, or reconnecting because its handshake data has changed. */
   GOING: 4000,
   /** A frame could not be decoded, or has an unknown type. */
   BAD_FRAME: 4001,
   /** The two sides have no version in common. */
   VERSION: 4002,
-  /** The other side belongs to another parliament or law, or has another name than the one expected at its address. */
+  /** The other side belongs to another parliament or law, or is not the priest expected at that address. */
   WRONG_PARLIAMENT: 4003,
-  /** The handshake did not come in time. */
+  /** The handshake timed out. */
   LATE: 4004,
   /** A queue for this connection is full, or there are too many connections. */
   OVERLOADED: 4005,
@@ -149,16 +153,18 @@ export const CLOSE = {
 } as const
 
 /**
- * A text to be quoted in an error. Of an address, the user name, the password and the token of the chamber page that it
- * may hold are hidden, and so is PEM, which may be a key. Characters that cannot be seen, such as a line end, are
- * written as escapes.
+ * Makes a string safe to quote in an error. Masks an address's user name, password and console token, and any PEM,
+ * which may be a key. Escapes invisible characters such as newlines.
  */
 export const hideCredentials = (given: string): string => showInvisible(withoutCredentials(given))
 
-/** Hides each URL of a parliament in a text, also one that is cut off before its `@`, or was taken for a path. */
+/** Masks each `paxon://` URL in a string, even one that is cut off before its `@` or was normalized as a file path. */
 export const withoutUrls = (text: string): string => text.replace(/paxon:[/\\]{1,2}\w[^\s"']*/gi, 'paxon://********')
 
-/** @param isAddress otherwise it may be a key such as `users/ada@example.org`, and needs `//` or `NAME:` to be one */
+/**
+ * @param isAddress if false, `text` may be a key like `users/ada@example.org`, so `@` marks credentials only after `//`
+ * or `NAME:`
+ */
 function withoutCredentials(text: string, isAddress = true): string {
   const given = withoutUrls(text)
   const sign = given.lastIndexOf('@')
@@ -173,17 +179,17 @@ function withoutCredentials(text: string, isAddress = true): string {
 export const showInvisible = (text: string): string =>
   text.replace(INVISIBLE, (char) => ESCAPES[char] ?? `\\u{${char.codePointAt(0)?.toString(16)}}`)
 
-/** Control, format and ignorable characters, halves of characters, and all white space but the space. */
+/** Control, format and ignorable characters, lone surrogates, and all white space except the space. */
 const INVISIBLE = /(?! )[\p{Cc}\p{Cf}\p{Cs}\p{DI}\p{Z}]/gu
 const ESCAPES: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\t': '\\t' }
 
-/** How much of a text an error shows. */
+/** How many characters of a string an error message shows. */
 const SHOWN_CHARS_MAX = 60
 
-/** The beginning of a text in quotation marks, such as the name of a lock in an error. */
+/** Quotes the start of a string for an error message, with credentials masked. */
 export function quoted(text: string): string {
-  // The sign that marks a password stands behind it, so all of the text is searched. Escapes cost more, and wait for
-  // the cut, which leaves room for a character of two halves.
+  // Mask before truncating, since the `@` that marks a password comes after it. Escape after truncating, which is
+  // cheaper; the extra character keeps a surrogate pair whole.
   const beginning = showInvisible(withoutCredentials(text, false).slice(0, SHOWN_CHARS_MAX + 1))
   return `"${beginning.slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
 }

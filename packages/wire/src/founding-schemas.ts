@@ -3,7 +3,7 @@ import * as z from 'zod'
 import { nameSchema, parliamentSchema } from './schemas.js'
 import { object } from './without-eval.js'
 
-// What only priests and god tell each other. It has a module of its own, so that a client does not build it.
+// Schemas that only priests and god use. They have their own module so that clients do not build them.
 
 export const birthSchema = z.string().refine(isBirth)
 
@@ -24,7 +24,7 @@ export const foundingSchema = object({
   format: z.number().int().min(1),
 })
 
-/** The id that god draws at each start. */
+/** The random id that god (the supervisor) generates at each start. */
 export const godIdSchema = z.string().min(1).max(64)
 
 export const foundingBallotSchema = object({ round: z.number().int().min(1), god: godIdSchema })
@@ -44,8 +44,8 @@ export const addressSchema = object({
 const URL_FORM = /^wss?:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?(?:\/[\w.~:@!$&'()*+,;=%/?-]*)?$/
 
 /**
- * Whether both can be dialled. No other address is kept or handed on, because a priest sends all addresses that it
- * knows in its hello, which has to stay below {@link HELLO_BYTES_MAX} whatever others have told it.
+ * Whether both URLs are valid. Invalid addresses are neither stored nor forwarded, because a priest's hello lists all
+ * addresses that it knows, and must stay below {@link HELLO_BYTES_MAX} whatever others have sent it.
  */
 export const isAddress = ({ peer, citizens }: Address): boolean =>
   [peer, citizens].every((url) => url.length <= URL_CHARS_MAX && URL_FORM.test(url))

@@ -2,36 +2,33 @@ import { FIRST_LEVEL, isCostlyJson, LATEST_LEVEL, shortLivedBytes } from '@paxon
 import { asciiInto, bytesOf, copyParts, textOf, utf8 } from './bytes.js'
 import { HEAD_BYTES_MAX, RUN_MAX } from './limits.js'
 
-/**
- * The subprotocol that both sides name in a WebSocket handshake. Its number changes when frames have another form
- * than below.
- */
+/** The WebSocket subprotocol that both sides name in the handshake. Its number changes when the frame format does. */
 export const SUBPROTOCOL = 'parliament.v1'
 
-/** The lowest and the highest version of the messages of god that this build speaks. */
+/** The range of versions that this build supports for the protocol of god (the supervisor). */
 export const VERSIONS: readonly [lowest: number, highest: number] = [1, 1]
 
 /**
- * The same for messages between citizens and priests. Both name theirs when they meet, and neither sends what the other
- * does not know: watches, kept copies for pages, and the codes of errors that belong to them need version 2.
+ * The supported versions of the client protocol. The handshake negotiates one, and neither side sends what the other
+ * does not know: for example, watches, paged reads and their error codes need version 2.
  */
 export const CITIZEN_VERSIONS: readonly [lowest: number, highest: number] = [1, 5]
-/** From this version of {@link CITIZEN_VERSIONS} on there are watches and pages. */
+/** The first client protocol version with watches and paged reads. */
 export const WATCH_VERSION = 2
-/** From this version on there are requests about the roll, and a citizen learns from each `welcome`. */
+/** The first version with requests about the roll, and with repeated `welcome` messages that update the citizen. */
 export const ROLL_VERSION = 3
-/** From this version on inquiries may share a head. */
+/** The first version in which reads may be batched under one header. */
 export const INQUIRIES_VERSION = 3
-/** From this version on a citizen knows the code FORBIDDEN. */
+/** The first version with the error code FORBIDDEN. */
 export const FORBIDDEN_VERSION = 3
-/** From this version on a watch may say how much room its reader has. */
+/** The first version with flow control for watches. */
 export const CHANGES_VERSION = 4
-/** From this version on there are requests about accounts. */
+/** The first version with requests about accounts. */
 export const ACCOUNTS_VERSION = 5
 
 /**
- * The same for messages between priests. These versions are the feature levels: a priest whose parliament has reached a
- * level speaks no lower one.
+ * The supported versions of the protocol between priests. They are the feature levels: once its parliament has reached
+ * a level, a priest accepts no lower version.
  */
 export const PEER_VERSIONS: readonly [lowest: number, highest: number] = [FIRST_LEVEL, LATEST_LEVEL]
 
@@ -42,18 +39,18 @@ export function commonVersion(theirs: readonly [number, number], ours = VERSIONS
 }
 
 /**
- * A frame has three parts: the length of its head (4 bytes, little-endian), the head in JSON, and the bytes of
- * decrees and bodies. Decrees are never encoded again: their bytes are handed on as they are.
+ * A frame has three parts: the length of its header (4 bytes, little-endian), the JSON header (`head` in the code), and
+ * the raw bytes of decrees and bodies, which are never re-encoded.
  */
 export type FrameParts = readonly Uint8Array[]
 
-/** Where the head begins. */
+/** The offset of the JSON header in a frame. */
 export const HEAD_AT = 4
 
-/** The text of a BadFrame goes into logs, and may quote the frame. */
+/** Caps the message of a `BadFrame`, which is logged and may quote the frame. */
 const REASON_CHARS_MAX = 200
 
-/** A frame that cannot be decoded. Its sender loses that connection, and nothing else happens. */
+/** Thrown for a frame that cannot be decoded. The only consequence is that its connection is closed. */
 export class BadFrame extends Error {
   override readonly name = 'BadFrame'
 
@@ -62,7 +59,7 @@ export class BadFrame extends Error {
   }
 }
 
-/** @returns what `decode` makes of the frame, or the reason why it could not be decoded */
+/** @returns the result of `decode`, or the `BadFrame` that it threw */
 export function tryDecode<T>(decode: (frame: Uint8Array) => T, frame: Uint8Array): T | BadFrame {
   try {
     return decode(frame)
@@ -75,9 +72,9 @@ export function tryDecode<T>(decode: (frame: Uint8Array) => T, frame: Uint8Array
 export const encodeFrame = (head: unknown, bytes: readonly Uint8Array[]): FrameParts =>
   encodeFrameOf(JSON.stringify(head), bytes)
 
-/** @param json the head as text */
+/** Encodes a frame into one buffer. @param json the serialized header */
 export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): FrameParts {
-  // Nearly all heads are ASCII: the length of their text is that of their bytes, so they are encoded in place.
+  // Nearly all headers are ASCII, so their byte length is known in advance and they can be encoded in place.
   let frame = shortLivedBytes(HEAD_AT + json.length + bytesOf(bytes))
   let length = json.length
   if (!asciiInto(json, frame.subarray(HEAD_AT, HEAD_AT + length))) {
@@ -91,17 +88,17 @@ export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): Frame
   return [frame]
 }
 
-/** From this average length on, to hand the parts of a frame to the kernel one by one is faster than to join them. */
+/** Above this average part length, writing a frame's parts separately is faster than concatenating them. */
 const LONG_PART_BYTES = 16 * 1024
 
 /**
- * The same, but long parts are not copied. They must not change any more, and what they are views of is kept until they
- * are sent. So this is not for replies, whose reader may be slow on purpose.
+ * Like {@link encodeFrameOf}, but does not copy long parts. They must not be modified, and their underlying buffers
+ * stay in memory until sent. Do not use it for replies, since a client may read slowly on purpose.
  */
 export const encodeFrameAround = (json: string, bytes: readonly Uint8Array[]): FrameParts =>
   bytesOf(bytes) > LONG_PART_BYTES * bytes.length ? [...encodeFrameOf(json, []), ...bytes] : encodeFrameOf(json, bytes)
 
-/** Where the head ends. @throws BadFrame */
+/** Returns the offset at which the frame's JSON header ends. @throws BadFrame */
 export function headEnd(frame: Uint8Array): number {
   if (frame.length < HEAD_AT) throw new BadFrame('the frame has fewer than 4 bytes')
   const byte = (at: number) => frame[at] ?? 0
@@ -128,15 +125,15 @@ export function decodeFrame(frame: Uint8Array): { head: unknown; bytes: Uint8Arr
   return { head: parseHead(frame, end), bytes: frame.subarray(end) }
 }
 
-/** Splits the bytes behind a head, in the order in which the head names their lengths. */
+/** Splits the bytes after a frame's header into bodies, in the order in which the header lists their lengths. */
 export class BodySplitter {
   private readonly buffer: ArrayBufferLike
-  /** Into the buffer. */
+  /** The read position in `buffer`. */
   private offset: number
   private readonly to: number
   private decrees = 0
 
-  /** @param from where the head ended */
+  /** @param from the offset at which the header ends */
   constructor(bytes: Uint8Array, from = 0) {
     this.buffer = bytes.buffer
     this.offset = bytes.byteOffset + from
@@ -153,8 +150,8 @@ export class BodySplitter {
   }
 
   /**
-   * Counts the decrees that the head announces. Olive-day decrees take no bytes, so a short frame could announce any
-   * number of them without this limit.
+   * Counts the decrees that the header announces. No-op (olive-day) decrees take no bytes, so without this limit a
+   * short frame could announce any number of them.
    * @throws BadFrame
    */
   count(decrees: number): void {
@@ -168,5 +165,5 @@ export class BodySplitter {
   }
 }
 
-/** @deprecated It is called {@link BodySplitter}. */
+/** @deprecated Use {@link BodySplitter}. */
 export { BodySplitter as ByteReader }

@@ -1,38 +1,42 @@
 import { type ErrorCode, type ErrorReason, type Outcome, ParliamentError } from './error-codes.js'
 
-// Some facts reach a program only as English: the law's answers enter its digest, and messages have no field for them.
-// Released programs read these texts, so their words never change. Any other fact must travel as data.
-// The core cannot import this file, so it reads the two texts that ledgers store in `election-and-notice-texts.ts`.
+// Some facts reach programs only as English text, since the law's answers are checksummed and messages have no field
+// for them. Released programs match these strings, so their wording must never change. Send any other fact as data.
+//
+// The synod package cannot import this file, so it matches the two strings that ledgers store in
+// `election-and-notice-texts.ts`.
 
-/** The end of `why` in a status until the priest has read its ledger. */
+/** The suffix of a status's `why` field until the priest has read its ledger. */
 export const OPENING_LEDGER = 'is still opening its ledger'
-/** The status message for a request without TLS. */
+/** The HTTP status text for a request without TLS. */
 export const REQUIRES_TLS = 'this port requires TLS, so write wss:// or https:// in the address'
-/** The message of OVERLOADED for a write beyond the limit of its account. @param limit such as `100 writes` */
+/** The OVERLOADED message for a write beyond its account's rate limit. @param limit such as `100 writes` */
 export const accountLimitText = (account: string, limit: string): string =>
   `the account ${account} is limited to ${limit} a second; write less, or have the limit raised`
 
-/** Where a text can quote the keys of users, its pattern is tied to its beginning or its end. */
+/** Patterns for messages whose wording is frozen. Where a message can quote user keys, its pattern is anchored. */
 export const FROZEN_TEXTS = {
-  // The key-value law refuses with these.
+  // Refusals by the key-value law.
   'lease-ended': /^lease \d+ has ended$/,
   'store-full':
     /^(?:keys and values (?:may take (\d+) bytes of memory,|have \d+ characters)|there are \d+ keys already)/,
   'prefix-full': /^the keys with the prefix ("(?:[^"\\]|\\.)*") may take (\d+) bytes of memory,/s,
   'lock-queue-full': /^\d+ leases wait for the lock already/,
   'not-a-counter': /"increment" cannot add to it$/,
-  /** A priest of an older release passes a call that it does not know on to its law. */
+  /** The law's refusal of an unknown call, which an older priest passes through to it. */
   'unknown-call':
     /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/,
-  /** A law of `defineLaw`, which may come from another release than its priest. */
+  /** A refusal by a law made with `defineLaw`, which may come from a different release than its priest. */
   'state-full': /the state is full, since its memory limit is \d+ bytes/,
-  // A priest says these in an error, in its status, and when it closes or rejects a connection.
+  // The patterns from here on match a priest's errors, status, and reasons for closing or rejecting a connection.
   'account-limit': /^the account \S+ is limited to \d+ \w+ a second/,
-  /** `refound` must not take such a priest for one that has lost its vote. */
+  /** `refound` must not mistake a priest that is still opening its ledger for one that has lost its vote. */
   'opening-ledger': /is still opening its ledger$/,
-  /** Only one side has a secret. The advice names a flag, which a program does not have. */
+  /**
+   * Only one side has a secret. Matches the advice about a command-line flag, which does not apply to library users.
+   */
   'secret-flag': /pass [^:]{0,40}--secret-file.*/,
-  /** It has no law yet, or lags. */
+  /** The priest cannot verify the secret, since it has no law yet or lags. */
   'secret-unknown': /this priest does not know the secret, /,
   'other-line-ends': /since one file has CRLF as line ends/,
   'requires-tls': /^this port requires TLS, so /,
@@ -42,7 +46,7 @@ export type FrozenText = keyof typeof FROZEN_TEXTS
 
 export const says = (name: FrozenText, text: string | null | undefined): boolean => FROZEN_TEXTS[name].test(text ?? '')
 
-/** The error that a priest has replied with. */
+/** Builds the `ParliamentError` for a priest's error reply. */
 export function errorOfPriest(code: ErrorCode, message: string, outcome: Outcome): ParliamentError {
   return new ParliamentError(
     code,
@@ -52,7 +56,10 @@ export function errorOfPriest(code: ErrorCode, message: string, outcome: Outcome
   )
 }
 
-/** Whether a reply tells of the limit of an account, and not of load. Released clients know no other code for it. */
+/**
+ * Whether an OVERLOADED error is due to an account's rate limit rather than load. Released clients know no separate
+ * code for it.
+ */
 export const isAccountLimit = ({ code, message }: Pick<ParliamentError, 'code' | 'message'>): boolean =>
   code === 'OVERLOADED' && says('account-limit', message)
 
@@ -61,13 +68,13 @@ const REASONS_OF_LAW = ['store-full', 'prefix-full', 'lock-queue-full', 'not-a-c
 export const reasonOfRefusal = (refusal: string): ErrorReason | undefined =>
   REASONS_OF_LAW.find((reason) => says(reason, refusal))
 
-/** A limit of memory. That of the whole store has the empty prefix. */
+/** A memory limit on a key prefix. The empty prefix stands for the whole store. */
 export interface NamedLimit {
   readonly prefix: string
   readonly bytes: number
 }
 
-/** The limit for which the law has refused a write. */
+/** Parses the exceeded memory limit from the law's refusal message; null if it names none. */
 export function limitInRefusal(refusal: string): NamedLimit | null {
   const [, prefix, bytes] = FROZEN_TEXTS['prefix-full'].exec(refusal) ?? []
   if (prefix !== undefined) return { prefix: JSON.parse(prefix), bytes: Number(bytes) }

@@ -13,7 +13,7 @@ import { rollStateSchema } from './roll-state.js'
 import { nameSchema, parseHeadAs, recordSchema } from './schemas.js'
 import { object } from './without-eval.js'
 
-/** The ballot for decree 0, which founds the parliament. `synod` declares these messages. */
+/** The Paxos messages for decree 0, which founds the parliament. `synod` declares their types. */
 const foundingMessageSchemas = [
   object({ type: z.literal('NextFounding'), ballot: foundingBallotSchema }),
   object({
@@ -27,26 +27,26 @@ const foundingMessageSchemas = [
   object({ type: z.literal('FoundingSuccess'), founding: foundingSchema }),
 ] as const
 
-/** What god, priests and command lines send each other. These frames have a head and nothing behind it. */
+/** The messages between god (the supervisor) and priests or the command line. They have a JSON header and no body. */
 export const godMessageSchema = z.discriminatedUnion('type', [
   ...foundingMessageSchemas,
-  /** The first frame of a priest. It is said again when `roll` changes, to a god that `hearsAgain`. */
+  /** A priest's handshake. It is resent when `roll` changes, if god has announced `hearsAgain`. */
   object({
     type: z.literal('hello'),
     versions: z.tuple([z.number().int(), z.number().int()]),
     name: nameSchema,
     incarnation: z.number().int().min(1),
     birth: birthSchema,
-    /** The ledger has no page and no STOPPED.json, so this priest may be founded. */
+    /** The ledger has no segment file and no STOPPED.json, so this priest may take part in a founding. */
     empty: z.boolean(),
     founding: foundingSchema.nullable(),
-    /** The parliament has given this birth a seat, at its founding or later. */
+    /** Whether this `birth` (storage id) was made a voting member, at the founding or later. */
     seated: z.boolean(),
     /** The decree 0 that this priest has voted for, if any. */
     voted: foundingSchema.nullable(),
     /**
-     * The present roll. Null while the priest does not know it, since its law is still read or catches up. Left out
-     * below feature level 4, where the names are those of the founding.
+     * The current roll. Null while the priest's law is still loading or catching up. Omitted below feature level 4,
+     * where the names are those of the founding.
      */
     roll: rollStateSchema.nullable().optional(),
     law: lawSchema,
@@ -55,21 +55,22 @@ export const godMessageSchema = z.discriminatedUnion('type', [
     pid: z.number().int().min(1),
   }),
   /**
-   * God's answer to a hello. `id` is that of its founding ballots, and tells one god from another that is reached by
-   * two addresses.
+   * God's reply to a hello. `id` is the one in its founding ballots, and reveals when two addresses lead to the same
+   * god.
    */
   object({ type: z.literal('god'), id: godIdSchema, hearsAgain: z.literal(true).optional() }),
-  /** Where all priests are: sent after the hello, and whenever it changes. */
+  /** The addresses of all priests, sent after the hello and whenever they change. */
   object({ type: z.literal('addresses'), addresses: recordSchema(addressSchema) }),
   /**
-   * God tells a priest to leave, to be absent or to be present. With `all` everyone leaves, so no successor is named.
+   * God orders a priest to shut down, be absent or be present. With `all`, every priest shuts down, so no successor is
+   * named.
    */
   object({ type: z.literal('leave'), all: z.boolean() }),
   object({ type: z.literal('absent') }),
   object({ type: z.literal('present') }),
-  /** A priest's answer to `absent` and `present`, also sent whenever it changes. */
+  /** A priest's reply to `absent` and `present`, also sent whenever its presence changes. */
   object({ type: z.literal('presence'), present: z.boolean() }),
-  /** The first frame of a command line. With `found`, `names` are the founders that it expects. */
+  /** The first frame from the command line. With `found`, `names` are the expected founders. */
   object({
     type: z.literal('command'),
     command: z.enum(['down', 'absent', 'present', 'found']),
@@ -77,8 +78,8 @@ export const godMessageSchema = z.discriminatedUnion('type', [
     names: z.array(nameSchema).optional(),
   }),
   /**
-   * God's answer to a command. `error` is null when it was carried out; with `isDoubtful` it may have been, or may
-   * still be. With `isEarly` nothing was done, since priests are missing.
+   * God's reply to a command. `error` is null on success. With `isDoubtful`, the command may have taken effect or still
+   * may. With `isEarly`, nothing was done, since priests are missing.
    */
   object({
     type: z.literal('done'),

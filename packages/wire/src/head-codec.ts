@@ -9,10 +9,10 @@ import { onFirstUse, parseHeadAs } from './schemas.js'
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
 
 /**
- * Writes and reads the list of heads in a frame of a citizen or for one. Most frames only have heads with columns, and
- * for a single message `JSON` and a schema cost more than everything else that is done with the frame. So these heads
- * are put together as text and read byte by byte, in the one form that `JSON.stringify` gives them. The schema decides
- * on any other form, valid or not. A test compares the two ways.
+ * Encodes and decodes the JSON header of a client-protocol frame, which is a list of `heads`. Most frames have only
+ * columnar batches, and for a single message `JSON` and schema validation cost more than all other work on the frame. A
+ * fast path therefore concatenates these heads as strings and scans them byte by byte, in the exact form that
+ * `JSON.stringify` produces. Any other form falls back to the schema. A test compares the two paths.
  */
 export class HeadCodec<Schema extends Heads> {
   private readonly schema: () => z.ZodType<z.output<Schema>[]>
@@ -20,9 +20,9 @@ export class HeadCodec<Schema extends Heads> {
   private readonly layouts: readonly Layout[]
 
   /**
-   * @param heads is called for the first frame that needs it, so never by the side that only writes
-   * @param withColumns those of them that are written and read as text
-   * @param what each head should be, for the error text
+   * @param heads builds the schema on first need, so never on a side that only writes
+   * @param withColumns the schemas that get the fast path
+   * @param what describes a head in error messages
    */
   constructor(heads: () => Schema, withColumns: readonly Schema['options'][number][], what: string) {
     this.schema = onFirstUse(() => z.array(heads()).min(1).max(MESSAGES_MAX))
@@ -36,7 +36,7 @@ export class HeadCodec<Schema extends Heads> {
     return `[${text}]`
   }
 
-  /** @param end where the head of the frame ends @throws BadFrame */
+  /** @param end the offset at which the frame's header ends @throws BadFrame */
   read(frame: Uint8Array, end: number): z.output<Schema>[] {
     const scanned = this.scan(new Scanner(frame, HEAD_AT), end)
     if (scanned !== null) return scanned as z.output<Schema>[]
@@ -60,13 +60,15 @@ export class HeadCodec<Schema extends Heads> {
   }
 }
 
-/** One kind of head: its type, and then whole numbers, columns, and words that JSON does not escape. */
+/**
+ * The fast path for one message type, whose fields are integers, integer lists, and strings that need no JSON escaping.
+ */
 class Layout {
   readonly type: unknown
   readonly start: Uint8Array
   private readonly startText: string
   private readonly fields: readonly Field[]
-  /** What its schema was refined with. */
+  /** The schema's `refine` checks. */
   private readonly rules: readonly ((head: JsonObject) => unknown)[]
 
   constructor({ shape: { type, ...fields }, def }: z.ZodObject) {
@@ -83,7 +85,7 @@ class Layout {
     return `${text}}`
   }
 
-  /** Reads what follows the type. Undefined where the schema has to decide. */
+  /** Scans the fields after `type`. Returns undefined to fall back to the schema. */
   read(scanner: Scanner): JsonObject | undefined {
     const head: JsonObject = { type: this.type }
     for (const field of this.fields) {
@@ -94,7 +96,7 @@ class Layout {
     return scanner.skipByte(OBJECT_END) && this.rules.every((holds) => holds(head)) ? head : undefined
   }
 
-  /** @param head one that the schema has accepted */
+  /** Caches the strings and flags of a head that the schema has accepted, so that the fast path recognizes them. */
   learn(head: JsonObject): void {
     for (const field of this.fields) field.learn(head[field.name])
   }
@@ -103,7 +105,7 @@ class Layout {
 class Field {
   readonly name: string
   readonly isOptional: boolean
-  /** Undefined if the field does not come next, or its value is wrong. */
+  /** Scans this field. Returns undefined if it does not come next, or its value is invalid. */
   readonly read: (scanner: Scanner) => unknown
   private readonly label: string
   private readonly words = new RecentValues()

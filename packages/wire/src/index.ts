@@ -1,3 +1,33 @@
+/*
+ * Package wire defines what Paxon's programs send each other: priests (replicas), citizens (clients) and god (the
+ * supervisor). Different releases must interoperate, and any frame may be malformed, so the protocols are versioned and
+ * every decoder validates its input. The package does no I/O, and also runs in browsers.
+ *
+ * A frame is a 4-byte length, a JSON header (`head` in the code), and the raw bytes of decrees (log entries) or request
+ * bodies. A sender passes the `FrameParts` from an encoder to a connection. A receiver calls the matching decoder
+ * through `tryDecode`, and closes the connection on `BadFrame`. Each protocol has its own files:
+ *
+ * - citizen-messages.ts: `CitizenRequest` and `CitizenReply`, between clients and priests
+ * - peer-hello.ts and peer-frame.ts: `PeerHello` and `PeerFrame`, the handshake and Paxos messages between priests
+ * - god-messages.ts: `GodMessage`, for founding and supervision
+ * - proof.ts: the authentication that precedes all three when there is a secret
+ *
+ * Frequent messages bypass `JSON.parse` through fast paths (head-codec.ts, message-layout.ts, scanner.ts), which fall
+ * back to the general parser. Failed calls throw `ParliamentError` (error-codes.ts), and retry-rules.ts says who
+ * retries. The folders hold code that the client library, the commands and the console share:
+ *
+ * - health/: turns priests' statuses into one verdict (`judgeHealth`)
+ * - clients/: priests' reports on their clients, and merging them
+ * - user-input/: checks of options, settings and files that people write
+ * - shell/: quoting for suggested command lines
+ *
+ * Read frame.ts first, then citizen-messages.ts and peer-frame.ts. See also:
+ *
+ * - docs/internals/PROTOCOL.md: what the messages mean, feature levels and close codes
+ * - docs/internals/BOUNDS.md: the limits
+ * - docs/internals/README.md: the vocabulary
+ */
+
 export * from './bytes.js'
 export * from './citizen-messages.js'
 export * from './clients/client-list.js'

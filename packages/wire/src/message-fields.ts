@@ -18,42 +18,39 @@ import { BadFrame, type BodySplitter } from './frame.js'
 import { DECREE_BYTES_MAX, RUN_MAX } from './limits.js'
 import { isColumn } from './schemas.js'
 
-/** A JSON object in the head of a frame. */
+/** A JSON object in a frame's header. */
 export interface JsonObject {
   [name: string]: unknown
 }
 
-/** How one field of a message is written into the JSON object that stands for the message, and read from it. */
+/** Encodes and decodes one field of a message's JSON object. */
 export interface Field<T> {
   /**
-   * @param label what stands before the value: `,"name":`
-   * @param bytes takes the decrees, which lie behind the head and not in it
+   * @param label the JSON that precedes the value: `,"name":`
+   * @param bytes collects the decrees, which are sent after the header
    */
   readonly write: (value: T, label: string, bytes: Uint8Array[]) => string
   /**
-   * @param place where the object is in the head, such as `messages.0`
-   * @throws BadFrame when the object has no such field, or something else in its place
+   * @param place the object's path in the header, such as `messages.0`, for errors
+   * @throws BadFrame if the field is missing or invalid
    */
   readonly read: (json: JsonObject, name: string, place: string, bytes: BodySplitter) => T
   /**
-   * How it is read without a JSON parser: as a whole number in a range, as a word that is one of a few values for a
-   * long time, or as the lengths of decrees. A list is not.
+   * How the fast path scans the field without a JSON parser: as an integer in a range, as one of a few cached values
+   * (`word`), or as decree lengths. A `list` has no fast path.
    */
   readonly form: readonly [min: number, max: number] | 'word' | 'decrees' | 'list'
   readonly isOptional?: true
 }
 
-/**
- * A field for each property of `T` but its `type`. A property that is left out, one that `T` does not have, and a
- * field of another type than the property do not compile.
- */
+/** A `Field` for each property of `T` except `type`. A missing, extra or wrongly typed field does not compile. */
 export type Fields<T> = { readonly [K in Exclude<keyof T, 'type'>]-?: Field<T[K]> }
 
 type NameOf<T> = Exclude<keyof T, 'type'> & string
 
 export const labelOf = (name: string): string => `,"${name}":`
 
-/** The JSON of a value, with its fields in the order in which `fields` names them. */
+/** Serializes `value` as JSON, with its fields in the order of `fields`. */
 function objectText<T>(fields: Fields<T>, value: T, bytes: Uint8Array[]): string {
   let text = ''
   for (const key in fields) {
@@ -64,8 +61,8 @@ function objectText<T>(fields: Fields<T>, value: T, bytes: Uint8Array[]): string
 }
 
 /**
- * Reads a value of these fields. Fields that a later version may have added are skipped.
- * @param value what is known of the value already; the fields are added to it
+ * Decodes an object with these fields. Unknown fields, which a later version may have added, are ignored.
+ * @param value the properties already known, to which the fields are added
  * @throws BadFrame
  */
 export function readFields<T>(
@@ -81,7 +78,7 @@ export function readFields<T>(
     const read = fields[name].read(json, name, place, bytes)
     if (read !== undefined) value[name] = read
   }
-  // It is whole now: `fields` names each property of T but the type, which the caller gave.
+  // The cast is safe: `fields` covers every property of T except `type`, which the caller supplied.
   return value as T
 }
 
@@ -93,14 +90,14 @@ export const unexpected = (place: string, expected: string): BadFrame =>
 
 const isWhole = (json: unknown): json is number => Number.isSafeInteger(json) && Number(json) >= 0
 
-/** Undefined for what is no ballot. */
+/** Parses a ballot; undefined if invalid. */
 function ballotIn(json: unknown): Ballot | undefined {
   if (!Array.isArray(json) || json.length !== 2) return undefined
   const [round, by] = json
   return typeof round === 'number' && typeof by === 'string' ? (parseBallot([round, by]) ?? undefined) : undefined
 }
 
-/** Undefined for what is no list of up to 31 legislators. */
+/** Parses a list of up to 31 legislators; undefined if invalid. */
 function quorumIn(json: unknown): Legislator[] | undefined {
   if (!Array.isArray(json) || json.length > SEATS_MAX) return undefined
   const legislators: Legislator[] = []
@@ -113,10 +110,10 @@ function quorumIn(json: unknown): Legislator[] | undefined {
 }
 
 /**
- * How the head of a frame tells the decrees of a run apart, which lie behind it: by their `lengths`, and by how many
- * `olive`-day decrees follow. A change of the roll is followed by thousands of those, which would take two bytes each
- * among the lengths.
- * @param bytes takes the decrees
+ * Returns the header fields that delimit a run's decrees in the body: their `lengths`, and the number of trailing no-op
+ * decrees (`olive`). A membership change is followed by thousands of no-ops, which would take two bytes each in
+ * `lengths`.
+ * @param bytes collects the decrees
  */
 function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
   let end = decrees.length
@@ -133,10 +130,10 @@ function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
 }
 
 /**
+ * Reads a run's decrees from the frame's body.
  * @param from the number of the first decree
- * @returns undefined where the object does not say how many and how long they are
- * @throws BadFrame when the runs of the frame are together longer than RUN_MAX, or this one goes beyond the last
- * number there is
+ * @returns undefined if `lengths` or `olive` is invalid
+ * @throws BadFrame if the frame's runs together exceed RUN_MAX, or the decree numbers would overflow
  */
 export function decreesIn(
   { lengths = [], olive = 0 }: JsonObject,
@@ -153,7 +150,7 @@ export function decreesIn(
   return decrees
 }
 
-/** A field that is one JSON value. @param parse gives undefined for anything else */
+/** Creates a field that is one JSON value. @param parse returns undefined for an invalid value */
 const valueField = <T>(
   expected: string,
   textOf: (value: T) => string,
@@ -181,7 +178,7 @@ function orNull<T>({ write, read, form }: Field<T>): Field<T | null> {
   }
 }
 
-/** A field that older programs do not send, and ignore. */
+/** Makes a field optional, for those that older releases neither send nor read. */
 function optional<T>({ write, read, form }: Field<T>): Field<T | undefined> {
   return {
     write: (value, label, bytes) => (value === undefined ? '' : write(value, label, bytes)),
@@ -203,7 +200,7 @@ function listOf<T>(fields: Fields<T>): Field<readonly T[]> {
   }
 }
 
-/** One of a few texts. @param texts all that the type has: leaving one out does not compile */
+/** Creates a string enum field. @param texts all values of the type; omitting one does not compile */
 function oneOf<T extends string>(texts: Readonly<Record<T, true>>): Field<T> {
   const isOne = (json: unknown): json is T => typeof json === 'string' && Object.hasOwn(texts, json)
   const expected = `one of ${Object.keys(texts).join(', ')}`
@@ -231,7 +228,7 @@ const run: Fields<Run> = {
   },
 }
 
-/** All kinds of field that messages between priests have. The tests draw a value for each of them. */
+/** All kinds of field in messages between priests. The tests generate a random value for each. */
 export const FIELDS = {
   whole,
   wholeOrNull: orNull(whole),

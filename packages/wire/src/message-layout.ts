@@ -15,17 +15,17 @@ interface Place {
 }
 
 /**
- * Writes and reads one kind of message between priests, as its fields say. Each write and each read of a citizen takes
- * four such messages or more, and `JSON` would cost several times as much for them.
+ * A fast encoder and decoder for one type of message between priests. Each client write or read takes four or more such
+ * messages, and `JSON` would cost several times as much.
  */
 export class MessageLayout {
-  /** The bytes with which such a message begins. */
+  /** The encoded prefix of every message of this type. */
   readonly start: Uint8Array
   readonly type: string
   private readonly startText: string
   private readonly places: readonly Place[]
 
-  /** @param fields those of the message of this type */
+  /** @param fields the message type's entry in `MESSAGES` */
   constructor(type: string, fields: object) {
     this.type = type
     this.startText = `{"type":"${type}"`
@@ -36,7 +36,7 @@ export class MessageLayout {
     })
   }
 
-  /** @param bytes takes its decrees */
+  /** Returns the message's JSON, and appends its decrees to `bytes`. */
   write(message: Message, bytes: Uint8Array[]): string {
     let text = this.startText
     for (const { name, field, label } of this.places)
@@ -45,8 +45,8 @@ export class MessageLayout {
   }
 
   /**
-   * Reads what follows the type.
-   * @returns undefined where the general way has to decide, whether the message is valid or not
+   * Scans the fields after `type`.
+   * @returns undefined to fall back to the JSON parser; the message may still be valid
    * @throws BadFrame
    */
   scan(scanner: Scanner, bytes: BodySplitter): Message | undefined {
@@ -64,7 +64,7 @@ export class MessageLayout {
     return scanner.skipByte(OBJECT_END) ? (message as unknown as Message) : undefined
   }
 
-  /** @param message one that was read in the general way */
+  /** Caches field values of a message that the JSON parser decoded, so that `scan` recognizes them next time. */
   learn(message: Message): void {
     for (const { name, field, label, words } of this.places) {
       const value = (message as unknown as JsonObject)[name]

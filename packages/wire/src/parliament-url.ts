@@ -3,20 +3,20 @@ import { ParliamentError } from './error-codes.js'
 import { cleanText, listOf } from './user-input/user-text.js'
 
 /**
- * The URL of a parliament, which has all that a citizen needs:
+ * The URL of a parliament, which holds everything that a citizen needs to connect:
  *
  *     paxon://citizen:SECRET@a.example.org:4701/b.example.org:4701/ca.BASE64/END
  *
- * - It has only letters, digits and `.-_:/@`, so it needs no quotes anywhere. Any other byte of a secret, host or path
- *   is written as `_` and two hex digits.
- * - It is a URL by the standard, with one host and the secret as its password, so that other tools can hide that.
- * - `path.TEXT` is the path of the address before it, `plain` says that there is no TLS, and each `ca.` is the
- *   certificate of an authority. No other part begins like `END`, so a URL that is cut off never looks whole.
+ * - It has only letters, digits and `.-_:/@`, so it never needs quoting. Any other byte of a secret, host or path is
+ *   written as `_` and two hex digits.
+ * - It is a standard URL with one host and the secret as its password, so that other tools can mask the secret.
+ * - `path.TEXT` is the path of the preceding address, `plain` means no TLS, and each `ca.` is the certificate of an
+ *   authority. No other part begins like `END`, so a truncated URL never looks complete.
  */
 export interface ParliamentUrl {
   readonly at: readonly string[]
   readonly secret?: string
-  /** The authorities, as PEM. Where there are any, all addresses have TLS. */
+  /** The certificate authorities, as PEM. If there are any, all addresses use TLS. */
   readonly ca?: string
 }
 
@@ -25,7 +25,7 @@ const END = '/END'
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----([^-]*)-----END CERTIFICATE-----/g
 
 /**
- * @param contents has addresses as `addressesFrom` gives them. Of `ca`, only the certificates are taken.
+ * Formats a parliament's URL. `at` must be normalized as by `addressesFrom`. Only the certificates in `ca` are used.
  * @throws ParliamentError USAGE if only some addresses have TLS
  */
 export function writeUrl({ at, secret, ca = '' }: ParliamentUrl): string {
@@ -44,8 +44,8 @@ export function writeUrl({ at, secret, ca = '' }: ParliamentUrl): string {
 }
 
 /**
- * Also takes addresses that begin with `ws://` or `wss://`. The caller checks the addresses.
- * @throws RangeError which ends a sentence that begins with the URL, and shows no part of it
+ * Parses a parliament's URL, or a list of `ws://` or `wss://` addresses. The caller validates the addresses.
+ * @throws RangeError with a sentence fragment such as "is damaged", which quotes no part of the URL
  */
 export function readUrl(given: string): ParliamentUrl {
   const text = cleanText(given)

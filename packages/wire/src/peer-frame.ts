@@ -19,7 +19,7 @@ import { isColumn } from './schemas.js'
 /** What one priest sends another in one frame. */
 export interface PeerFrame {
   readonly messages: readonly Message[]
-  /** Requests and replies of citizens, and digests of the law, which are not decoded here; none of them is empty. */
+  /** Opaque, non-empty payloads: citizens' requests and replies, and the law's checksums. */
   readonly forwarded: readonly Uint8Array[]
 }
 
@@ -31,9 +31,8 @@ const { optionalWhole, optionalFlag } = FIELDS
 const run = { from: FIELDS.firstNumber, decrees: FIELDS.decrees }
 
 /**
- * The messages of the protocol as they are sent. `synod` declares their types, and this table follows them: a field
- * that is missing here, is not in the type, or has another type does not compile. The order of the fields is their
- * order in a frame.
+ * The wire format of the Paxos messages, with fields in frame order. `synod` declares their types: a field that is
+ * missing here, extra or wrongly typed does not compile.
  */
 export const MESSAGES: { readonly [T in MessageType]: Fields<MessageOf<T>> } = {
   NextBallot: { ballot, after: whole },
@@ -113,7 +112,10 @@ export function decodePeerFrame(frame: Uint8Array): PeerFrame {
   return usual === null || usual instanceof BadFrame ? parsed(frame) : usual
 }
 
-/** Reads a frame that has only messages, all in their usual form. Null for others. A test compares the two ways. */
+/**
+ * The fast path: decodes a frame that has only messages in canonical form, or returns null. A test compares it with
+ * `parsed`.
+ */
 function scanned(frame: Uint8Array): PeerFrame | null {
   const end = headEnd(frame)
   const scanner = new Scanner(frame, HEAD_AT)
@@ -130,7 +132,7 @@ function scanned(frame: Uint8Array): PeerFrame | null {
   return { messages, forwarded: [] }
 }
 
-/** The general way, which alone says what is wrong with a frame. */
+/** The slow path: decodes any frame with the JSON parser. All error messages come from here. */
 function parsed(frame: Uint8Array): PeerFrame {
   const end = headEnd(frame)
   const head = parseHead(frame, end)
@@ -150,7 +152,7 @@ function parsed(frame: Uint8Array): PeerFrame {
   return decoded
 }
 
-/** @param place where the message is in the head @throws BadFrame */
+/** @param place the message's path in the header, for errors @throws BadFrame */
 function messageIn(json: unknown, place: string, bytes: BodySplitter): Message {
   const type = isObject(json) ? json.type : undefined
   if (!isMessageType(type)) throw unexpected(`${place}.type`, 'a message that this version knows')

@@ -5,10 +5,9 @@ import { onFirstUse, parseHeadAs } from './schemas.js'
 import { object } from './without-eval.js'
 
 /**
- * How two programs prove to each other that they know the same secret, before they exchange anything else
- * (docs/operations/SECURITY.md). The dialler names a nonce in its request, and the listener answers with a nonce of its
- * own (`challenge`). Then each sends a `proof` over both nonces. The dialler goes first, so that a stranger gets no
- * proof from which it could guess the secret.
+ * Mutual authentication with a shared secret, before any other message (docs/operations/SECURITY.md). The dialler sends
+ * a nonce in its request, and the listener replies with its own (`challenge`). Each then sends a `proof` over both
+ * nonces. The dialler goes first, so that an attacker who connects gets no proof to brute-force.
  */
 const hex = (bytes: number) => z.string().regex(new RegExp(`^[0-9a-f]{${2 * bytes}}$`))
 
@@ -23,7 +22,7 @@ const messageSchema = onFirstUse(() => z.discriminatedUnion('type', [challengeSc
 /** The side of the connection that makes the proof. */
 export type ProofRole = 'dialler' | 'listener'
 
-/** What a proof is made for: it holds for this connection, door and side only. */
+/** The inputs that bind a proof to one connection, endpoint (door) and side. */
 export interface ProofFacts {
   readonly door: string
   readonly role: ProofRole
@@ -44,18 +43,18 @@ export function decodeProofMessage(frame: Uint8Array): ProofMessage {
 }
 
 /**
- * The HMAC of this text by the secret is the key of a door. Each door has its own, so that no proof holds at another
- * door.
+ * Returns the bytes whose HMAC under the secret is an endpoint's key. Separate keys make a proof invalid at other
+ * endpoints.
  */
 export const doorKeyText = (door: string): Uint8Array => utf8(`${SUBPROTOCOL} key of door ${door}`)
 
-/** The HMAC of this text by the main secret is a secret of that account. No door has such a text. */
+/** Returns the bytes whose HMAC under the main secret is an account's secret. They never equal a `doorKeyText`. */
 export const accountSecretText = (name: string, salt: string): Uint8Array =>
   utf8(`${SUBPROTOCOL} secret of account\n${name}\n${salt}`)
 
 /**
- * The HMAC of this text by the door's key is the proof. No part can contain a line break, so different facts give
- * different texts.
+ * Returns the bytes whose HMAC under the endpoint's key is the proof. No part can contain a newline, so the encoding is
+ * unambiguous.
  */
 export const proofText = ({ door, role, diallerNonce, listenerNonce }: ProofFacts): Uint8Array =>
   utf8(`${SUBPROTOCOL} proof\n${door}\n${role}\n${diallerNonce}\n${listenerNonce}`)

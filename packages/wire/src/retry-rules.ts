@@ -1,12 +1,13 @@
 import type { ErrorCode, ErrorReason, ParliamentError } from './error-codes.js'
 
 /**
- * Who tries again after an error.
- * - `call`: one request, until its deadline. `here` means that each priest would say the same, so it stays with its
- *   priest. `elsewhere` means that another priest may do better.
- * - `release`: what gives back a lock or a lease, or notes the work of `runOnce`. It has no deadline.
- * - `lasting`: `lead`, `register`, `consume` and the commit of its batch, and commands that run until they are stopped.
- * - `isOutage`: the parliament has given no answer, which a command may tell apart from a refusal.
+ * Which operations retry after an error.
+ * - `call`: a single request, until its deadline. `here` retries at the same priest, since all would answer alike.
+ *   `elsewhere` tries another priest. `ends` does not retry.
+ * - `release`: releasing a lock or lease, or recording the work of `runOnce`. These have no deadline.
+ * - `lasting`: long-running operations: `lead`, `register`, `consume` and its batch commit, and commands that run until
+ *   stopped.
+ * - `isOutage`: the parliament did not answer, which a command may distinguish from a refusal.
  */
 interface Rule {
   readonly call: 'ends' | 'here' | 'elsewhere'
@@ -28,7 +29,7 @@ const RETRY_RULES: Readonly<Record<ErrorCode, Rule>> = {
   BEHIND: OUTAGE,
   OVERLOADED: { call: 'here', release: true, lasting: true, isOutage: true },
   SESSION_FULL: { call: 'here', release: true, lasting: true },
-  // One priest has stopped, or has ended the request.
+  // These errors are local to one priest, which has stopped or aborted the request.
   LEDGER_FAILED: PASSING,
   INVARIANT_BROKEN: PASSING,
   ABORTED: PASSING,
@@ -40,7 +41,7 @@ const RETRY_RULES: Readonly<Record<ErrorCode, Rule>> = {
   LEASE_ENDED: { call: 'ends', release: false, lasting: true },
   LOCKED: { call: 'ends', release: false, lasting: true },
   WRONG_PARLIAMENT: { call: 'ends', release: false, lasting: 'after a restore' },
-  // The link has asked all priests before a call hears of a wrong secret.
+  // The client has already tried all priests before a call fails with a wrong secret.
   WRONG_SECRET: FINAL,
   FORBIDDEN: FINAL,
   REFUSED_BY_LAW: FINAL,
@@ -50,20 +51,20 @@ const RETRY_RULES: Readonly<Record<ErrorCode, Rule>> = {
   USAGE: FINAL,
 }
 
-/** A function of the program may throw an error with a code of its own. */
+/** Treats an unknown code as transient, since a user's callback may throw an error with its own code. */
 const ruleOf = (code: ErrorCode): Rule => RETRY_RULES[code] ?? PASSING
 
-/** These refusals of the law pass once others have made room, so a call that lasts waits for that. */
+/** These refusals clear once others free up space, so long-running operations keep retrying. */
 const NO_ROOM: readonly (ErrorReason | undefined)[] = ['store-full', 'prefix-full', 'lock-queue-full']
 
 export const whereToRetry = (code: ErrorCode): Rule['call'] => ruleOf(code).call
 
-/** Whether a call ends with this error. Any other is retried until the deadline. */
+/** Whether this error is final for a call. Any other is retried until the deadline. */
 export const endsCall = (code: ErrorCode): boolean => whereToRetry(code) === 'ends'
 
 export const repeatsRelease = (error: ParliamentError): boolean => ruleOf(error.code).release
 
-/** Whether a call that lasts goes on. @param followsRestore the option of its citizen */
+/** Whether a long-running operation retries after `error`. @param followsRestore the citizen's option of that name */
 export function mayHeal(error: ParliamentError, followsRestore = false): boolean {
   if (error.code === 'REFUSED_BY_LAW' && NO_ROOM.includes(error.reason)) return true
   const { lasting } = ruleOf(error.code)

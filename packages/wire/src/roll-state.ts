@@ -5,12 +5,15 @@ import { BadFrame } from './frame.js'
 import { nameSchema, numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
 import { object } from './without-eval.js'
 
-/** How many of the names that had a seat once are told; those that were removed last. */
+/** How many former members are reported: the most recently removed ones. */
 export const FORMER_MAX = 64
 
 export const wantedSchema = z.array(nameSchema).min(1).max(SEATS_MAX)
 
-/** Who has a seat and who shall have one, as the law of one priest says. `Membership` in `law` explains the fields. */
+/**
+ * The schema of the current and wanted membership, as one priest's law has it. `Membership` in `law` explains the
+ * fields.
+ */
 export const makeRollStateSchema = () =>
   object({
     seats: z
@@ -24,34 +27,37 @@ export const makeRollStateSchema = () =>
 export const rollStateSchema = /* @__PURE__ */ makeRollStateSchema()
 export type RollState = z.infer<typeof rollStateSchema>
 
-/** Other names are wanted than those that have seats. */
+/** Whether the wanted membership differs from the current one. */
 export const isChangeWaiting = ({ seats, wanted }: RollState): boolean =>
   seats.length !== wanted.length || seats.some(({ name }) => !wanted.includes(name))
 
-/** Those with seats, the wanted ones, and until a change is settled those that it has removed. */
+/**
+ * Returns the priests that must keep running: members, wanted members, and those removed by a change that has not
+ * settled.
+ */
 export function neededNames({ seats, wanted, isSettled, changedAt, former }: RollState): Set<Name> {
   const leaving = isSettled ? [] : former.filter(({ until }) => until >= changedAt)
   return new Set([...seats.map(({ name }) => name), ...wanted, ...leaving.map(({ name }) => name)])
 }
 
-/** What a president answers to requests about the roll. */
+/** The president's answer to requests about the roll. */
 const rollAnswerSchema = onFirstUse(() =>
   object({
     ...makeRollStateSchema().shape,
-    /** The priests that are connected and have no seat. */
+    /** The connected priests that are not voting members. */
     learners: z.array(nameSchema),
     /**
-     * The priests that have a seat or are wanted, and could not do their part now. `why` follows the name in a
-     * sentence, and `lag` is how many decrees its law lacks.
+     * The current or wanted members that are not ready. `why` is a sentence fragment that follows the name, and `lag`
+     * is how many decrees the priest's law is behind.
      */
     unready: z.array(object({ name: nameSchema, why: z.string(), lag: numberSchema })),
-    /** The names under which two processes dial the president; left out if there are none. */
+    /** The priest names under which two processes dial the president; omitted if there are none. */
     doubled: z.array(nameSchema).optional(),
   }),
 )
 export type RollAnswer = z.infer<ReturnType<typeof rollAnswerSchema>>
 
-/** Follows a name of `doubled` in a sentence. */
+/** The error text that follows a priest name listed in `doubled`. */
 export const DOUBLED_TEXT = 'is the name of two processes: end one of them'
 
 export const encodeRollAnswer = (answer: RollAnswer): Uint8Array => utf8(JSON.stringify(answer))

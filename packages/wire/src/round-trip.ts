@@ -1,44 +1,45 @@
 import { TIMING } from '@paxon/synod'
 import { checkMs } from './user-input/options.js'
 
-// All times that wait for the network are written for ROUND_TRIP_MS, and grow with a longer round trip. The user sets
-// it. If it were measured, one frozen priest that answers late would lengthen the next election.
+// All network timeouts are designed for ROUND_TRIP_MS, and scale up with a longer round-trip time. The user configures
+// that time. If it were measured, one frozen priest answering late would lengthen the next election.
 
-/** The longest round trip that the usual times are made for, and the longest that can be set, ms. */
+/** The longest round trip that the default timeouts allow for, and the longest that can be configured. */
 export const ROUND_TRIP_MS = 300
 export const ROUND_TRIP_MS_MAX = 2_000
 
 /**
- * The round trips until two sides can talk: one each for TCP, the WebSocket, the secret and the hello, and up to two
- * for TLS.
+ * The round trips to establish a connection: one each for TCP, WebSocket, authentication and hello, and up to two for
+ * TLS.
  */
 export const HANDSHAKE_ROUND_TRIPS = 6
 
-// A priest that was told to leave is ended in three stages. Each gives the one before it the time to work.
+// The time for a final fsync at shutdown. The three shutdown deadlines below escalate, each leaving time for the
+// previous one.
 
 const LAST_SYNC_MS = 300
-/** The priest gives up what is still under way, and closes. */
+/** Shutdown stage 1: the priest abandons work in flight, and closes. */
 export const GIVE_UP_AFTER_MS = TIMING.leaveMs + LAST_SYNC_MS
-/** The process of `parliament priest` exits, even if the priest has not closed. */
+/** Stage 2: the `parliament priest` process exits, even if the priest has not closed. */
 export const EXIT_AFTER_MS = GIVE_UP_AFTER_MS + 200
-/** The god of an island kills the process. So `up` has ended within 3 s. */
+/** Stage 3: god (the supervisor) kills the process, so that `parliament up` exits within 3 s. */
 export const KILL_AFTER_MS = EXIT_AFTER_MS + 500
 
-/** Checks the option `roundTripMs`, or gives the default. @throws ParliamentError BAD_REQUEST */
+/** Validates the option `roundTripMs`, and returns at least the default. @throws ParliamentError BAD_REQUEST */
 export const roundTripFrom = (given: unknown = ROUND_TRIP_MS): number =>
   Math.max(ROUND_TRIP_MS, checkMs('roundTripMs', given, ROUND_TRIP_MS_MAX))
 
 /**
- * A time that waits for the network, in proportion to the round trip. A short round trip shortens nothing.
- * @param roundTrips how many must fit in. Some usual times count on a network that is much faster than ROUND_TRIP_MS,
- * and would stay too short in proportion
+ * Scales a network timeout in proportion to the round-trip time. A short round trip never shortens it.
+ * @param roundTrips how many round trips must fit. Some defaults assume a network much faster than ROUND_TRIP_MS, and
+ * would stay too short if only scaled
  */
 export function stretch(usualMs: number, roundTripMs = ROUND_TRIP_MS, roundTrips = 0): number {
   if (roundTripMs <= ROUND_TRIP_MS) return usualMs
   return Math.ceil(Math.max((usualMs * roundTripMs) / ROUND_TRIP_MS, roundTrips * roundTripMs))
 }
 
-/** A copy of a table in which the named times are stretched; all of them, unless some are named. */
+/** Copies a table of timeouts, applying {@link stretch} to those in `names` (by default all). */
 export function stretched<Name extends string>(
   usual: Readonly<Record<Name, number>>,
   roundTripMs: number,

@@ -3,17 +3,17 @@ import { textOf, utf8 } from './bytes.js'
 import { BadFrame } from './frame.js'
 import { numberSchema, onFirstUse, parseHeadAs } from './schemas.js'
 
-/** What a priest tells the console of its last hour. */
+/** The metrics of its last hour that a priest reports to the console. */
 
-/** The time of one sample, and the time that a priest keeps them for. */
+/** The length of one sample, and how long a priest keeps samples. */
 export const SAMPLE_MS = 5_000
 export const SAMPLED_MS = 3_600_000
 
-/** What a priest has counted between two times. Times are whole ms of its monotonic clock. */
+/** A priest's metrics for the interval from `from` to `to`, in whole ms of its monotonic clock. */
 export interface Sample {
   readonly from: number
   readonly to: number
-  /** The last decree that its law had carried out at the end, and how many it has carried out in this time. */
+  /** The last decree applied at the interval's end. `decrees` counts those applied during it. */
   readonly decree: number
   readonly decrees: number
   /** How many of these decrees were writes. Each priest counts all writes of the parliament. */
@@ -23,33 +23,33 @@ export interface Sample {
   readonly refusals: number
   /** The most frequent cause of the refusals; empty if there were none. */
   readonly cause: string
-  /** The slowest sync in microseconds, also if it has not ended; 0 if there was none. */
+  /** The slowest fsync in microseconds, including one still running; 0 if there was none. */
   readonly syncUs: number
-  /** The memory of its process, and of the keys; null for a law that does not count it. */
+  /** The process's memory in bytes. `usedBytes` is that of the keys, or null for a law that does not count it. */
   readonly rss: number
   readonly usedBytes: number | null
 }
 
-/** What a priest has known of the others, from this time until its next view. */
+/** A priest's view of the parliament, valid from `at` until its next view. */
 export interface View {
   readonly at: number
-  /** The ballot in which it heard somebody preside. */
+  /** The ballot of the president that the priest was in contact with; null if none. */
   readonly ballot: readonly [round: number, by: string] | null
-  /** The seats whose priests it did not hear vote. */
+  /** The members that the priest did not see as up and voting. */
   readonly absent: readonly string[]
 }
 
 export interface PriestSamples {
-  /** It changes with each start of the priest, and so does its clock. */
+  /** The id of this run of the priest. Times from different runs are not comparable. */
   readonly life: string
-  /** The time of this answer. */
+  /** The priest's monotonic time when it answered. */
   readonly now: number
-  /** Both have the oldest first. */
+  /** `samples` and `views` are sorted oldest first. */
   readonly samples: readonly Sample[]
   readonly views: readonly View[]
 }
 
-/** A sample travels as a list of these fields, which takes a third of the bytes. A later release may add to its end. */
+/** A sample is sent as an array of these fields, which takes a third of the bytes. Later releases may append fields. */
 const FIELDS = [
   ...(['from', 'to', 'decree', 'decrees', 'writes', 'reads'] as const),
   ...(['refusals', 'cause', 'syncUs', 'rss', 'usedBytes'] as const),

@@ -4,7 +4,7 @@ import { MESSAGES_MAX } from './limits.js'
 export const [COMMA, LIST, LIST_END, OBJECT_END] = [0x2c, 0x5b, 0x5d, 0x7d]
 const ZERO = 0x30
 
-/** Reads the head of a frame from front to back, where it has the one form that `JSON.stringify` gives it. */
+/** Scans a frame's JSON header byte by byte. It accepts only the exact form that `JSON.stringify` produces. */
 export class Scanner {
   at: number
   private readonly bytes: Uint8Array
@@ -14,7 +14,7 @@ export class Scanner {
     this.at = at
   }
 
-  /** Skips these bytes if they come next, and tells whether they did. */
+  /** Skips `expected` if it comes next, and reports whether it did. */
   skip(expected: Uint8Array): boolean {
     const { at, bytes } = this
     for (let i = 0; i < expected.length; i++) if (bytes[at + i] !== expected[i]) return false
@@ -28,7 +28,7 @@ export class Scanner {
     return true
   }
 
-  /** A whole number as JSON has it; undefined for anything else. @param max one that JavaScript knows exactly */
+  /** Scans a JSON integer between `min` and `max`; undefined for anything else. @param max must be a safe integer */
   number(min: number, max: number): number | undefined {
     const { at, bytes } = this
     let end = at
@@ -44,7 +44,7 @@ export class Scanner {
     return value
   }
 
-  /** A list with a whole number for each message. */
+  /** Scans a non-empty list of integers, one per message; undefined for anything else. */
   column(): number[] | undefined {
     const numbers: number[] = []
     while (numbers.length < MESSAGES_MAX && this.skipByte(numbers.length === 0 ? LIST : COMMA)) {
@@ -56,20 +56,24 @@ export class Scanner {
   }
 }
 
-/** One process may have citizens at several priests, and a president changes between a few quorums. */
+/**
+ * Values cached per field. One process may talk to several priests, and a president alternates between a few quorums.
+ */
 const WORDS_MAX = 8
 
-/** The last values of a field that were read in the general way, so that they need not be read and checked again. */
+/**
+ * Caches a field's recently validated values, so that the fast path can match their bytes without parsing them again.
+ */
 export class RecentValues {
   private readonly known: { readonly value: unknown; readonly text: string; readonly bytes: Uint8Array }[] = []
 
-  /** Undefined unless one of them comes next. */
+  /** Consumes and returns the cached value that comes next; undefined if none does. */
   scan(scanner: Scanner): unknown {
     for (const { value, bytes } of this.known) if (scanner.skip(bytes)) return value
     return undefined
   }
 
-  /** @param text the field with this value, which nobody may change any more */
+  /** Caches `value`, which must not be modified afterwards. @param text the field's JSON with this value */
   learn(value: unknown, text: string): void {
     if (this.known.some((word) => word.text === text)) return
     if (this.known.unshift({ value, text, bytes: utf8(text) }) > WORDS_MAX) this.known.pop()

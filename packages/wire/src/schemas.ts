@@ -2,7 +2,7 @@ import { isName } from '@paxon/synod'
 import * as z from 'zod'
 import { BadFrame } from './frame.js'
 
-/** @param what the head should be, for the error text @throws BadFrame with the first thing that is wrong */
+/** Validates a header. @param what describes it in the error message @throws BadFrame with the first issue */
 export function parseHeadAs<T>(schema: z.ZodType<T>, head: unknown, what: string): T {
   const parsed = schema.safeParse(head)
   if (parsed.success) return parsed.data
@@ -14,12 +14,12 @@ export function parseHeadAs<T>(schema: z.ZodType<T>, head: unknown, what: string
 /** Decree numbers, counts and batches: whole numbers from 0 to 2^53 - 1. */
 export const numberSchema = z.number().int().min(0)
 
-/** The lowest and the highest version that somebody speaks. */
+/** A range of supported protocol versions: lowest and highest. */
 export const versionsSchema = z.tuple([z.number().int().min(1), z.number().int().min(1)])
 
 /**
- * A list with a whole number for each of many messages, or for each decree of a run. It is checked in one pass,
- * because a schema for each number would cost more than everything else that is done with the number.
+ * A list of integers, one per message or decree. It is validated in one loop, because a schema per element would cost
+ * more than all other work on the element.
  */
 export const columnSchema = (valueMax: number, lengthMax: number) =>
   z.custom<number[]>((json) => isColumn(json, valueMax, lengthMax), {
@@ -35,8 +35,8 @@ export function isColumn(json: unknown, valueMax: number, lengthMax: number): js
 }
 
 /**
- * An object with any names, read up to the first thing that is wrong in it. zod's own record would read on and keep
- * an issue for each of the half a million wrong values that a frame can hold.
+ * Like `z.record`, but stops at the first invalid value. `z.record` would keep an issue for each of the half a million
+ * invalid values that a frame can hold.
  */
 export const recordSchema = <T extends z.ZodType>(schema: T) =>
   z
@@ -58,7 +58,7 @@ export const recordSchema = <T extends z.ZodType>(schema: T) =>
       return Object.fromEntries(read)
     })
 
-/** Calls `make` when its result is first needed. To build a schema takes time, which every start would spend. */
+/** Calls `make` when its result is first needed, so that building schemas does not slow down every startup. */
 export function onFirstUse<T>(make: () => T): () => T {
   let made: T | undefined
   return () => (made ??= make())
@@ -66,7 +66,10 @@ export function onFirstUse<T>(make: () => T): () => T {
 
 export type RareSchema<T extends z.ZodType> = z.ZodType<z.output<T>, z.input<T>>
 
-/** A part that is built when a message first has it. `z.lazy` would be built with the first message of any kind. */
+/**
+ * A nested schema that is built when a message first contains it. `z.lazy` would be built with the first message of any
+ * kind.
+ */
 export function rareSchema<T extends z.ZodType>(make: () => T): RareSchema<T> {
   const schema = onFirstUse(make)
   return z.custom<z.input<T>>().transform((json, context): z.output<T> => {

@@ -1,9 +1,8 @@
 import * as z from 'zod'
 
 /**
- * Makes a schema that zod does not compile. To compile the schema of an object, zod first tries whether `eval` is
- * allowed, and a page with a strict content security policy reports this as a violation. The setting belongs to the
- * whole program, so it is put back.
+ * Builds a schema with zod's JIT compilation off. Otherwise zod probes whether `eval` is allowed, which a page with a
+ * strict content security policy reports as a violation. The setting is global, so it is restored afterwards.
  */
 export function withoutEval<T>(make: () => T): T {
   const { jitless } = z.config()
@@ -15,5 +14,5 @@ export function withoutEval<T>(make: () => T): T {
   }
 }
 
-/** `z.object` for this package. A schema that is made from another one, as by `refine`, needs `withoutEval` again. */
+/** `z.object` without JIT compilation. A schema derived from it, as by `refine`, needs `withoutEval` again. */
 export const object: typeof z.object = (shape, params) => withoutEval(() => z.object(shape, params))

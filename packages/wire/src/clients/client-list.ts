@@ -3,14 +3,14 @@ import type { PriestStatus } from '../citizen-messages.js'
 import { LEASES_NAMED_MAX } from '../limits.js'
 import type { ClientCounts, ClientIdentity, ClientRow, PriestClients, SecretUse } from './clients.js'
 
-/** Makes one list of what priests tell of their clients, and joins it with locks. Commands and the console share it. */
+/** Merges the priests' client reports into one list, and joins it with locks. Shared by commands and the console. */
 
 export interface ListedClient extends ClientRow {
-  /** Those that it is connected to, or was. */
+  /** The priests that the client is or was connected to. */
   readonly priests: readonly string[]
 }
 
-/** A priest whose clients are missing. */
+/** A priest that did not report its clients. */
 export interface UntoldClients {
   readonly priest: string
   readonly why: 'no answer' | 'too old' | 'forbidden'
@@ -21,9 +21,9 @@ export interface UntoldClients {
 export interface ClientList {
   /** The busiest first. */
   readonly clients: readonly ListedClient[]
-  /** The longest time that recent counts are of. */
+  /** The longest period that any priest's `recent` counts cover. */
   readonly recentMs: number
-  /** At least so many more were left out, which are less busy. */
+  /** A lower bound on the number of less busy clients omitted. */
   readonly leftOut: number
   readonly untold: readonly UntoldClients[]
 }
@@ -42,12 +42,12 @@ export const untoldClients = (priest: string, why: UntoldClients['why']): Untold
   message: `${priest} ${UNTOLD_TEXTS[why]}`,
 })
 
-/** @param told what the body of its status says; undefined without one */
+/** @param told the client report in the body of the priest's status; undefined if there was none */
 export function clientsAnswerOf(priest: string, { entry }: PriestStatus, told?: PriestClients): ClientsAnswer {
   return told ? { priest, ...told } : untoldClients(priest, entry === undefined ? 'too old' : 'forbidden')
 }
 
-/** @param most how many of the busiest are wanted */
+/** Merges the priests' reports into one row per program, and keeps the `most` busiest. */
 export function clientListOf(answers: readonly ClientsAnswer[], most = Number.POSITIVE_INFINITY): ClientList {
   const told = answers.flatMap((answer) => ('why' in answer ? [] : [answer]))
   const rows = told.flatMap(({ priest, clients }) => clients.map((row) => ({ ...row, priests: [priest] })))
@@ -64,14 +64,14 @@ export function clientListOf(answers: readonly ClientsAnswer[], most = Number.PO
   }
 }
 
-/** So many bytes count as much as a request. */
+/** In load scores, this many bytes weigh as much as one request. */
 const BYTES_OF_REQUEST = 1_024
 
-/** How busy a client is. */
+/** Returns a client's load score, which ranks clients by how busy they are. */
 export const loadOf = ({ reads, writes, connects, writtenBytes, sentBytes }: ClientCounts): number =>
   reads + writes + connects + (writtenBytes + sentBytes) / BYTES_OF_REQUEST
 
-/** The part of that which its writes cause. */
+/** Returns the part of {@link loadOf} that writes cause. */
 export const writeLoadOf = ({ writes, writtenBytes }: ClientCounts): number => writes + writtenBytes / BYTES_OF_REQUEST
 
 type Counted = Pick<ClientRow, 'recent' | 'total'>
@@ -80,16 +80,16 @@ export const busiestFirst = (a: Counted, b: Counted): number =>
   loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
 
 /**
- * Up to these loads a command or a console explains no trouble. The plan of an undo reads thousands of keys, while a
- * loop of `parliament put` should be seen.
+ * Up to these load scores, a command or console counts as quiet. Planning an undo reads thousands of keys and should
+ * stay hidden, while a loop of `parliament put` should show.
  */
 const QUIET_LOAD_MAX = 20_000
 const QUIET_WRITES_MAX = 20
 
 /**
- * Whether a list for people may leave this client out: a console, a command that has ended, or a connection that ended
- * before it said its name. Any client can choose such a name, so one that is busy or holds a lock is never left out.
- * @param counts those by which the list is ordered
+ * Whether a displayed list may hide this client: a console, a finished command, or a connection that closed before
+ * giving a name. Any client can choose such a name, so one that is busy or holds a lock is never hidden.
+ * @param counts the counts by which the list is sorted
  */
 export function isBystander(client: ClientRow, counts: 'recent' | 'total' = 'recent'): boolean {
   const { name, connections, lockCount, total, [counts]: done } = client
@@ -112,8 +112,8 @@ export const NO_COUNTS = {
 }
 
 /**
- * A count that an older priest has not told is unknown in the sum too.
- * @param factor by which `b` counts; -1 gives the difference
+ * Adds two sets of counts. A count that an older priest omitted is undefined in the sum too.
+ * @param factor multiplies `b`; -1 gives the difference
  */
 export function sumOfCounts<Counts extends ClientCounts>(a: Counts, b: Counts, factor = 1): Counts {
   const sum = (one?: number, other?: number) =>
@@ -135,8 +135,8 @@ export function sumOfCounts<Counts extends ClientCounts>(a: Counts, b: Counts, f
 export const withoutPort = (address: string): string => address.replace(/:\d+$/, '')
 
 /**
- * Groups the connections of each program. Without a process id only the port tells two programs on a machine apart.
- * That does not hold over HTTP, where one program has many connections.
+ * Groups connections by program. Without a process id, the port distinguishes programs on one machine, except over
+ * HTTP, where one program has many connections.
  */
 export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...T[]][] {
   const groups = new Map<string, [T, ...T[]]>()
@@ -153,28 +153,28 @@ export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...
 
 type Program = Pick<SecretUse, 'via' | 'name' | 'host' | 'address'>
 
-/** The same for all runs of a job, whose process id and port differ each time. */
+/** Returns a key that is the same for all runs of a program, since it omits the process id and port. */
 export const programOf = ({ via, address, host, name }: Program): string =>
   `${via}\n${withoutPort(address)}\n${host}\n${name}`
 
-/** Keeps the first use of each program. @param uses the latest first */
+/** Returns the latest use by each program. @param uses sorted newest first */
 export function latestUses<T extends Program>(uses: readonly T[]): T[] {
   const latest = new Map<string, T>()
   for (const use of uses) if (!latest.has(programOf(use))) latest.set(programOf(use), use)
   return [...latest.values()]
 }
 
-/** How long ago a client did something, rounded down. */
+/** Formats a duration in whole seconds, minutes or hours, rounded down. */
 export function timeText(ms: number): string {
   const seconds = Math.floor(ms / 1_000)
   if (seconds < 120) return `${seconds} s`
   return seconds < 7_200 ? `${Math.floor(seconds / 60)} min` : `${Math.floor(seconds / 3_600)} h`
 }
 
-/** Of the names of a client's locks, and of its leases, a row has so many. */
+/** How many lock names, and how many leases, a client's row lists by default. */
 export const CLIENT_SAMPLES_MAX = 8
 
-/** One row for the connections of one program. It has all leases that they name. */
+/** Merges the rows of one program's connections into one, keeping all their leases. */
 export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow {
   if (rows.length === 1) return rows[0]
   const [first = rows[0], ...others] = [...rows].sort(
@@ -185,10 +185,11 @@ export function mergedRow(rows: readonly [ClientRow, ...ClientRow[]]): ClientRow
     (best, row) => (best.lastKey === null || (row.lastKey !== null && row.idleMs < best.idleMs) ? row : best),
     first,
   )
-  // After a move two priests name the same leases and locks.
+  // Deduplicate: after a client moves to another priest, both report the same leases and locks.
   const leases = [...new Set(rows.flatMap((row) => row.leases))]
   const locks = [...new Set(rows.flatMap((row) => row.locks))]
-  // A program that has moved to a new secret has left the old connection behind.
+  // Only rows with open connections count, since a program that switched secrets still has a row for its old
+  // connection.
   const has = (mark: 'isAccount' | 'olderSecret' | 'otherMainSecret') =>
     rows.some((row) => row.connections > 0 && row[mark]) && { [mark]: true }
   return {
@@ -225,8 +226,8 @@ export function clientLabel(client: ClientIdentity | null, ended = 'has left'): 
 }
 
 /**
- * The label of a lock's holder or waiter. Priests name the connection that last used its lease, so after a move to
- * another connection a living program shows as the ended one until it renews.
+ * Returns the label of a lock's holder or waiter. Priests report the connection that last used the lease, so a program
+ * that has reconnected looks disconnected until it renews.
  */
 export const keeperLabel = (client: ClientIdentity): string => clientLabel(client, 'has left or reconnected')
 
@@ -234,13 +235,13 @@ interface Place {
   readonly lease: number
 }
 
-/** A lock, as far as it is needed here. */
+/** The fields of a lock that this file needs. */
 export interface HeldAndAwaited {
   readonly holders: readonly Place[]
   readonly waiting: readonly Place[]
 }
 
-/** A holder or a waiter, with the client that keeps its lease. Null: not known. */
+/** A lock's holder or waiter, with the client that holds its lease; null if unknown. */
 export type WithClient<P> = P & { readonly client: ClientIdentity | null }
 
 export type WithClients<L extends HeldAndAwaited> = Omit<L, keyof HeldAndAwaited> & {
@@ -248,18 +249,18 @@ export type WithClients<L extends HeldAndAwaited> = Omit<L, keyof HeldAndAwaited
   readonly waiting: readonly WithClient<L['waiting'][number]>[]
 }
 
-/** The leases to ask priests about, as many as one request may name. Those of holders come first. */
+/** Returns the leases of the locks' holders, then waiters, up to the limit for one request. */
 export function leasesOf(locks: readonly HeldAndAwaited[]): number[] {
   const places = [...locks.flatMap(({ holders }) => holders), ...locks.flatMap(({ waiting }) => waiting)]
   return [...new Set(places.map(({ lease }) => lease))].slice(0, LEASES_NAMED_MAX)
 }
 
-/** @param list the answer to a question for the {@link leasesOf} these locks */
+/** Adds the client to each holder and waiter. @param list the clients queried for {@link leasesOf} these locks */
 export function withClients<L extends HeldAndAwaited>(
   locks: readonly L[],
   list: Pick<ClientList, 'clients'>,
 ): WithClients<L>[] {
-  // A priest remembers a client that has moved on, so the one that was heard last keeps the lease.
+  // A priest still reports a client that has moved elsewhere, so attribute each lease to the most recently active one.
   const lastHeardLast = [...list.clients].sort(
     (a, b) => Math.sign(a.connections) - Math.sign(b.connections) || b.idleMs - a.idleMs,
   )

@@ -5,9 +5,9 @@ import { BadFrame } from '../frame.js'
 import { CLIENT_WORD_CHARS_MAX } from '../limits.js'
 import { numberSchema, onFirstUse, parseHeadAs } from '../schemas.js'
 
-/** What a priest tells of its clients, in the body of a status. `client-list.ts` makes one list of several. */
+/** A priest's report on its clients, sent as the body of a status reply. `client-list.ts` merges several reports. */
 
-/** What a client says of itself in its hello. Nothing proves it, so no right may depend on it. */
+/** A client's self-reported identity in its handshake. It is unverified, so no access right may depend on it. */
 export interface ClientWords {
   readonly name?: string | undefined
   readonly host?: string | undefined
@@ -15,7 +15,7 @@ export interface ClientWords {
   readonly release?: string | undefined
 }
 
-/** Who a client is. Null: it has not said so. */
+/** Identifies a client. A field is null if the client did not report it. */
 export interface ClientIdentity {
   readonly via: 'socket' | 'http'
   /** For a caller over HTTP, its user agent. */
@@ -23,55 +23,55 @@ export interface ClientIdentity {
   readonly host: string | null
   readonly pid: number | null
   readonly release: string | null
-  /** As the priest sees it. Of several connections it is that of the busiest. */
+  /** The client's address as the priest sees it; with several connections, that of the busiest. */
   readonly address: string
-  /** Its account or entry of the rights file; null for the main secret. */
+  /** The client's account, or entry in the rights file; null if it uses the main secret. */
   readonly entry: string | null
-  /** Its `entry` is the name of an account. Otherwise this is left out. */
+  /** True if `entry` names an account; otherwise omitted. */
   readonly isAccount?: true | undefined
-  /** How many it has open. A client that has left has none. */
+  /** The number of open connections; 0 for a client that has left. */
   readonly connections: number
 }
 
 export interface ClientCounts {
-  /** With renewals of leases, and with each watch that was begun. */
+  /** Includes lease renewals and started watches. */
   readonly reads: number
-  /** Also those that were refused, or whose condition failed. */
+  /** Includes writes that were refused, or whose condition failed. */
   readonly writes: number
-  /** The errors that it was sent, and what the law has refused. */
+  /** The error replies to the client, plus its requests that the law refused. */
   readonly refusals: number
   readonly connects: number
-  /** The bytes of its writes. */
+  /** The bytes that the client has written. */
   readonly writtenBytes: number
-  /** The bytes of the answers and events that it was sent. */
+  /** The bytes of answers and events sent to the client. */
   readonly sentBytes: number
-  /** The writes that were not refused, and their bytes. Priests up to 0.9 tell neither these nor `limited`. */
+  /** The writes that were not refused, and their bytes. Priests up to 0.9 omit these and `limited`. */
   readonly passed?: number | undefined
   readonly passedBytes?: number | undefined
-  /** How often the limit of its account has refused a write or held one up. */
+  /** How often the account's rate limit refused or delayed a write. */
   readonly limited?: number | undefined
 }
 
 /** A client, as one priest knows it. */
 export interface ClientRow extends ClientIdentity {
-  /** Its account or entry has a newer secret. This and the next are left out unless they are true. */
+  /** True if the client uses a superseded secret of its account or entry; otherwise omitted. */
   readonly olderSecret?: true | undefined
-  /** The secret of its account is derived from a main secret that its priest only accepts. */
+  /** True if the client's account secret derives from a main secret other than the priest's own; otherwise omitted. */
   readonly otherMainSecret?: true | undefined
-  /** It has been a client for at least so long. */
+  /** A lower bound on how long ago the client first connected. */
   readonly ageMs: number
-  /** Since its last request. */
+  /** The time since the client's last request. */
   readonly idleMs: number
   readonly recent: ClientCounts
-  /** Over all of `ageMs`. */
+  /** The counts over the whole of `ageMs`. */
   readonly total: ClientCounts
-  /** The key, prefix or lock of its last request. A long one ends in `…`. */
+  /** The key, prefix or lock of the client's last request. A long one is truncated with `…`. */
   readonly lastKey: string | null
   readonly watches: number
   readonly leaseCount: number
-  /** The first few, or those that were asked for. */
+  /** The client's first few leases, or those that the request asked about. */
   readonly leases: readonly number[]
-  /** How many locks it holds, and the names of the first few. */
+  /** How many locks the client holds. `locks` names the first few. */
   readonly lockCount: number
   readonly locks: readonly string[]
 }
@@ -79,52 +79,57 @@ export interface ClientRow extends ClientIdentity {
 export interface PriestClients {
   /** The busiest first. */
   readonly clients: readonly ClientRow[]
-  /** The time that the recent counts are of. */
+  /** The period that the `recent` counts cover. */
   readonly recentMs: number
-  /** How many more the priest knows. */
+  /** How many further clients were omitted. */
   readonly leftOut: number
-  /** The names in its rights file. Priests up to 0.8 do not tell them. */
+  /** The entry names in the priest's rights file. Priests up to 0.8 omit them. */
   readonly entries?: readonly string[] | undefined
-  /** Told to the main secret, if it asks with `only`. Priests up to 0.9 do not tell them. */
+  /** Sent to a caller with the main secret that asks with `only`. Priests up to 0.9 omit it. */
   readonly rotations?: Rotations | undefined
-  /** Told to the main secret, if it asks for it. */
+  /** Sent on request to a caller with the main secret. */
   readonly charter?: LoadedCharter | undefined
 }
 
 /** The last use of a secret by one program. */
 export interface SecretUse extends Pick<ClientIdentity, 'via' | 'name' | 'host' | 'pid' | 'address'> {
   readonly isConnected: boolean
-  /** Since its connection has ended. */
+  /** The time since the program's connection closed. */
   readonly agoMs: number
 }
 
-/** What one priest has seen of the older secrets of accounts. */
+/** The uses of superseded account secrets that one priest has observed. */
 export interface Rotations {
   readonly secrets: readonly {
     readonly account: string
-    /** Since the priest has started, or has learnt of the rotation. */
+    /** How long the priest has been observing: since it started, or learnt of the rotation. */
     readonly watchedMs: number
     /** The last few programs, the latest first. */
     readonly uses: readonly SecretUse[]
   }[]
-  /** The other priests that it has met, and when each was last connected. They may have seen other uses. */
+  /** The other priests that this one has met, and how long ago each was connected. They may have seen other uses. */
   readonly peers: readonly { readonly name: string; readonly agoMs: number }[]
 }
 
 const CHARTER_FILES = ['secret', 'accepted-*', 'rights.json', 'ca.crt', 'ca.key'] as const
 export type CharterFile = (typeof CHARTER_FILES)[number]
 
-/** What a priest has loaded of its charter. Nothing in it is derived from a secret. */
+/** The parts of the charter (cluster configuration) that a priest has loaded. Nothing here derives from a secret. */
 export interface LoadedCharter {
-  /** Whether it dials with the secret that has asked, and how many main secrets it accepts besides its own. */
+  /**
+   * Whether the priest dials with the caller's secret. `otherSecrets` counts the other main secrets that it accepts.
+   */
   readonly isOwnSecret: boolean
   readonly otherSecrets: number
-  /** The fingerprints of the authorities that it trusts, and of the one that has issued its certificate. */
+  /**
+   * The fingerprints of the priest's trusted certificate authorities, and (`issuer`) of the one that issued its
+   * certificate.
+   */
   readonly authorities: readonly string[]
   readonly issuer: string | null
-  /** The files in whose place it was given others. */
+  /** The charter files that the priest does not use, because it was given other values. */
   readonly ignored: readonly CharterFile[]
-  /** The priests that it knows, itself included, with the addresses that priests dial. */
+  /** The known priests, including this one, with their peer addresses. */
   readonly peers: readonly { readonly name: string; readonly url: string | null; readonly isConnected: boolean }[]
   readonly uses: readonly CharterUse[]
   /** Whether uses of another secret, or over HTTP, were left out. */
@@ -132,7 +137,7 @@ export interface LoadedCharter {
 }
 
 export interface CharterUse extends SecretUse, Pick<ClientIdentity, 'entry'> {
-  /** `this`: the main secret that has asked, or an account from it. `other`: another that the priest accepts. */
+  /** `this`: the caller's main secret, or an account derived from it. `other`: another accepted main secret. */
   readonly secret: 'this' | 'other' | 'entry'
 }
 
@@ -195,7 +200,7 @@ const priestClientsSchema = onFirstUse((): z.ZodType<PriestClients> => {
   })
 })
 
-/** Leaves out the last clients where they would take more than `bytesMax`. */
+/** Encodes a client report, dropping the last clients if it would exceed `bytesMax`. */
 export function encodeClients(told: PriestClients, bytesMax: number): Uint8Array {
   const { clients, recentMs, leftOut, entries, rotations, charter } = told
   const rows: string[] = []
@@ -223,10 +228,10 @@ export function decodeClients(body: Uint8Array): PriestClients {
   return parseHeadAs(priestClientsSchema(), json, 'list of clients')
 }
 
-/** A word of a client as it may be kept and shown: short, and without control characters. Null for an empty one. */
+/** Sanitizes a string from a client by truncating it and escaping control characters. Returns null if it is empty. */
 export function clientWord(given: string | undefined): string | null {
   const word = withoutControls(given?.slice(0, CLIENT_WORD_CHARS_MAX + 1) ?? '')
   const shown = word.length > CLIENT_WORD_CHARS_MAX ? `${word.slice(0, CLIENT_WORD_CHARS_MAX - 1)}…` : word
-  // The copy keeps no longer text in memory, as a slice would.
+  // Copy the string, since a slice would keep the long original in memory.
   return [...shown].join('') || null
 }

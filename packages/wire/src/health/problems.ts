@@ -28,7 +28,7 @@ export interface Problem {
   /** Null for a problem of the whole parliament, and where only an address is known. */
   readonly priest: string | null
   readonly text: string
-  /** The page and section with the steps, as the alerts name it. */
+  /** The runbook page and section for this problem, the same as in the alerts. */
   readonly runbook: string
 }
 
@@ -42,10 +42,13 @@ export const problem = (kind: Problem['problem'], priest: string | null, text: s
 })
 
 const MIB = 2 ** 20
-/** A disk is nearly full with less than this besides the room for the next snapshot. The alert has the same number. */
+/**
+ * A disk is nearly full with less than this free beyond the space for the next snapshot. The alert uses the same
+ * number.
+ */
 export const DISK_WARN_BYTES = 268_435_456
 
-/** Why a seat does not count for a majority; null if it does. */
+/** Returns why a voting member (seat) does not count towards a majority; null if it does. */
 export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Problem | null {
   const { name, url } = seat
   if (seat.absent) return problem('absent', name, `${name ?? url} was made absent`)
@@ -66,8 +69,9 @@ export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Pr
 }
 
 /**
- * The seats whose ledgers have lost their votes, if the others are too few to give them back; otherwise none. A new
- * ledger knows only the first roll, so nothing is certain while a priest outside of that roll is silent.
+ * Returns the members that lost their votes with their ledgers, if too few others remain to readmit them; otherwise
+ * none. A new ledger knows only the first roll, so nothing is concluded while a priest outside that roll does not
+ * answer.
  */
 export function lostForGood(seats: readonly Sighting[], all: readonly Sighting[]): Told[] {
   const mayHeal = all.some((one) =>
@@ -77,7 +81,7 @@ export function lostForGood(seats: readonly Sighting[], all: readonly Sighting[]
   return !mayHeal && 2 * lost.length >= seats.length ? lost : []
 }
 
-/** Its ledger may be whole, and its law has only not reached the decree that gave it its seat. */
+/** Whether the priest's ledger may be intact, and its law has just not reached the decree that made it a member. */
 const mayBeBehind = ({ why }: Told): boolean => [LAW_IS_BEHIND, NAME_HAS_NO_SEAT].some((text) => why?.includes(text))
 
 const isOpening = ({ state, seats }: Told): boolean => state === 'catching up' && seats === undefined
@@ -89,7 +93,7 @@ export function lostProblem(lost: readonly Told[]): Problem {
   return problem('lost', null, text)
 }
 
-/** A priest before 0.7 does not tell whether it has `--no-seat`, so it is not judged. */
+/** Reports founders that have no seat. Priests before 0.7 are skipped, since they do not report `--no-seat`. */
 export const founderProblems = (founders: readonly string[], all: readonly Sighting[]): Problem[] =>
   all
     .filter((one) => one.pid !== null && one.noSeat === false && founders.includes(one.name))
@@ -101,8 +105,8 @@ export const founderProblems = (founders: readonly string[], all: readonly Sight
     })
 
 /**
- * The founders that answer only for another parliament.
- * @param own the seats and the running priests of this one, which are judged as such
+ * Reports founders that answer only as priests of another parliament.
+ * @param own this parliament's members and running priests, which are checked elsewhere
  */
 export const strayProblems = (
   founders: readonly string[],
@@ -113,12 +117,13 @@ export const strayProblems = (
     .filter((name) => toldIn(all).some((one) => one.name === name) && !own.some((one) => one.name === name))
     .map((name) => problem('no seat', name, `${name} is a founder in the charter, but belongs to another parliament`))
 
-/** The last decree that a priest has both synced and carried out. Its law goes on while its disk hangs. */
+/** The last decree that a priest has both synced and applied. `applied` alone keeps advancing while its disk hangs. */
 export const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)
 
 /**
- * A majority has synced each decree that has passed. If it seems to lag, the cause is that all are slow.
- * @param late those whose status is older than the decree
+ * Reports voters behind `decree`. A passed decree is synced on a majority, so if a majority seems to lag, load is
+ * reported instead.
+ * @param late the priests whose status predates the decree
  */
 export function lagProblems(voters: readonly Told[], seats: number, decree: number, late: readonly string[]) {
   const behind = voters.filter((one) => lawTrouble(one) === null && progressOf(one) < decree)
@@ -145,7 +150,10 @@ export function machineProblems({ name, diskFreeBytes, snapshot, safeLimitBytes,
   return problems
 }
 
-/** A client finds the one priest that still accepts its secret, so learners count too. */
+/**
+ * Reports differing rights files. Learners count too, since a client will find any priest that still accepts its
+ * secret.
+ */
 export function rightsProblems(told: readonly Told[]): Problem[] {
   const digests = [...new Set(told.flatMap(({ rightsDigest }) => rightsDigest ?? []))]
   if (digests.length < 2) return []
@@ -154,14 +162,17 @@ export function rightsProblems(told: readonly Told[]): Problem[] {
   return [problem('rights', null, `the rights files differ, so a revoked secret may still work: ${groups.join(', ')}`)]
 }
 
-/** Why the law of a priest gives no answers, in a word or two; null if it does. */
+/** Returns a word or two on why a priest's law does not answer; null if it does. */
 export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>): string | null {
   if (ownLaw?.halted) return 'halted'
   if (ownLaw?.isDisputed) return 'disputed'
   return law === null || law.state === 'good' ? null : law.state
 }
 
-/** A halt is also told of a priest without a vote, since it is why that priest gets none. */
+/**
+ * Reports a law that does not answer. A halted law is reported even on a non-voting priest, since it is why that priest
+ * gets no vote.
+ */
 export function lawProblems(priest: Told): Problem[] {
   const trouble = lawTrouble(priest)
   const counts = trouble === 'halted' || (trouble !== null && priest.state === 'legislator')
@@ -169,11 +180,11 @@ export function lawProblems(priest: Told): Problem[] {
   return counts ? [problem('law', priest.name, `the law of ${priest.name} is ${trouble}${why}`)] : []
 }
 
-/** Whether no new key fits. That begins below 100%, since even the shortest key takes some memory. */
+/** Whether no new key fits. That can happen below 100%, since even the shortest key takes some memory. */
 export const isFull = ({ usedPercent, usedBytes, limitBytes }: NonNullable<PriestStatus['store']>): boolean =>
   usedPercent >= 100 || (limitBytes !== null && limitBytes - usedBytes <= ENTRY_BYTES)
 
-/** A store at 99% already refuses a large value, so this says how much still fits. */
+/** Reports a nearly full store, with the space left, since a store at 99% already refuses a large value. */
 export function storeProblems(store: PriestStatus['store']): Problem[] {
   if (store === undefined || store.usedPercent < STORE_WARN_PERCENT) return []
   const { usedPercent, usedBytes, limitBytes } = store
@@ -188,7 +199,10 @@ export const fullestPrefixes = (store: PriestStatus['store']) =>
 
 const PREFIXES_NAMED_MAX = 3
 
-/** A full prefix concerns one team, and must stop no deploy of the priests. So it is no problem, and only told. */
+/**
+ * Describes nearly full prefixes. These are notes, not problems, since they affect one team and must not block a
+ * deploy.
+ */
 export function prefixNotes(store: PriestStatus['store']): string[] {
   const full = fullestPrefixes(store).filter(({ usedPercent }) => usedPercent >= STORE_WARN_PERCENT)
   const notes = full

@@ -2,14 +2,17 @@ import { FIRST_LEVEL } from '@paxon/law'
 import { isChangeWaiting, type RollState } from '../roll-state.js'
 import { type Sighting, type Told, toldIn } from './sightings.js'
 
-// What the statuses of several priests say of the roll and of its hold on the feature level.
+// Derives the state of the roll (membership) and of `--hold-level` from the statuses of several priests.
 
-/** `still needed`: it was removed by a change that is not settled. `no seat`: it only learns, and is not wanted. */
+/**
+ * A priest's membership. `still needed`: removed by a change that has not settled. `no seat`: a learner that is not to
+ * be added.
+ */
 export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed' | 'removed' | 'no seat'
 
 /**
- * The roll as the priest knows it that has got furthest: one that was cut off may not know of its own removal. Null
- * where none tells it, and where priests of several parliaments answer.
+ * Returns the roll of the most advanced priest, since a partitioned one may not know of its own removal. Null if none
+ * reports a roll, or priests of several parliaments answer.
  */
 export function rollOf(all: readonly Sighting[]): RollState | null {
   const lines = toldIn(all)
@@ -17,7 +20,7 @@ export function rollOf(all: readonly Sighting[]): RollState | null {
   return lines.find(({ roll }) => roll)?.roll ?? null
 }
 
-/** Null where the name or the roll is not known. */
+/** Returns a priest's membership status; null if its name or the roll is unknown. */
 export function standingOf({ name }: Pick<Sighting, 'name'>, all: readonly Sighting[]): Standing | null {
   const roll = rollOf(all)
   if (name === null || roll === null) return null
@@ -29,7 +32,9 @@ export function standingOf({ name }: Pick<Sighting, 'name'>, all: readonly Sight
   return !roll.isSettled && until >= roll.changedAt ? 'still needed' : 'removed'
 }
 
-/** What `--hold-level` does to the parliament, as parts of sentences; none where it has no effect. */
+/**
+ * Describes the effect of `--hold-level` on the parliament, in sentence fragments. Empty if there is nothing to report.
+ */
 export function holdTexts(all: readonly Sighting[]): string[] {
   const lines = all.filter((one) => one.pid !== null)
   const level = Math.max(...lines.map((line) => line.level ?? FIRST_LEVEL))
@@ -48,7 +53,7 @@ export function holdTexts(all: readonly Sighting[]): string[] {
   ]
 }
 
-/** A change of the roll that has not ended; null where there is none. */
+/** Describes the membership change in progress; null if there is none. */
 export function changeOf(
   roll: RollState | null,
 ): { readonly state: 'waits' | 'unsettled'; readonly text: string } | null {

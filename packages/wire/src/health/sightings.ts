@@ -1,33 +1,33 @@
 import type { PriestStatus } from '../citizen-messages.js'
 
-/** A priest that has told its status. `absent`: it was made absent. */
+/** The status of a priest that answered. `absent` is whether it has been set to absent. */
 export type Told = PriestStatus & { readonly absent: boolean; readonly parliament: string | null }
 
-/** An address at which no priest has told its status. */
+/** An address from which no status was obtained. */
 export interface Untold {
   readonly name: string | null
-  /** Empty for a seat whose address is not known. */
+  /** Empty for a member whose address is unknown. */
   readonly url: string
   readonly pid: null
   readonly absent: boolean
-  /** Its process is known to have ended or to be frozen, whatever other priests have said last. */
+  /** The process is known to be dead or frozen, which overrides what other priests last reported. */
   readonly isDown?: boolean
-  /** Why its host name was not found in time. */
+  /** Why the host name did not resolve in time. */
   readonly unresolved?: string
-  /** A priest there has refused the observer's secret. */
+  /** The priest at this address rejected the observer's secret. */
   readonly refusesSecret?: true
-  /** A priest there does not know that secret, and has no law yet or lags. */
+  /** The priest does not know the observer's secret, but has no law yet or lags, so it may accept it later. */
   readonly doubtsSecret?: true
 }
 
-/** What came of asking one priest for its status. */
+/** The result of asking one priest for its status. */
 export type Sighting = Told | Untold
 
-/** Those that have answered. The one whose law has got furthest comes first, since it knows the latest roll. */
+/** Returns the priests that answered, highest `applied` first, since that one knows the latest roll. */
 export const toldIn = (all: readonly Sighting[]): Told[] =>
   all.filter((one) => one.pid !== null).sort((a, b) => b.applied - a.applied)
 
-/** One sighting for each seat. Priests of older releases tell no roll: with them every known priest has a seat. */
+/** Returns one sighting per voting member. Older releases report no roll, in which case every known priest counts. */
 export function seatedIn(all: readonly Sighting[]): readonly Sighting[] {
   const told = toldIn(all)
   const seats = told.find((one) => one.seats !== undefined)?.seats
@@ -39,19 +39,19 @@ export function seatedIn(all: readonly Sighting[]): readonly Sighting[] {
 export const misses = ({ seats }: Told, name: string | null): boolean =>
   seats?.some((seat) => seat.name === name && !seat.present) ?? false
 
-/** What the priests' own word says of their majority. */
+/** Whether a majority is working, according to the priests' own reports. */
 export interface Majority {
   readonly seats: number
-  /** How many of them can vote together. */
+  /** How many members can vote together. */
   readonly together: number
-  /** Why no decree passes; null while they do. */
+  /** Why no decree can pass; null if decrees pass. */
   readonly lacks: 'NO_MAJORITY' | 'NO_PRESIDENT' | null
 }
 
 /**
- * The priests know better than their observer who is there. It may reach one that is cut off from the others, and miss
- * one that works. The president knows it best, since only it hears from all others. Those who have lost the president
- * may be a majority without it, so they count too.
+ * Judges the majority from the priests' reports, since the observer may reach a partitioned priest and miss a working
+ * one. The president's view is preferred, since only it hears from all others. Priests that have lost contact with the
+ * president count too, since they may form a majority without it.
  */
 export function majorityIn(all: readonly Sighting[]): Majority {
   const seated = seatedIn(all)
@@ -61,9 +61,9 @@ export function majorityIn(all: readonly Sighting[]): Majority {
   const [president] = there
     .filter((one) => one.president === one.name && !isDeserted(one.name))
     .sort((a, b) => (b.ballot?.[0] ?? 0) - (a.ballot?.[0] ?? 0))
-  // The last answer of a priest that has just gone still names all others, so both must hear each other.
+  // Require contact in both directions, since the last status of a priest that has just died still lists all others.
   const isMissedBy = (name: string, one: Told) => there.some((other) => other.name === name && misses(other, one.name))
-  // A learner may be the only priest that the observer reaches.
+  // Fall back on learners, since one may be the only priest that the observer reaches.
   const witnesses = there.length > 0 ? there : toldIn(all).filter((one) => !one.absent && one.president !== null)
   const heard = witnesses
     .filter((one) => president === undefined || one === president || misses(one, president.name))

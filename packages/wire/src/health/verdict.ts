@@ -21,24 +21,24 @@ import {
 import { changeOf, holdTexts, rollOf, standingOf } from './roll-standing.js'
 import { majorityIn, misses, type Sighting, seatedIn, type Told, toldIn } from './sightings.js'
 
-/** What came of a decree that was proposed to see whether writes pass. */
+/** The result of a trial write, proposed to test whether writes pass. */
 export type Trial =
   | { readonly passed: true; readonly decree: number; readonly parliament: string }
   | { readonly passed: false; readonly code: ErrorCode; readonly why: string }
 
-/** What is known besides the statuses. */
+/** Inputs to the health verdict other than the priests' statuses. */
 export interface Evidence {
-  /** Without one, the priests' own word decides whether writes pass. */
+  /** Without a trial write, the statuses decide whether writes pass. */
   readonly trial?: Trial
-  /** The names in the charter. */
+  /** The priests named in the charter (configuration file). */
   readonly founders?: readonly string[] | undefined
-  /** A decree that each priest has had time to sync and carry out; by default that of the trial. */
+  /** A decree that every priest has had time to sync and apply; by default the trial's. */
   readonly due?: number
-  /** The priests that have answered only before the trial. */
+  /** The priests whose latest status predates the trial write. */
   readonly late?: readonly string[]
 }
 
-/** What is worth knowing, but changes no verdict. */
+/** A remark that does not affect the health verdict. */
 export interface Note {
   readonly text: string
   /** Null if the runbook has no steps for it. */
@@ -50,26 +50,26 @@ export interface HealthReport {
   readonly health: 'healthy' | 'degraded' | 'unavailable'
   /** Why a write is refused; null if it would pass. */
   readonly code: ErrorCode | null
-  /** Where the runbook has the steps for that code. */
+  /** The runbook section for `code`. */
   readonly runbook: string | null
   readonly president: string | null
   readonly seats: number
-  /** The seats whose priests answer and vote. */
+  /** How many voting members answer and can vote. */
   readonly present: number
   /** Whether writes pass, or why not. */
   readonly summary: string
   readonly problems: readonly Problem[]
   readonly notes: readonly Note[]
-  /** A change of the roll that has not ended. It is no problem, since writes pass meanwhile. */
+  /** The state of a membership change in progress. It is not a problem, since writes pass meanwhile. */
   readonly rollChange: 'waits' | 'unsettled' | null
-  /** All of it in one line. */
+  /** The whole report in one line. */
   readonly text: string
 }
 
-/** The one verdict on a parliament, which `health`, `found`, `status` and the console show. */
+/** Computes a parliament's health verdict, which `health`, `found`, `status` and the console all show. */
 export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence = {}): HealthReport {
   const { trial, founders = [], late = [], due = trial?.passed ? trial.decree : 0 } = evidence
-  // Priests of another parliament may have the same names.
+  // Filter out priests of other parliaments, which may have the same names.
   const own = trial?.passed ? trial.parliament : null
   const all = sightings.filter((one) => own === null || one.pid === null || (one.parliament ?? own) === own)
   const told = toldIn(all)
@@ -78,7 +78,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
   const seats = seatedIn(all)
   const failure = trial === undefined ? failureIn(all) : trial.passed ? null : trial
 
-  // Without a president it is not known who is on the wrong side of a cut.
+  // Report partitioned priests only if there is a president; otherwise it is unknown which side is cut off.
   const isLed = failure === null && 2 * toldIn(seats).filter((seat) => seat.president === null).length <= seats.length
   const isCutOff = (seat: Told) => isLed && (seat.president === null || misses(witness ?? seat, seat.name))
   const voters = seats.filter((seat) => seat.pid !== null).filter((seat) => absenceOf(seat, isCutOff) === null)
@@ -116,7 +116,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
     const works = trial === undefined ? 'a majority works' : 'writes pass'
     const what =
       code === null ? works : lawCode ? 'no command passes' : 'writes are being refused, since no new key fits'
-    // There is a majority and a president, also where the observer cannot reach them.
+    // A majority and a president exist in this branch, even if the observer cannot reach them.
     const seen = `${trial === undefined ? '' : 'so a majority works, '}but only ${count} are seen from here`
     const presiding = told.some(({ name }) => name === president) ? `, ${president} presides` : ''
     summary = `${what}, ${isMinority ? seen : `${count} present`}${presiding}`
@@ -141,7 +141,7 @@ export function judgeHealth(sightings: readonly Sighting[], evidence: Evidence =
   }
 }
 
-/** What can be said without a verdict, which needs the answers of exactly one parliament. */
+/** Returns the problems that can be reported without a verdict, which needs answers from exactly one parliament. */
 export function problemsWithoutVerdict(all: readonly Sighting[]): Problem[] {
   const unasked = all.filter((one) => one.pid === null && (one.unresolved || one.doubtsSecret))
   const told = toldIn(all)
@@ -153,7 +153,7 @@ export function problemsWithoutVerdict(all: readonly Sighting[]): Problem[] {
   return [...unasked.flatMap((one) => absenceOf(one, () => false) ?? []), ...stores]
 }
 
-/** Decrees pass, and what problems are left are those of size, which no waiting cures. */
+/** Whether decrees pass, and the only problems left are store or memory size, which waiting does not fix. */
 export const isAtWork = ({ code, problems }: HealthReport): boolean =>
   (code === null || (code === 'REFUSED_BY_LAW' && problems.length > 0)) &&
   problems.every((each) => each.problem === 'store' || each.problem === 'memory')
@@ -164,7 +164,7 @@ const CAUSES: Partial<Record<ErrorCode, Problem['problem']>> = { DISK_FULL: 'dis
 
 const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
 
-/** Why a decree would fail, by the statuses alone; null if it would pass. */
+/** Returns why a write would fail, judging by the statuses alone; null if it would pass. */
 function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readonly why: string } | null {
   const told = toldIn(all)
   if (told.length === 0) return { code: 'UNREACHABLE', why: 'no priest answers' }
@@ -177,7 +177,7 @@ function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readon
   return together - full.length < majorityOf(seats) ? { code: 'DISK_FULL', why: 'too many disks are full' } : null
 }
 
-/** A silent founder without a seat may be meant to have none. */
+/** Collects the notes. An unreachable founder without a seat is only a note, since that may be intended. */
 function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] {
   const note = (text: string, section?: string) => ({ text, runbook: section ? runbookAt(section) : null })
   const change = changeOf(rollOf(all))
@@ -191,17 +191,17 @@ function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] 
   ]
 }
 
-/** Who still has the old main secret during a change, as the rest of a sentence that begins with "the". */
+/** Describes who still uses the old main secret during a rotation, in sentence fragments that follow "the". */
 export function secretTexts(all: readonly Sighting[]): string[] {
   const told = all.filter((one) => one.pid !== null)
   const clients = told.reduce((sum, { oldSecretClients = 0 }) => sum + oldSecretClients, 0)
   const have = clients === 1 ? '1 connected client has' : `${clients} connected clients have`
-  // Without the file accepted-old, and up to 0.9, a priest cannot tell which of its secrets is the old one.
+  // Without the file `accepted-old`, and up to 0.9, a priest does not know which of its secrets is the old one.
   const unsure = told.filter(
     (one) => one.oldSecretClients === undefined && one.onOtherSecrets && one.entry === undefined,
   )
   const counts = unsure.map(({ name, onOtherSecrets }) => `${onOtherSecrets} at ${name}`).join(', ')
-  // The clients of a priest that is silent, or lacks the new charter, are in no count.
+  // Clients are not counted at a priest that did not answer, or that lacks the new charter.
   const silent = seatedIn(all).filter((one) => one.pid === null)
   const uncounted = [...told.filter((one) => one.oldSecretClients === undefined), ...silent]
   const where = uncounted.map(({ name, url }) => name ?? url).join(', ')

@@ -1,33 +1,36 @@
 import { type ErrorReason, isThenable, nameValue, ParliamentError, quoted } from '../error-codes.js'
 import { nearestName } from './spelling.js'
 
-// Checks of what programs hand over, for those that are written without types. Each error names the argument.
+// Run-time checks of API arguments, for callers without type checking. Each error names the argument.
 
 export const badRequest = (message: string, reason?: ErrorReason): ParliamentError =>
   new ParliamentError('BAD_REQUEST', message, 'none', { reason })
 
 /**
- * The table of a call's options. The type sees to it that none is left out. A misspelling of an option is refused,
- * unless the option is `rare`: a program's own `lock` is no misspelt `clock`.
+ * Lists a call's options; the type ensures that none is missing. Near misspellings are rejected, except of options
+ * marked `rare`: a caller's own field `lock` is not a misspelt `clock`.
  */
 export type OptionNames<Options = Record<string, unknown>> = Readonly<Record<keyof Options, true | 'rare'>>
 
 export interface OptionRules {
   /** Names the argument in errors. Default: `the options of CALL`. */
   readonly what?: string
-  /** What the warning advises, by the name of the ignored field. */
+  /** Advice for the warning, keyed by the name of the ignored field. */
   readonly advice?: ReadonlyMap<string, string>
-  /** Set it for calls on the store. Elsewhere a field such as `version` is harmless. */
+  /**
+   * Rejects unknown fields that look like write conditions. Set it for store calls; elsewhere a field like `version` is
+   * harmless.
+   */
   readonly refusesConditions?: boolean
 }
 
-/** Makes the checks that warn. This package does no I/O, so `messenger` gives it the platform's way to do that. */
+/** Creates the option checks that emit warnings. This package does no I/O, so `messenger` supplies `warn`. */
 export function optionChecks(warn: (code: string, message: string) => void) {
   const warned = new Set<string>()
 
   /**
-   * The one check of a call's options. It refuses what is no object, and misspelt options. Other fields only cause a
-   * warning, since a program may hand over an object of its own that has more in it.
+   * Validates a call's options. Rejects non-objects and misspelt options. Other unknown fields only cause a warning,
+   * since a caller may pass its own object with extra fields.
    * @param call names the call in messages: `cas`, `a Priest`
    * @throws ParliamentError BAD_REQUEST
    */
@@ -63,17 +66,19 @@ export function optionChecks(warn: (code: string, message: string) => void) {
   return { checkOptionsOf, warnOfIgnored }
 }
 
-/** A promise has no fields, so a lock that was not awaited would pass for empty options, and fence nothing. */
+/**
+ * Excludes promises: a lock that was not awaited would otherwise look like empty options, leaving the write unfenced.
+ */
 const isObject = (given: unknown): given is object =>
   typeof given === 'object' && given !== null && !Array.isArray(given) && !isThenable(given)
 
-/** The most fields that are remembered, since their names may come from data. */
+/** Caps the caches of field names, since the names may come from data. */
 const REMEMBERED_MAX = 1_000
-/** Fields that resemble no option. To find that out again would cost more than the rest of a call. */
+/** Caches fields known to resemble no option, since the spelling check costs more than the rest of a call. */
 const harmless = new Set<string>()
 
 /**
- * Refuses what is no object, and misspelt names. Use it alone where the caller refuses other fields by itself.
+ * Rejects non-objects and misspelt option names. Use it alone if the caller rejects other fields itself.
  * @param what names the argument in messages: `the range of keys`
  * @throws ParliamentError BAD_REQUEST
  */
@@ -93,21 +98,21 @@ export function checkOptions(what: string, given: unknown, names: readonly strin
 
 const TIMES_OF_LOCK = 'waitMs to limit the wait for the lock, since deadlineMs limits only each request'
 
-/** Names that other libraries have for an option, in small letters. */
+/** Maps other libraries' option names, in lower case, to ours. */
 const OTHER_NAMES: Readonly<Record<string, string>> = {
   timeout: 'deadlineMs',
   timeoutms: 'deadlineMs',
   ttl: 'ttlMs',
   wait: 'waitMs',
   ifavailable: 'waitMs',
-  // A word of its own, and no misspelt `lease`.
+  // Maps to itself, so that `release` is not taken for a misspelt `lease`.
   release: 'release',
 }
 
-/** A shorter name resembles too many others, unless it is one of those above. */
+/** Shorter names resemble too many options, so they are checked only if they are in `OTHER_NAMES`. */
 const MISSPELT_LETTERS = 4
 
-/** The option that a name is a misspelling of: `deadlineMS`, `deadline`, `levl`. */
+/** Returns the option that `name` misspells (as `deadlineMS`, `deadline` or `levl` do), or null. */
 function optionMeant(name: string, names: readonly string[]): string | null {
   const letters = name.toLowerCase().replace(/[^a-z]/g, '')
   const known = new Map(names.map((each) => [each.toLowerCase(), each]))
@@ -115,7 +120,7 @@ function optionMeant(name: string, names: readonly string[]): string | null {
   return nearest !== undefined && names.includes(nearest) ? nearest : null
 }
 
-/** How this store and others name conditions, in small letters and without separators. */
+/** Names for write conditions in this store and others, in lower case and without separators. */
 const CONDITION_NAMES = [
   /^(?:if|onlyif|onlywhen|unless|prev(?!iew|ent)|expect|(?:pre)?cond|compare|must|fenc(?:e|ing))/,
   /^(?:nx|xx|gt|lt|cas|is|when|where|held|match|checks?|guard|(?:not)?exists?|absent|(?:create|insert|update)only)$/,
@@ -124,8 +129,8 @@ const CONDITION_NAMES = [
 ]
 
 /**
- * Refuses a field that a call does not know, if it reads as a condition. Ignoring it would overwrite or delete what the
- * caller meant to protect.
+ * Rejects an unknown option that looks like a write condition. Ignoring it would overwrite or delete what the caller
+ * meant to protect.
  * @throws ParliamentError BAD_REQUEST
  */
 export function refuseCondition(call: string, name: string, value: unknown): void {
@@ -142,8 +147,7 @@ export function refuseCondition(call: string, name: string, value: unknown): voi
 }
 
 /**
- * Checks a time in ms. A text is refused, although JavaScript would compare it like a number: added to another time it
- * gives a wrong one.
+ * Validates a duration in ms. A numeric string is rejected, since adding it to a time would concatenate.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkMs(name: string, given: unknown, most: number): number {
@@ -152,10 +156,10 @@ export function checkMs(name: string, given: unknown, most: number): number {
   throw badRequest(`${name} is ${nameValue(given)}, and must be a number above 0, up to ${most}${advice}.`)
 }
 
-/** Like `Partial`, but a field may also be given as `undefined`, such as a variable of the environment that is not set. */
+/** Like `Partial`, but a field may also be explicitly `undefined`, such as an unset environment variable. */
 export type Optional<T> = { readonly [Name in keyof T]?: T[Name] | undefined }
 
-/** Leaves out the fields that are `undefined`: spread over defaults, they would replace these. */
+/** Omits `undefined` fields, which would overwrite defaults when spread over them. */
 export const definedOf = <T extends object>(given: T | undefined) =>
   Object.fromEntries(Object.entries(given ?? {}).filter(([, value]) => value !== undefined)) as {
     readonly [Name in keyof T]?: Exclude<T[Name], undefined>

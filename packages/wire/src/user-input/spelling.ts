@@ -1,13 +1,14 @@
-/** One of so many letters may be wrong, and always one. */
+/** One typo is tolerated per this many letters, and always at least one. */
 const LETTERS_PER_MISTAKE = 3
-/** The beginning of a name stands for the name, from so many letters on. */
+/** The minimum length at which a prefix of a name matches that name. */
 const PREFIX_LETTERS = 3
 
 /** The name that the user most likely meant by a mistyped one; null if none is likely. */
 export function nearestName(mistyped: string, names: readonly string[]): string | null {
   const mistakes = Math.max(1, Math.floor(mistyped.length / LETTERS_PER_MISTAKE))
   const likely = names
-    // A text of twice a name's length is too far from it, and may be long enough to make measuring slow.
+    // Skip names half as long as the input or shorter: they cannot match, and a long input makes the distance slow to
+    // compute.
     .filter((name) => mistyped.length < 2 * name.length)
     .map((name) => ({ name, distance: editDistance(mistyped, name) }))
     .filter(({ name, distance }) => distance <= mistakes && distance < name.length)

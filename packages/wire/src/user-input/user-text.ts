@@ -2,17 +2,17 @@ import { decoded, decodedLoosely } from '../bytes.js'
 import { showInvisible } from '../error-codes.js'
 
 /**
- * Texts that people write: in settings, files, and arguments of programs. Editors, Windows and shells save one text in
- * several forms, which are read alike.
+ * Parses text that people write in settings, files and arguments, tolerating the variations that editors, Windows and
+ * shells introduce.
  */
 
-/** White space, and the characters without width that come along when a text is copied from a web page. */
+/** White space, and the zero-width characters that come with text copied from a web page. */
 const BLANK = /[\s\u200B-\u200D\u2060\uFEFF]/
 const IN_QUOTES = /^(?:"([^"]*)"|'([^']*)'|\u201C([^\u201D]*)\u201D|\u2018([^\u2019]*)\u2019)$/u
 
 /**
- * A setting without white space around it, and without quotation marks. Files of environment variables keep both, and
- * the command line of Windows keeps single ones.
+ * Strips surrounding white space and quotes from a setting. Env files preserve both, and the Windows command line
+ * preserves single quotes.
  */
 export function cleanText(text: string): string {
   const trimmed = withoutBlanks(text)
@@ -34,7 +34,7 @@ function withoutBlanks(text: string): string {
 const BETWEEN_PARTS = /,|(?<!\s)\s+(?=\w+:\/\/|[\w-]+(?:[\s,]|$))/
 
 /**
- * The parts of a list of addresses or names. Empty parts are left out, as behind a comma at the end.
+ * Splits a list of addresses or names. Empty parts, as after a trailing comma, are dropped.
  * @example listOf('ws://a:1, ws://b:1,') // → ['ws://a:1', 'ws://b:1']
  */
 export const listOf = (text: string): readonly string[] =>
@@ -45,12 +45,12 @@ export const listOf = (text: string): readonly string[] =>
 
 /**
  * Decodes a file: UTF-8, or UTF-16 with a byte order mark, as PowerShell writes it.
- * @throws RangeError which ends a sentence that begins with the name of the file
+ * @throws RangeError whose message is meant to follow the file's name
  */
 export function fileText(bytes: Uint8Array): string {
   const valid = decoded(bytes)
   const text = valid ?? decodedLoosely(bytes)
-  // UTF-16 without its mark is mostly valid UTF-8, with a zero in each character.
+  // Reject zero bytes: UTF-16 without a byte order mark is mostly valid UTF-8, with a zero in each character.
   const zero = text.indexOf('\0')
   if (valid !== null && zero < 0) return text
   const cause =
@@ -60,9 +60,9 @@ export function fileText(bytes: Uint8Array): string {
   throw new RangeError(`is not text: it has ${cause}, so save all of it as UTF-8`)
 }
 
-/** Where a character of a text is, as editors count: `line 3, column 7`. */
+/** Formats an offset in `text` as editors do: `line 3, column 7`. */
 export function placeIn(text: string, offset: number): string {
-  // Not by splitting: a list of all lines may take many times the memory of the text.
+  // Scan rather than split, since an array of all lines may take many times the memory of the text.
   let line = 1
   let lineStart = 0
   for (let at = 0; at < offset; at++) {
@@ -73,7 +73,7 @@ export function placeIn(text: string, offset: number): string {
   return `line ${line}, column ${offset - lineStart + 1}`
 }
 
-/** @throws RangeError as {@link fileText}, also where the text is not JSON: it says where */
+/** Parses a JSON file. @throws RangeError as {@link fileText} does, or with the position of a syntax error */
 export function fileJson(bytes: Uint8Array): unknown {
   const text = fileText(bytes)
   try {
