@@ -14,65 +14,67 @@ import {
 import type { Clock } from './clocks.js'
 import type { DialFailure, Network } from './network.js'
 
-// Asks priests one by one, each over a connection of its own. That needs no majority.
+// What is needed to query individual priests, each over its own connection. Such queries need no majority.
 
 export interface Asker {
-  /** It proves the secret, if there is one. */
+  /** Also authenticates the connections, if there is a secret. */
   readonly network: Network
   readonly clock: Clock
-  /** Who asks, for the priest's list of clients. */
+  /** Identifies the caller in the priest's client list. */
   readonly client?: ClientWords | undefined
 }
 
 export interface PriestQuestion {
-  /** How long the priest may take, ms. It is called for each connection, and again for each answer. */
+  /** Returns the time left for the priest, in ms. Called before each dial, once connected, and after each attempt. */
   readonly leftMs: () => number
-  /** It is called for each try. Without it, the welcome is the whole answer. */
+  /** Builds the request for each attempt. If absent, only the handshake reply (`welcome`) is awaited. */
   readonly request?: () => CitizenRequest
-  /** Priests of any other parliament refuse to answer. By default any may. */
+  /** If set, priests of any other parliament refuse to answer. */
   readonly parliament?: string | null
-  /** Which record of the host's name is dialled first. Each further try begins at the next one. */
+  /** The index of the host's DNS record to dial first. Each retry starts at the next record. */
   readonly record?: number
   /**
-   * The priest is asked again until this accepts an answer, or the time is over. By default it is asked once.
-   * @param isAtOnce the try has ended too soon for any timeout, as when a connection is refused
+   * The query is retried until `isFinal` accepts an answer or time runs out. By default there is one attempt.
+   * @param isAtOnce the attempt ended too quickly to be a timeout, as when a connection is refused
    */
   readonly isFinal?: (answer: PriestAnswer, isAtOnce: boolean) => boolean
 }
 
-/** What a priest has said, or why it has said nothing. If no field names a cause, it was silent or has hung up. */
+/**
+ * A priest's answer, or the reason for its absence. If no field gives a reason, the priest timed out or disconnected.
+ */
 export interface PriestAnswer {
   readonly welcome: Extract<CitizenReply, { type: 'welcome' }> | null
-  /** To the request. */
+  /** The reply to `PriestQuestion.request`. */
   readonly reply: CitizenReply | null
-  /** The priest was made absent, and says no more than that. */
+  /** The priest has been set to absent, and answers no queries. */
   readonly isAbsent: boolean
   /** The priest belongs to another parliament than the one that was asked for. */
   readonly isForeign?: boolean
-  /** Why the two sides could not prove the same secret to each other. */
+  /** Why authentication with the shared secret failed. */
   readonly secretError: string | null
-  /** With `secretError`: the priest has no law yet or lags, so it may accept the secret of an account later. */
+  /** With `secretError`: the priest has no law yet or lags, so it may still accept an account's secret later. */
   readonly isUnsure?: true
   /** Why a certificate was not accepted, or that only one side speaks TLS. */
   readonly tlsError?: string
   readonly tlsCause?: DialFailure['tlsCause']
-  /** Why there was no connection otherwise, such as a refusal or an unknown name. */
+  /** Any other reason why the dial failed, such as a refused connection or an unknown host. */
   readonly failure?: DialFailure | null
-  /** The time ran out before any answer was final. This one is that of the last try. */
+  /** Time ran out before `isFinal` accepted an answer. The other fields describe the last attempt. */
   readonly isLate?: boolean
 }
 
 const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
-/** No limit of a handshake is as short. */
+/** An attempt that ends within this time did not time out, since all handshake timeouts are longer. */
 const AT_ONCE_MS = 1_000
 const ASK_AGAIN_MS = 100
 
-/** @internal Whether the secret, TLS or the parliament is wrong, which another try would not change. */
+/** @internal Whether the query failed on a wrong secret, TLS setup or parliament, which a retry would not fix. */
 export const isShutOut = ({ secretError, tlsError, isForeign }: PriestAnswer): boolean =>
   secretError !== null || tlsError !== undefined || isForeign === true
 
 /**
- * Asks the given addresses at once, and then those that their answers lead to, each only once.
+ * Queries `urls` concurrently, then the addresses that `leadsTo` finds in the answers. Each address is queried once.
  * @internal
  */
 export async function askEachPriest<Answer>(
@@ -96,7 +98,7 @@ export async function askEachPriest<Answer>(
 type Done = (answer: PriestAnswer) => void
 
 /**
- * @returns cancels the question; `done` is not called then
+ * @returns a function that cancels the query, after which `done` is not called
  * @internal
  */
 export function askOnePriest(url: string, asker: Asker, question: PriestQuestion, done: Done): () => void {
@@ -153,7 +155,7 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
     connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }]))
     if (request !== undefined) connection.send(encodeRequests([request()]))
   })
-  // The proof of the secret has a time of its own after that of the dial.
+  // The dial's own timeout restarts for authentication, so this timer bounds both together.
   let stopTimer = clock.after(dial.timeoutMs, () => end())
   return cancel
 }

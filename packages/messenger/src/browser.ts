@@ -1,7 +1,4 @@
-/**
- * The package in browsers, which the condition `browser` of package.json names. Nothing here may import anything of
- * Node's.
- */
+/** The browser entry point, selected by the `browser` condition in package.json. It must not import Node modules. */
 import { type ClientWords, optionChecks } from '@paxon/wire'
 import type { Clock } from './clocks.js'
 import type { Network } from './network.js'
@@ -12,7 +9,7 @@ export * from './common.js'
 export { missingWebMacReason as missingMacReason, webMac as platformMac } from './secret/proofs.js'
 
 /**
- * A page has nothing like the warnings of Node, and this package does not write to the console.
+ * Does nothing: browsers have no `process.emitWarning`, and this package does not write to the console.
  * @internal
  */
 export const warn = (_code: string, _message: string): void => {}
@@ -21,14 +18,14 @@ export const warn = (_code: string, _message: string): void => {}
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
- * Starts work outside of the caller's async context, which timers, sockets and promises would inherit. Otherwise a
- * trace shows work for all callers below one request that has ended. Browsers have no such contexts.
+ * Runs `start` outside the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace
+ * would attribute work shared by all callers to one finished request. Browsers have no such contexts.
  * @internal
  */
 export const inBackground = <T>(start: () => T): T => start()
 
 /**
- * Makes an `AsyncLocalStorage`, which browsers do not have.
+ * Creates an `AsyncLocalStorage` in Node. Returns null in browsers, which have none.
  * @internal
  */
 export const asyncStorage = <Store>(): {
@@ -38,7 +35,7 @@ export const asyncStorage = <Store>(): {
 } | null => null
 
 /**
- * Makes the network of a client trust these authorities.
+ * Wraps a client's network so that it trusts the certificate authorities in `trust`.
  * @internal
  */
 export type Trusting = (
@@ -48,7 +45,7 @@ export type Trusting = (
 ) => Network & { set(trust: TlsTrust): void; readonly authorities: readonly string[] | undefined }
 
 /**
- * A page cannot choose whom its browser trusts.
+ * Leaves dials unchanged, since a page cannot choose which certificate authorities its browser trusts.
  * @internal
  */
 export const trusting: Trusting = (inner, trust) => ({
@@ -59,21 +56,21 @@ export const trusting: Trusting = (inner, trust) => ({
 })
 
 /**
- * A page is named after its site. The rest of its address may hold secrets.
+ * Identifies a web page to priests by its host. The rest of its URL may contain secrets.
  * @internal
  */
 export const thisProgram = (): ClientWords => ({
   name: (globalThis as { location?: { host?: string } }).location?.host,
 })
 
-/** What is used of a channel of `node:diagnostics_channel`. */
+/** The subset of a `node:diagnostics_channel` channel that is used. */
 export interface DiagnosticsChannel {
   readonly hasSubscribers: boolean
   publish(message: unknown): void
 }
 
 /**
- * In a browser nobody can subscribe.
+ * Returns a channel without subscribers, since browsers have no diagnostics channels.
  * @internal
  */
 export const diagnosticsChannel = (_name: string): DiagnosticsChannel => ({ hasSubscribers: false, publish() {} })

@@ -9,27 +9,26 @@ export interface Clock {
   /** Monotonic milliseconds since some start, with fractions. */
   now(): number
   /**
-   * Milliseconds of the time of day. They also run while the machine sleeps, which the monotonic clock of Linux does
-   * not. A clock that does not have it never sleeps.
+   * Wall-clock time in ms. Unlike Linux's monotonic clock, it advances while the machine sleeps. A clock without this
+   * method is assumed never to sleep.
    */
   wallNow?(): number
   /**
-   * Calls back once, not before `ms` have passed, and after everything that had arrived by then was delivered: a
-   * program that was busy for longer than a timeout reads the answer before it judges that there is none. The returned
-   * function cancels the timer.
+   * Calls back once, after at least `ms`, and after all I/O that had arrived by then was delivered. A process that was
+   * busy for longer than a timeout thus reads a waiting answer before it times out. The returned function cancels the
+   * timer.
    */
   after(ms: number, call: () => void): () => void
-  /** @internal A simulated clock has none, since its time stands still while a program computes. */
+  /** @internal Absent in a simulated clock, whose time does not advance while the program computes. */
   readonly eventLoop?: EventLoop | undefined
 }
 
-/** The longest delay that setTimeout takes. For a longer one it would fire at once. */
+/** The longest delay that `setTimeout` accepts. With a longer one it fires immediately. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 /**
- * The system's monotonic clock. Its timers keep the process alive: while a citizen waits to dial again, nothing else
- * does, and the process must not end with a petition unanswered. So every timer has to be cancelled when its owner is
- * closed.
+ * The system's monotonic clock. Its timers keep the process alive, or a citizen waiting to reconnect would let the
+ * process exit with a write unanswered. Every timer must therefore be cancelled when its owner closes.
  */
 export const systemClock: Clock = {
   now: () => realTime().performance.now(),
@@ -39,7 +38,7 @@ export const systemClock: Clock = {
   after(ms, call) {
     const time = realTime()
     const due = time.performance.now() + ms
-    // Node warns of a negative delay, which is what remains of a deadline that has just passed.
+    // Clamp the delay: it is negative for a deadline that has just passed, and Node would print a warning.
     let timer = time.setTimeout(fire, Math.min(Math.max(0, ms), TIMEOUT_MS_MAX))
     let cancelCall = () => {}
     // Node counts whole milliseconds and may fire up to one too early, which `after` does not allow.
@@ -56,8 +55,8 @@ export const systemClock: Clock = {
 }
 
 /**
- * To be called by a timer. Node's event loop fires all timers that are due, then reads what has arrived, then runs the
- * immediates. Browsers have no immediates; there a new timer comes after what is waiting already.
+ * From a timer callback, defers `call` until pending I/O has been read. Node's event loop runs due timers, then I/O,
+ * then immediates. Browsers have no immediates, but there a new timer runs after the events already queued.
  */
 function afterReading(time: Time, call: () => void): () => void {
   if (typeof time.setImmediate === 'function') {
@@ -68,15 +67,14 @@ function afterReading(time: Time, call: () => void): () => void {
   return () => time.clearTimeout(timer)
 }
 
-/** To connect over TLS to a host name takes four turns of the event loop: lookup, TCP, TLS, and the answer to HTTP. */
+/** A TLS dial to a host name takes four event loop iterations: DNS lookup, TCP, TLS and the HTTP response. */
 const TURNS_MIN = 5
 
 /**
- * Limits how long an exchange of several messages may take, such as a handshake. A program that works in long pieces
- * reads only between two of them, at most one message of the exchange each time. So the time is counted in
- * {@link TURNS_MIN} parts, and a part that took longer than it should, because the program was busy, counts as one.
- *
- * @returns cancels the limit
+ * Sets a timeout for a multi-step exchange, such as a handshake. A process that runs long synchronous tasks advances
+ * the exchange by at most one message between two tasks. The timeout is therefore a chain of {@link TURNS_MIN} timers,
+ * so that each long task uses up only one of them.
+ * @returns a function that cancels the timeout
  */
 export function limitExchange(clock: Clock, ms: number, late: () => void): () => void {
   let partsLeft = TURNS_MIN
@@ -97,13 +95,13 @@ export class SharedTimer {
   #at = Number.POSITIVE_INFINITY
   #cancel: () => void = () => {}
 
-  /** @param fire gets the time that the timer was set to: everything that had arrived by then was delivered */
+  /** @param fire receives the time for which the timer was set; all I/O that arrived by then has been delivered */
   constructor(clock: Clock, fire: (time: number) => void) {
     this.#clock = clock
     this.#fire = fire
   }
 
-  /** Fires at `time` (ms of the clock) at the latest. After it has fired it has to be set again. */
+  /** Makes the timer fire no later than `time` (clock ms). After firing, the timer must be set again. */
   setBy(time: number): void {
     if (time >= this.#at) return
     this.#cancel()
@@ -153,10 +151,7 @@ export class ManualClock implements Clock {
     }
   }
 
-  /**
-   * Moves on by `ms` (≥ 0). Fires what falls due on the way, each timer at its own time, including those that are set
-   * meanwhile.
-   */
+  /** Advances the clock by `ms` (≥ 0), firing each due timer at its own time, including timers set meanwhile. */
   advance(ms: number): void {
     const end = this.time + ms
     for (let next = this.timers[0]; next !== undefined && next.due <= end; next = this.timers[0]) {

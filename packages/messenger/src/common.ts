@@ -1,4 +1,4 @@
-/** What the package has both in Node and in browsers. */
+/** The exports shared by the Node and browser entry points. */
 export type { OptionNames } from '@paxon/wire'
 export * from './ask-priests.js'
 export * from './clocks.js'

@@ -1,33 +1,33 @@
 import type { Clock } from './clocks.js'
 
-/** A token bucket: how many connections are accepted at once, and how many a second after that. */
+/** A token bucket's parameters: the burst size (`atOnce`) and the refill rate. */
 interface Rate {
   readonly atOnce: number
   readonly perSecond: number
 }
 
-/** New connections at one door, from all hosts together. docs/reference/LIMITS.md lists these limits. */
+/** The limit on new connections at one endpoint, from all hosts together. See docs/reference/LIMITS.md. */
 export const CONNECTION_RATE: Rate = { atOnce: 2_048, perSecond: 1_000 }
-/** New connections from one host. One that never stops connecting leaves most of the door's rate to others. */
+/** The limit on new connections from one host, so that a flooding host leaves most of the endpoint's rate to others. */
 export const CONNECTION_RATE_OF_HOST: Rate = { atOnce: 1_536, perSecond: 250 }
-/** A door with more places than this accepts more connections at once, in proportion. The rates stay. */
+/** An endpoint that allows more connections than this gets a proportionally larger burst, at the same refill rate. */
 const USUAL_PLACES = 1_024
-/** How many hosts are counted at one door. With more, the one that connected longest ago is forgotten. */
+/** How many hosts are tracked per endpoint. Beyond that, the least recently seen is evicted. */
 export const HOSTS_COUNTED_MAX = 1_024
 
 /**
- * Limits how many new connections one door accepts. Each takes a token of its host's bucket and one of the door's.
- * Both are large enough for all priests and citizens of a parliament to reconnect at once. A host that opens
- * connections without end costs only that many handshakes, and leaves room for others.
+ * Rate-limits new connections at one endpoint (door). Each takes a token from its host's bucket and one from the
+ * endpoint's. Both bursts let all priests and citizens of a parliament reconnect together. A flooding host costs a
+ * bounded number of handshakes, and leaves capacity for others.
  */
 export class ConnectionRateLimit {
   private readonly clock: Clock
   private readonly all: Bucket
   private readonly rateOfHost: Rate
-  /** In the order in which they connected last. */
+  /** The bucket of each host, least recently seen first. */
   private readonly ofHosts = new Map<string, Bucket>()
 
-  /** @param places how many connections the door may have */
+  /** @param places the endpoint's maximum number of connections */
   constructor(clock: Clock, places = USUAL_PLACES) {
     const scaled = (rate: Rate): Rate => ({ ...rate, atOnce: rate.atOnce * Math.max(1, places / USUAL_PLACES) })
     this.clock = clock
@@ -79,8 +79,8 @@ class Bucket {
 }
 
 /**
- * The host that an address counts for. Of an IPv6 address these are the first 64 bits, since a network usually owns
- * all below them.
+ * Returns the key that identifies a host for limits: its IPv4 address, or the first 64 bits of its IPv6 address, since
+ * one network usually owns a whole /64.
  */
 export function hostOf(address: string): string {
   const mapped = /^::ffff:(\d+\.\d+\.\d+\.\d+)$/i.exec(address)?.[1]

@@ -1,16 +1,16 @@
 import { atLoad } from './real-time.js'
 
-/** Keeps a chain of promises that settle at once from starving timers and sockets. */
+/** Keeps a chain of immediately settling promises from starving timers and sockets. */
 export interface EventLoop {
-  /** Gives a pause to await if the event loop may have had no turn for a while; otherwise undefined. */
+  /** Returns a promise to await if the event loop may not have run for a while; otherwise undefined. */
   pause(): Promise<void> | undefined
 }
 
 const SLICE_MS = 50
-/** A timer that is due fires within two turns of the event loop, and those of `systemClock` call back one later. */
+/** Event loop iterations per pause. A due timer fires within two, and `systemClock` calls back one later. */
 const TURNS = 3
 
-/** Fake clocks stand still while the event loop is starved, and none fakes the time of an event. */
+/** Falls back on an event's `timeStamp`, which fake timers leave alone. A fake clock would not show starvation. */
 const now = (): number => atLoad?.performance.now() ?? new Event('now').timeStamp
 
 let turnedAt = 0
@@ -29,7 +29,10 @@ async function takeTurns(): Promise<void> {
   turnedAt = now()
 }
 
-/** A timeout is the last resort, since a hidden page gets one a second at most. */
+/**
+ * Runs `call` in the next event loop iteration. `setTimeout` is the last resort: hidden pages get one per second at
+ * most.
+ */
 function inNextTurn(call: () => void): void {
   if (atLoad?.setImmediate) return void atLoad.setImmediate(call)
   if (typeof MessageChannel !== 'function') return atLoad === null ? call() : void atLoad.setTimeout(call)

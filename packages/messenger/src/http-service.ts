@@ -1,29 +1,29 @@
-/** Requests of plain HTTP at a listener's port, in terms that need nothing of Node's. Only a real network has them. */
+/** Interfaces for plain HTTP at a listener's port, free of Node's types. The in-memory network does not serve them. */
 
 /** Answers the requests whose targets begin with its prefix. */
 export interface HttpService {
   readonly prefix: string
-  /** The most connections that it keeps, see {@link HttpConnection.keep}. */
+  /** The maximum number of connections that the service retains with {@link HttpConnection.keep}. */
   readonly maxConnections: number
-  /** The listener gives up a request that has not arrived within this time. The service has to answer it before. */
+  /** The listener drops a request that is not fully received within this time. The service must answer it earlier. */
   readonly requestTimeoutMs: number
   onExchange(exchange: HttpExchange): void
 }
 
-/** A connection that may carry one request after another. Each of them has the same object. */
+/** An HTTP connection. Successive requests on it share this object. */
 export interface HttpConnection {
   /** The address of the other side, for logs. */
   readonly remote: string
-  /** How many bytes of answers wait in this process. */
+  /** The number of response bytes buffered in this process. */
   readonly bufferedBytes: number
-  /** From now on the listener does not close it to make room for others. The service has to limit their number. */
+  /** Exempts the connection from eviction by the listener. The service must limit the number of such connections. */
   keep(): void
-  /** Ends the connection at once. */
+  /** Closes the connection immediately. */
   terminate(): void
   onClose: () => void
 }
 
-/** A request whose body was not read yet, and its answer. After the end of its connection all methods do nothing. */
+/** A request whose body is still unread, and its response. Once the connection has closed, all methods do nothing. */
 export interface HttpExchange {
   readonly connection: HttpConnection
   readonly method: string
@@ -31,11 +31,11 @@ export interface HttpExchange {
   readonly target: string
   /** False for a web page whose origin is not among the allowed ones. */
   readonly isOriginAllowed: boolean
-  /** A host in the target replaces the header `host`. @param name in small letters */
+  /** Returns a request header. A host in the request target overrides `host`. @param name in lower case */
   header(name: string): string | undefined
   /** Reads the body. `onEnd` is not called if the connection ends first. */
   read(onPart: (part: Uint8Array) => void, onEnd: () => void): void
-  /** Begins the answer. @param headers names and values in turn */
+  /** Starts the response. @param headers alternating names and values */
   begin(status: number, headers: string[]): void
   /** False means that too much is buffered: wait for the next drain before writing more. */
   write(body: Uint8Array | string): boolean

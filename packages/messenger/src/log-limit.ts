@@ -2,26 +2,27 @@ import type { Clock } from './clocks.js'
 
 export interface LogRule {
   /**
-   * A key gets `atOnce` lines in a row, or else 1, and after those one in each pause. Without a pause it gets no more.
+   * The burst size: how many lines a key may log in a row (default 1). After that it gets one line per `pauseMs`, or
+   * none if `pauseMs` is unset.
    */
   readonly atOnce?: number
   readonly pauseMs?: number
-  /** How many keys are remembered. Without this limit, a stranger with many addresses could fill the log. */
+  /** How many keys are tracked. Without this limit, an attacker with many addresses could fill the log. */
   readonly keysMax?: number
-  /** After its last line, a key keeps its place among these for so long, or else for one pause. */
+  /** How long after its last line a key is safe from eviction. Default: `pauseMs`. */
   readonly keyMs?: number
 }
 
-/** @param more how many events the line counts; 0 for the first event of a key, which has a line of its own */
+/** @param more how many events the line summarizes; 0 for a key's first event, which gets its own line */
 type WriteLine = (more: number, isOfOtherKeys: boolean) => void
 
 interface Kind {
   loggedAt: number
-  /** When the key has all of its lines again, if none is taken until then. */
+  /** When the key's token bucket will be full again, if it logs nothing until then. */
   fullAt: number
   /** Events since the last line. */
   count: number
-  /** Writes the line about the last of them. */
+  /** Writes the summary line, using the latest suppressed event. */
   write?: WriteLine
   cancel?: () => void
 }
@@ -29,12 +30,12 @@ interface Kind {
 const NEVER = Number.MAX_SAFE_INTEGER
 
 /**
- * Limits the log lines about something that can happen again and again. Events with the same key share a token bucket.
- * A caller uses either {@link take} or {@link count}.
+ * Rate-limits log lines about a recurring event. Events with the same key share a token bucket. A caller uses either
+ * {@link take} or {@link count}.
  */
 export class LogLimit {
   private readonly rule: Required<LogRule>
-  /** In the order of their last lines. Null stands for all keys that {@link count} has no place for. */
+  /** The state per key, least recently logged first. {@link count} puts keys beyond `keysMax` under null. */
   private readonly kinds = new Map<string | null, Kind>()
   private isClosed = false
 
@@ -57,12 +58,12 @@ export class LogLimit {
     return kind.count
   }
 
-  /** Takes all lines that are left. */
+  /** Empties the token bucket of `key`. */
   exhaust(now: number, key = ''): void {
     this.kinds.set(key, { loggedAt: now, fullAt: now + this.rule.atOnce * this.rule.pauseMs, count: 0 })
   }
 
-  /** Writes the first event of a key at once. Those that follow become one line at the end of each pause. */
+  /** Logs the first event of a key immediately, and summarizes later ones in one line per `pauseMs`. */
   count(clock: Clock, ownKey: string, write: WriteLine): void {
     if (this.isClosed) return
     const key = this.kinds.has(ownKey) || this.kinds.size < this.rule.keysMax ? ownKey : null
@@ -85,7 +86,7 @@ export class LogLimit {
     pause()
   }
 
-  /** Writes what {@link count} has held back, and nothing afterwards. No timer is left. */
+  /** Writes the summaries that {@link count} has pending, cancels its timers, and makes it ignore later events. */
   close(): void {
     this.isClosed = true
     for (const [key, { cancel, write, count }] of this.kinds) {

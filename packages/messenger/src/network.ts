@@ -11,23 +11,22 @@ export interface CloseReason {
 }
 
 /**
- * A connection delivers frames in order and without loss until it closes. Its owner has to set the handlers in the
- * same turn of the event loop in which it gets the connection. No handler is called while the owner is calling one of
- * the methods.
+ * A connection delivers frames in order and without loss until it closes. Its owner must set the handlers in the event
+ * loop iteration in which it gets the connection. No handler is called synchronously from a method.
  */
 export interface Connection {
   /** The address of the other side, for logs. */
   readonly remote: string
   /**
-   * The nonce that the dialler named in its request, unchecked. Null where it named none, and for the dialler itself.
+   * The authentication nonce in the dialler's request, not validated. Null if there was none, and at the dialling end.
    */
   readonly nonce: string | null
   /**
-   * How many bytes wait in this process. Those that the kernel has taken do not count, and may be lost: `ping` finds
-   * out.
+   * The outgoing bytes buffered in this process. Bytes in the kernel do not count, and may still be lost: use `ping` to
+   * confirm delivery.
    */
   readonly bufferedBytes: number
-  /** How many bytes have arrived, also of a frame that is not complete. A web page cannot tell. */
+  /** The bytes received, including those of an incomplete frame. Undefined in browsers. */
   readonly receivedBytes?: number | undefined
   /**
    * Sends one frame. Its parts must not be changed afterwards. False means that too much is buffered: this frame will
@@ -46,73 +45,72 @@ export interface Connection {
    * @throws RangeError for a code that may not be sent
    */
   close(code: number, reason: string): void
-  /** Ends the connection at once, without a close frame. */
+  /** Closes the connection immediately, without a close frame. */
   terminate(): void
   /**
-   * Limits how many bytes may still arrive, roughly including the framing of the network. One byte more ends the
-   * connection (1009) before it is buffered. Null takes the limit away; that of a single frame remains.
+   * Limits how many more bytes may arrive, roughly including framing. One byte more closes the connection (1009) before
+   * it is buffered. Null removes this limit, but not the limit per frame.
    */
   limitIncoming(bytes: number | null): void
-  /** The owner may keep the bytes, but they may be a view of a larger buffer: copy what is kept for long. */
+  /** Receives each frame. It may be a view of a larger buffer, so copy bytes that are kept for long. */
   onFrame: (frame: Uint8Array) => void
   /** Called exactly once, however the connection ends. */
   onClose: (reason: CloseReason) => void
   onDrain: () => void
   onPong: () => void
   /**
-   * Called whenever bytes have been read, so that a long frame does not look like silence. A web page cannot tell.
-   * @param isMidFrame they have completed no frame
+   * Called whenever bytes are read, so that a long frame does not look like silence. Not called in browsers.
+   * @param isMidFrame the bytes did not complete a frame
    */
   onBytes?: ((bytes: number, isMidFrame: boolean) => void) | undefined
 }
 
 /**
- * Why a connection could not be made. `refused`: the host answered that nothing listens at the port. `unreachable`:
- * there was no answer in time, or no such host. `rejected`: a server answered, and refused. `full`: it refused because
- * the door has as many connections as it may have. `unproved`: the two sides do not have the same secret.
- * `tls`: a certificate was not accepted, or only one side speaks TLS.
+ * Why a dial failed. `refused`: nothing listens at the port. `unreachable`: no answer in time, or no such host.
+ * `rejected`: a server answered and refused. `full`: the endpoint is at its connection limit. `unproved`: the two sides
+ * do not share a secret. `tls`: a certificate was not accepted, or only one side speaks TLS.
  */
 export interface DialFailure {
   readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved' | 'tls'
   readonly message: string
   /** For `rejected`: the HTTP status, if the server has sent one. */
   readonly status?: number
-  /** For `tls`: the causes that callers tell apart. */
+  /** For `tls`: the cause, if it is one that callers handle specially. */
   readonly tlsCause?: 'plain port' | 'unknown authority' | undefined
 }
 
-/** What a connection is for. Each kind has a door of its own, which is the path of the URL. */
+/** The endpoints (doors) of a listener, one per kind of connection. The name is the path of the URL. */
 export type DoorName = 'peer' | 'citizen' | 'god'
 
 export interface DialOptions {
-  /** `ws://host:port`; the path for the door is added. */
+  /** `ws://host:port`; the path for `door` is appended. */
   readonly url: string
   readonly door: DoorName
   readonly timeoutMs: number
   /** A larger incoming frame closes the connection (1009). */
   readonly maxFrameBytes: number
-  /** If the host's name has several records, the one to try first, counted round and round. Default 0. */
+  /** The index of the DNS record to try first, modulo the host's number of records. Default 0. */
   readonly record?: number
-  /** Letters and digits that the request names, see {@link Connection.nonce}. */
+  /** An alphanumeric authentication nonce to send in the request, see {@link Connection.nonce}. */
   readonly nonce?: string
-  /** The certificates of the authorities to trust for `wss://`, as PEM, in place of those that Node knows. */
+  /** The PEM certificates of the authorities to trust for `wss://`, instead of Node's built-in ones. */
   readonly authorities?: readonly string[] | undefined
 }
 
-/** A main secret. It is the same object for as long as it is accepted. */
+/** A handle for a main secret (one with all rights). The object stays the same while the secret is accepted. */
 export interface MainSecret {
   readonly isRevoked: boolean
 }
 
-/** What a door knows of the secret that a connection has proved. */
+/** Describes the secret with which a connection authenticated. */
 export interface ProvedSecret {
-  /** Of the account; undefined for any other secret. */
+  /** The account's version, if this is an account's secret; otherwise undefined. */
   readonly version: number | undefined
-  /** Whether there is a newer secret now. */
+  /** Whether a newer secret has superseded this one. */
   readonly isOlder: boolean
-  /** Whether it is derived from a main secret that is only accepted now. */
+  /** Whether it derives from a main secret that is still accepted, but is not the one this process dials with. */
   readonly isOfOtherMain: boolean
-  /** The main secret that it is, or is derived from; undefined for an entry. */
+  /** The main secret that this secret is or derives from; undefined for the secret of an access-rights entry. */
   readonly main?: MainSecret | undefined
 }
 
@@ -121,22 +119,21 @@ export interface Door {
   readonly maxFrameBytes: number
   /** With this many connections open, further ones are rejected in the handshake (HTTP 503). */
   readonly maxConnections: number
-  /**
-   * Asked once for each new connection, with the address it comes from. False rejects it in the handshake (HTTP 503).
-   */
+  /** Called once for each new connection, with its remote address. False rejects it in the handshake (HTTP 503). */
   admits?(address: string): boolean
   onConnection(connection: Connection, secret?: ProvedSecret): void
   /**
-   * Gets the connections that have proved the secret of an entry of the rights or of an account. Such a secret does not
-   * open a door that lacks this.
+   * Receives connections that authenticated as an account or access-rights entry. An endpoint without this method
+   * rejects their secrets.
    */
   onNamedConnection?(connection: Connection, name: string, secret?: ProvedSecret): void
   /**
-   * Asked before a proof is refused, since the secret may be that of a new account. The proof is then tried again.
-   * @param done gets whether all secrets that existed at this call are known now
+   * Called before an unknown secret is rejected, since it may belong to a new account. After `done`, the proof is
+   * checked again.
+   * @param done receives whether all secrets that existed at the time of the call are known
    */
   catchUp?(done: (isCaughtUp: boolean) => void): void
-  /** A connection has ended and no longer counts. Its own `onClose` is called right after. */
+  /** Called when a connection has closed and stops counting towards `maxConnections`, just before its `onClose`. */
   onEnded?(connection: Connection): void
 }
 
@@ -145,17 +142,17 @@ export interface ListenOptions {
   /** 0 for any free port. */
   readonly port: number
   readonly doors: Partial<Record<DoorName, Door>>
-  /** The most sockets of all kinds. Those that have not been let in at any door make room for new ones. */
+  /** The maximum number of sockets of all kinds. Sockets that no endpoint has admitted are evicted for new ones. */
   readonly socketsMax?: number
-  /** Only a real network has TLS. */
+  /** Ignored by the in-memory network. */
   readonly tls?: ListenTls
   /** Answers GET requests such as `/live` and `/ready`. Null is answered with 404. */
   readonly onGet: (path: string) => HttpAnswer | null
-  /** Asked before `onGet`, for answers that are not there at once. Only a real network serves them. */
+  /** Answers GET requests asynchronously. Null falls through to `onGet`. Ignored by the in-memory network. */
   readonly onGetLater?: (path: string) => Promise<HttpAnswer> | null
-  /** Answers POST requests with up to {@link POST_BYTES_MAX}. Without it, only GET and HEAD are served. */
+  /** Answers POST requests of up to {@link POST_BYTES_MAX} bytes. Without it, only GET and HEAD are served. */
   readonly onPost?: (path: string, request: HttpPost) => Promise<HttpAnswer>
-  /** Gets its requests before all of these. */
+  /** Handles requests under its prefix, taking precedence over the handlers above. */
   readonly http?: HttpService | undefined
 }
 
@@ -167,7 +164,7 @@ export interface HttpAnswer {
 }
 
 export interface HttpPost {
-  /** The web page that the request comes from, as browsers name it; null where no browser has sent it. */
+  /** The `Origin` header, which browsers send; null if there is none. */
   readonly origin: string | null
   readonly body: string
 }
@@ -183,7 +180,7 @@ export interface Listener {
   close(done: () => void): void
 }
 
-/** Why listening failed. `code` is the one of Node's errors. */
+/** Why listening failed. `code` is Node's error code. */
 export interface ListenError extends Error {
   readonly code?: string | undefined
 }
@@ -213,8 +210,8 @@ export const NETWORK_CLOSE = {
 export const CLOSE_TIMEOUT_MS = 1_000
 
 /**
- * How a full door rejects a connection: as an HTTP status, so that a dialler can tell it from the 503 for too many new
- * connections a second.
+ * The HTTP status line of an endpoint at its connection limit. Its text distinguishes it from the 503 for rate
+ * limiting.
  */
 export const FULL = '503 Service Unavailable: all places are taken'
 
@@ -225,7 +222,7 @@ export const BROKEN: CloseReason = { code: NETWORK_CLOSE.BROKEN, reason: '' }
 const REASON_BYTES_MAX = 123
 
 /**
- * A reason that fits into a close frame. One that is too long is cut between two characters.
+ * Returns a `CloseReason` that fits into a close frame, truncating `reason` at a character boundary.
  * @throws RangeError for a code that may not be sent
  */
 export function closeReason(code: number, reason: string): CloseReason {
@@ -241,7 +238,7 @@ function isSendable(code: number): boolean {
 }
 
 /**
- * Whether only this machine can reach what listens at a host. Every name but `localhost` may lead to another address.
+ * Whether `host` is a loopback address. The only name that counts is `localhost`, since others may resolve elsewhere.
  */
 export const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host)

@@ -1,4 +1,4 @@
-/** Node's own HMAC, warnings and channels, in the place of those in `browser.ts`. */
+/** Node's versions of the platform functions in `browser.ts`: HMAC, warnings and diagnostics channels. */
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 import { createHmac } from 'node:crypto'
 import { channel } from 'node:diagnostics_channel'
@@ -17,8 +17,8 @@ export { nodeMac as platformMac }
 export const HTTP_DOOR = 'http'
 
 /**
- * What requests over HTTP show instead of the secret: the key of their door. It travels with each request, and
- * whoever reads it in the log of a proxy can open no other door with it.
+ * Derives the token that HTTP requests send instead of the secret. It is the key of the HTTP endpoint alone, so a token
+ * leaked in a proxy's log opens no other endpoint.
  */
 export const httpToken = (secret: Secret): string =>
   createHmac('sha256', secretText(secret)).update(doorKeyText(HTTP_DOOR)).digest('hex')
@@ -26,7 +26,7 @@ export const httpToken = (secret: Secret): string =>
 /** @internal */
 export const diagnosticsChannel = (name: string): DiagnosticsChannel => channel(name)
 
-/** Why this platform cannot make proofs, as a sentence. Node always can. */
+/** Returns why this platform cannot compute HMACs. Always null in Node. */
 export const missingMacReason = (): string | null => null
 
 /** @internal */
@@ -42,7 +42,9 @@ if (isTimeFrozen())
 /** @internal */
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
-/** Node has no way to leave all async contexts, so this keeps the one in which the program was loaded. */
+/**
+ * The async context in which this module was loaded. Background work runs in it, since Node cannot exit all contexts.
+ */
 const background = new AsyncResource('paxon')
 
 /** @internal */

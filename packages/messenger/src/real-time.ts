@@ -1,16 +1,21 @@
 type Name = 'setTimeout' | 'clearTimeout' | 'setImmediate' | 'clearImmediate' | 'queueMicrotask'
-/** The types of browsers have no immediates. */
+/**
+ * The timer and clock globals. `Extract` omits `setImmediate` and `clearImmediate` under browser types, which lack
+ * them.
+ */
 export type Time = Pick<typeof globalThis, Extract<keyof typeof globalThis, Name | 'Date'>> & {
   readonly performance: { now(): number }
 }
 
-/** The fake timers of Vitest, Jest and Sinon have a `clock`, which has an interval if it advances by itself. */
+/**
+ * Vitest, Jest and Sinon put a `clock` on their fake `setTimeout`. It has `attachedInterval` if it advances by itself.
+ */
 const fakeClock = () => (setTimeout as { clock?: { attachedInterval?: unknown } }).clock
 
-/** Browsers refuse another `this`, and have no immediates. */
+/** Binds a global function, since browsers reject any other `this`. Undefined for the immediates in browsers. */
 const bound = <N extends Name>(name: N) => globalThis[name]?.bind(globalThis) as Time[N]
 
-/** Those of `node:test` are bound methods of its class. */
+/** Detects the mock timers of `node:test`, which are bound methods of its class. */
 const isMockedByNode = () => setTimeout.name === 'bound #createTimer'
 
 /** The real timers and clocks; null if they were faked before this file was loaded. */
@@ -23,16 +28,16 @@ export const atLoad: Time | null =
         setImmediate: bound('setImmediate'),
         clearImmediate: bound('clearImmediate'),
         queueMicrotask: bound('queueMicrotask'),
-        // Sinon also replaces the method of the real object.
+        // Bind `now` here, since Sinon also replaces that method on the real `performance` object.
         performance: { now: performance.now.bind(performance) },
         Date,
       }
 
-/** Whether the timers were faked so early that there are no real ones to fall back on, and stand still. */
+/** Whether the timers were faked before this file loaded, leaving no real ones, and do not advance by themselves. */
 export const isTimeFrozen = (): boolean => atLoad === null && !fakeClock()?.attachedInterval
 
 /**
- * Timers and clocks that go on by themselves. Fake timers that stand still in a user's test would hang a call, so these
- * are the ones from before the faking. Fake timers that advance are followed, so that a test can skip to a deadline.
+ * Returns timers and clocks that advance by themselves. Frozen fake timers in a user's test would hang a call, so the
+ * real ones saved at load are used. Self-advancing fake timers are respected, so that a test can skip to a deadline.
  */
 export const realTime = (): Time => (atLoad === null || fakeClock()?.attachedInterval ? globalThis : atLoad)

@@ -4,7 +4,7 @@ import type { Connection, DialFailure, DialOptions, Network } from './network.js
 export interface RedialerOptions {
   readonly network: Network
   readonly clock: Clock
-  /** A random number in [0, 1). It varies the pauses, so that priests do not all dial at the same moments. */
+  /** Returns a random number in [0, 1) for jitter, so that priests do not all dial at the same moments. */
   readonly chance: () => number
   readonly dial: Omit<DialOptions, 'url'>
   readonly pauseFirstMs: number
@@ -12,17 +12,17 @@ export interface RedialerOptions {
   /** Tried in turn, one for each attempt. Without any, nothing is ever dialled. */
   readonly urls: readonly string[]
   readonly onConnection: (connection: Connection, url: string) => void
-  /** The next attempt follows without being asked for, unless the redialer is stopped. */
+  /** Called for each failed dial. The next attempt follows automatically, unless the redialer is stopped. */
   readonly onFailure: (failure: DialFailure) => void
 }
 
 /**
- * Dials until it gets a connection, and again when its owner has lost that one. There is one attempt at a time, and
- * no last one.
+ * Dials with exponential backoff until it connects, and again on `redial`. It makes one attempt at a time, and never
+ * gives up.
  */
 export class Redialer {
   private readonly options: RedialerOptions
-  /** Attempts since the last connection that lasted. The pauses grow with them. */
+  /** Attempts since the last long-lived connection. The backoff grows with this count. */
   private attempts = 0
   private nextUrl = 0
   private cancelPause: (() => void) | null = null
@@ -33,12 +33,12 @@ export class Redialer {
   }
 
   /**
-   * Dials after a pause. There is none at first, nor when the connection that ended had lasted. After a short
-   * connection there is one: otherwise two processes with one name that replace each other, or a peer that accepts
-   * the hello and then closes, would cause a busy loop.
+   * Dials after a backoff, which is skipped the first time and after a long-lived connection. Without a backoff after
+   * short connections, two processes with one name that replace each other, or a peer that closes after the handshake,
+   * would cause a busy loop.
    *
-   * @param lastedMs how long the connection that ended was usable
-   * @param waitedMs how long the last attempt has waited in vain, which counts as a pause
+   * @param lastedMs how long the previous connection was usable
+   * @param waitedMs how long the failed attempt took, which is deducted from the backoff
    */
   redial(lastedMs = 0, waitedMs = 0): void {
     const { clock, pauseMaxMs } = this.options
@@ -48,8 +48,8 @@ export class Redialer {
   }
 
   /**
-   * To be called when the next attempt is likely to succeed. It ends the pause, or prevents one after the current
-   * attempt.
+   * Resets the backoff, and dials immediately if it was waiting to redial. Call it when the next attempt is likely to
+   * succeed.
    */
   hurry(): void {
     this.attempts = 0
@@ -58,7 +58,7 @@ export class Redialer {
     this.dial()
   }
 
-  /** Stops for good, and cancels the current attempt. */
+  /** Stops redialling, and cancels the current attempt. */
   stop(): void {
     this.cancelPause?.()
     this.giveUp?.()

@@ -3,8 +3,8 @@ import { basename, dirname, isAbsolute, join } from 'node:path'
 import { type ClientWords, fileJson, onFirstUse } from '@paxon/wire'
 
 /**
- * What this process says of itself to priests, such as `billing/worker.js`: the names of its package and its script.
- * Arguments may hold secrets, so they are never a part of it.
+ * Identifies this process to priests by its package and script, such as `billing/worker.js`. Command-line arguments are
+ * left out, since they may contain secrets.
  * @internal
  */
 export const thisProgram: () => ClientWords = onFirstUse(() => {
@@ -13,18 +13,23 @@ export const thisProgram: () => ClientWords = onFirstUse(() => {
   return { name, host: unlessDenied('sys', hostname), pid: process.pid }
 })
 
-/** Where the code is given on the command line or on stdin, the place of the script has the first argument. */
+/**
+ * Returns the main script's path. Null if the code came from `--eval` or stdin, where `argv[1]` is an ordinary
+ * argument.
+ */
 function scriptOf({ argv: [, first = ''], execArgv }: NodeJS.Process): string | null {
-  // pm2 starts a script of its own, which loads the program. Children of that program inherit the variable.
+  // Under pm2, `argv[1]` is pm2's loader. Test that rather than `pm_exec_path` alone, which child processes inherit.
   if (/^ProcessContainer\w*\.js$/.test(basename(first)))
     return unlessDenied('env', () => process.env.pm_exec_path) ?? first
   const isEvaluated = execArgv.some((option) => /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/.test(option))
   return isAbsolute(first) && !isEvaluated ? first : null
 }
 
-/** The search begins at the path itself, which is a folder after `node .`. */
+/**
+ * Returns the name in the nearest package.json. The search starts at the path itself, which is a folder after `node .`.
+ */
 function packageAt(folder: string): string | undefined {
-  // A bundler that saw this read would take each package.json of the project for a part of the program.
+  // `getBuiltinModule` hides this read from bundlers, which would otherwise include every package.json of the project.
   const read = () => process.getBuiltinModule('node:fs').readFileSync(join(folder, 'package.json'))
   const name: unknown = unlessDenied('read', () => Object(fileJson(read())).name)
   return typeof name === 'string' ? name : dirname(folder) === folder ? undefined : packageAt(dirname(folder))
@@ -34,7 +39,9 @@ interface Deno {
   readonly permissions: { querySync(permission: { name: string }): { readonly state: string } }
 }
 
-/** A file may be missing, and permissions may forbid to ask. Deno would stop the program to ask its user for one. */
+/**
+ * Returns `read()`, or undefined if it throws or is not permitted. Checking first keeps Deno from prompting the user.
+ */
 function unlessDenied<T>(permission: 'sys' | 'read' | 'env', read: () => T): T | undefined {
   try {
     const state = (globalThis as { Deno?: Deno }).Deno?.permissions.querySync({ name: permission }).state ?? 'granted'

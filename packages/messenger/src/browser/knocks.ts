@@ -1,6 +1,6 @@
 import { type Clock, systemClock } from '../clocks.js'
 
-/** What is used here of a page or a worker. */
+/** The features of a web page or worker that `Knocks` uses. */
 export interface Page {
   readonly isFirefox: boolean
   fetch(url: string, init: { readonly signal: AbortSignal }): Promise<{ readonly status: number }>
@@ -14,35 +14,35 @@ export interface Violation {
 
 /** An address whose last socket has failed. */
 interface Failed {
-  /** How many sockets have failed in a row, and when the last one did. */
+  /** The number of consecutive socket failures. `at` is the time of the latest. */
   readonly sockets: number
   readonly at: number
-  /** What came of the last knock since then. */
+  /** The outcome of the latest HTTP probe (knock) since that failure. */
   outcome: 'answered' | 'refused' | 'silent' | null
   knocking: Promise<void> | null
 }
 
-/** A knock outlasts the dial that has begun it, so that the next dial profits from a slow answer. */
+/** The timeout of an HTTP probe. A probe outlives the dial that started it, so the next dial can use a slow answer. */
 const KNOCK_MS = 4_000
-/** The pause before a socket that no knock has allowed. It doubles with each one that fails. */
+/** The initial backoff before opening a socket without a successful probe. It doubles as such sockets fail. */
 const BLIND_MS_MIN = 1_000
 /**
- * So many sockets, shared among the failed addresses, come before that pause grows. A page whose knocks are stopped
- * then bears a short outage as if it did not knock. Only Firefox punishes so few failures.
+ * How many sockets may fail, across all failed addresses, before the backoff grows. A page whose probes are blocked
+ * thus recovers quickly from a short outage. Unused in Firefox, the only browser that penalizes so few failures.
  */
 const FREE_SOCKETS = 9
-/** Firefox forgets a failure after two minutes at the latest. */
+/** The maximum backoff. Firefox forgets a failure after two minutes at most. */
 const BLIND_MS_MAX = 128_000
-/** After about so many failures in that time, Chromium may hold a socket back for longer than a dial waits. */
+/** After about `failures` failed sockets in `withinMs`, Chromium may delay a new socket beyond the dial timeout. */
 const PUNISHED = { failures: 8, withinMs: 240_000, heldBackMs: 5_000 }
 
 /**
- * Browsers punish a page for WebSockets that fail. Chromium delays all its next ones by up to 5 s. Firefox delays those
- * to the same port by up to a minute, and all others to that host wait behind them. HTTP requests are not punished. So
- * an address that has failed gets its next socket when it has answered such a request, a knock.
+ * Avoids the delays that browsers impose after failed WebSockets. Chromium delays all of the page's later ones by up to
+ * 5 s. Firefox delays those to the same port by up to a minute, and all others to that host wait behind them. HTTP
+ * requests are not penalized, so a failed address is redialled once it answers an HTTP probe, called a knock.
  *
- * An extension, a service worker or a header may stop only the knocks, and a page is not told so. Therefore such an
- * address also gets a socket after pauses that grow faster than the punishment.
+ * An extension, a service worker or a header may silently block just the probes. A failed address is therefore also
+ * redialled after a backoff that grows faster than the browser's penalty.
  */
 export class Knocks {
   private readonly page: Page
@@ -50,9 +50,9 @@ export class Knocks {
   private readonly failed = new Map<string, Failed>()
   /** The addresses at which a socket has ever opened. */
   private readonly admitting = new Set<string>()
-  /** The origins to which the page's content security policy forbids requests. They are dialled without knocks. */
+  /** The origins to which the page's content security policy forbids requests. They are dialled without probes. */
   private readonly barred = new Set<string>()
-  /** When the last sockets failed, at any address. */
+  /** The times of the latest socket failures, at any address. */
   private failureTimes: readonly number[] = []
 
   constructor(page: Page, clock: Clock) {
@@ -66,7 +66,7 @@ export class Knocks {
   allowsSocket(url: string): boolean {
     const failed = this.failedAt(url)
     if (failed === undefined || failed.outcome === 'answered') return true
-    // Chromium adds up the failures of all addresses, so these share one rate.
+    // Chromium counts failures across addresses, so the backoff scales with the number of failed addresses.
     const addresses = this.failed.size
     const free = this.page.isFirefox ? 0 : Math.floor(FREE_SOCKETS / addresses)
     const doublings = failed.sockets - Math.max(free, 1)
@@ -74,7 +74,9 @@ export class Knocks {
     return this.clock.now() >= failed.at + Math.min(pauseMs, BLIND_MS_MAX)
   }
 
-  /** Resolves when the knock has ended in any way. Dials of one address share it. */
+  /**
+   * Probes a failed address over HTTP, and resolves whatever the outcome. Concurrent calls for `url` share one probe.
+   */
   async knock(url: string): Promise<void> {
     const failed = this.failedAt(url)
     if (failed === undefined) return
@@ -85,7 +87,10 @@ export class Knocks {
     await failed.knocking
   }
 
-  /** How much longer than usual a socket may take. One that hangs gets no more, since in Firefox it blocks others. */
+  /**
+   * Returns the extra dial time that allows for Chromium's delay. An unresponsive address gets none, since in Firefox a
+   * hanging socket blocks others.
+   */
   heldBackMs(url: string): number {
     const outcome = this.failedAt(url)?.outcome
     const since = this.failureTimes.at(-PUNISHED.failures) ?? Number.NEGATIVE_INFINITY
@@ -93,7 +98,9 @@ export class Knocks {
     return isPunished && (outcome === 'answered' || outcome === 'refused') ? PUNISHED.heldBackMs : 0
   }
 
-  /** Not if it has admitted this page before, or if nothing answers there. */
+  /**
+   * Whether the priest may be rejecting this page's origin. False if `url` has accepted the page before, or is down.
+   */
   mayRefuseOrigin(url: string): boolean {
     return !this.admitting.has(url) && (this.failedAt(url)?.outcome ?? 'answered') === 'answered'
   }
@@ -114,7 +121,7 @@ export class Knocks {
     return failed && !this.barred.has(new URL(knockUrl(url)).origin) ? failed : undefined
   }
 
-  /** The page need not read the answer, so this needs no CORS and works with priests of every release. */
+  /** Sends the probe. Its response body is not read, so it needs no CORS and works with priests of every release. */
   private async request(url: string): Promise<Failed['outcome']> {
     const late = new AbortController()
     const cancel = this.clock.after(KNOCK_MS, () => late.abort())
@@ -122,7 +129,7 @@ export class Knocks {
     const init = { method: 'HEAD', mode: 'no-cors', cache: 'no-store', credentials: 'omit', signal: late.signal }
     try {
       const { status } = await this.page.fetch(knockUrl(url), init)
-      // A proxy answers in place of a dead priest. The page sees that status only from its own origin.
+      // A 5xx status is a proxy answering for a dead priest. The status is visible only for same-origin requests.
       return status >= 500 ? 'refused' : 'answered'
     } catch {
       return late.signal.aborted ? 'silent' : 'refused'
@@ -143,12 +150,14 @@ interface Globals extends Pick<Page, 'addEventListener'> {
   readonly fetch: Page['fetch']
 }
 
-/** All citizens of a page share the knocks, as they share the punishment. Null if the page must not knock. */
+/**
+ * Returns the `Knocks` that all citizens of a page share, since browsers penalize per page. Null if probing is unsafe.
+ */
 export function knocksOfThisPage(global: object = globalThis): Knocks | null {
   const page = global as Globals
-  // Only browsers have this field, and where it is true they block the answers.
+  // Probe only if the field is false: it is undefined outside browsers, and if true the browser blocks the responses.
   if (page.crossOriginIsolated !== false) return null
-  // A page's wrapper of `fetch` may throw at an answer that it cannot read, or log the user out after a 401.
+  // Require the native `fetch`: a page's wrapper may throw on an unreadable response, or log the user out after a 401.
   if (shared === null && /^function fetch\(\) \{\s*\[native code\]/.test(String(page.fetch))) {
     const [fetch, addEventListener] = [page.fetch.bind(page), page.addEventListener.bind(page)]
     const isFirefox = page.navigator.userAgent.includes('Firefox/')

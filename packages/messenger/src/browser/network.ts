@@ -47,7 +47,7 @@ export type BrowserSocketClass = new (url: string, protocol: string) => BrowserS
 /** The `readyState` of a socket that can send. */
 const OPEN = 1
 
-/** A page is not told more than this. */
+/** Browsers hide the cause of a failed WebSocket, so the error text can only suggest causes. */
 const NO_CONNECTION = 'no connection'
 const POSSIBLE_CAUSES = ': nobody listens there, or its --allow-origin does not name this page'
 
@@ -58,7 +58,7 @@ export class BrowserNetwork implements Network {
   private readonly knocks: Knocks | null
   private readonly clock: Clock
 
-  /** Tests give the other parameters in place of the platform's. */
+  /** The parameters after `settings` are for tests. */
   constructor(
     settings: Optional<WebSocketSettings> = {},
     socketClass?: BrowserSocketClass,
@@ -71,7 +71,7 @@ export class BrowserNetwork implements Network {
     this.clock = clock
   }
 
-  /** A page is never told why there is no connection, so `refused` and `rejected` are `unreachable` here. */
+  /** Browsers hide why a connection failed, so every failure is reported as `unreachable`. */
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
     const { knocks, clock } = this
     const { url, requested } = dialledUrl(options)
@@ -132,7 +132,7 @@ export class BrowserNetwork implements Network {
     setTimeout(() => done(null, new Error('a browser cannot listen for connections')), 0)
   }
 
-  /** @returns a text that says what is wrong if there is no socket */
+  /** @returns the new socket, or an error message */
   private open(url: string): BrowserSocket | string {
     const Socket = this.socketClass ?? (globalThis as { readonly WebSocket?: BrowserSocketClass }).WebSocket
     if (Socket === undefined) return 'this platform has no WebSocket'
@@ -144,9 +144,7 @@ export class BrowserNetwork implements Network {
   }
 }
 
-/**
- * A browser does not tell when it has sent its buffer. While too much is buffered, this is checked at such intervals.
- */
+/** The interval for polling a full send buffer, since browser WebSockets have no drain event. */
 const DRAIN_CHECK_MS = 20
 
 /**
@@ -163,14 +161,16 @@ export class BrowserConnection implements Connection {
   private readonly socket: BrowserSocket
   private readonly maxFrameBytes: number
   private readonly highWaterBytes: number
-  /** Why this side has ended the connection; null if it has not. */
+  /** The reason for which this side closed the connection; null if it has not. */
   private ended: CloseReason | null = null
   private isOver = false
   private drainCheck: ReturnType<typeof setTimeout> | null = null
-  /** How many bytes may still arrive; null for any number. */
+  /** The remaining allowance of incoming bytes; null for no limit. */
   private receivable: number | null = null
 
-  /** @param highWaterBytes with more bytes buffered, send() returns false until no more than half of it is buffered */
+  /**
+   * @param highWaterBytes above this many buffered bytes, `send` returns false until the buffer drains to half of it
+   */
   constructor(socket: BrowserSocket, remote: string, maxFrameBytes: number, highWaterBytes: number) {
     this.socket = socket
     this.remote = remote
@@ -178,7 +178,7 @@ export class BrowserConnection implements Connection {
     this.highWaterBytes = highWaterBytes
     socket.binaryType = 'arraybuffer'
     socket.onmessage = ({ data }) => this.received(data)
-    // A page is not told what went wrong, and `onclose` follows at once.
+    // The error event carries no cause, and `onclose` follows immediately.
     socket.onerror = () => {}
     socket.onclose = ({ code, reason }) => this.over({ code, reason })
   }
@@ -201,10 +201,10 @@ export class BrowserConnection implements Connection {
     const sent = closeReason(code, reason)
     if (this.ended !== null || this.socket.readyState !== OPEN) return
     this.ended = sent
-    // A page may only send 1000 and the codes from 3000 on.
+    // Browsers allow only the close codes 1000 and 3000 or above.
     if (sent.code === 1000 || sent.code >= 3000) this.socket.close(sent.code, sent.reason)
     else this.socket.close()
-    // Browsers wait much longer for the other side's close frame.
+    // Use our own timeout, since browsers wait much longer for the other side's close frame.
     setTimeout(() => this.over(sent), CLOSE_TIMEOUT_MS)
   }
 
@@ -226,7 +226,7 @@ export class BrowserConnection implements Connection {
       return this.refuse({ code: NETWORK_CLOSE.NOT_BINARY, reason: 'text frames are not accepted' })
     const frame = new Uint8Array(data as ArrayBuffer)
     if (this.receivable !== null) this.receivable -= frame.length
-    // The browser has this frame in memory already. Ending the connection keeps further ones away.
+    // The browser has already buffered this frame, but closing the connection prevents further oversized ones.
     if (frame.length > this.maxFrameBytes || (this.receivable ?? 0) < 0)
       return this.refuse({ code: NETWORK_CLOSE.TOO_LARGE, reason: 'more bytes than may be sent here' })
     this.onFrame(frame)

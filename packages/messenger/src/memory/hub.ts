@@ -3,23 +3,23 @@ import type { MemoryListener } from './listener.js'
 
 export interface MemoryHubOptions {
   /**
-   * Calls back later, and never from within a call of the hub. It alone decides on the order: the hub has no
-   * randomness of its own.
+   * Schedules callbacks, and must never run one synchronously. It alone determines their order: the hub has no
+   * randomness.
    */
   readonly later: Later
-  /** Milliseconds (≥ 0) that a frame of so many bytes takes one way. Asked for each frame. Default: 0. */
+  /** Returns the one-way latency in ms (≥ 0) of a frame of this size. Called for each frame. Default: 0. */
   readonly delayMs?: (from: string, to: string, bytes: number) => number
-  /** With more bytes under way, a connection's send() returns false. Default: 1 MiB. */
+  /** With more bytes in flight, a connection's `send` returns false. Default: 1 MiB. */
   readonly highWaterBytes?: number
   /** The throughput of each connection in one direction, and the clock of `later`. By default it has no limit. */
   readonly rate?: { now(): number; bytesPerMs(from: string, to: string): number }
-  /** So many of a connection's bytes under way do not count as buffered, like those in a kernel. Default: 0. */
+  /** The simulated kernel buffer: this many bytes in flight per connection do not count as buffered. Default: 0. */
   readonly kernelBytes?: number
 }
 
 /**
- * Connects hosts that exist only in memory. It knows who listens where, and can disturb the links between them. Each
- * process uses it through a MemoryNetwork. All callbacks come from `later`, in an order that depends on nothing else.
+ * An in-memory network of hosts, with fault injection on the links between them. Each simulated process uses it through
+ * a `MemoryNetwork`. All callbacks run through `later`, which alone determines their order.
  */
 export class MemoryHub {
   readonly later: Later
@@ -40,8 +40,8 @@ export class MemoryHub {
   }
 
   /**
-   * Cuts the way from one host to another. Dials that need it get no answer, and on open links nothing arrives by it,
-   * close frames included. Nobody is told. What is under way waits until `mend`.
+   * Silently partitions the network in one direction. Dials that need it get no answer, and open links deliver nothing
+   * that way, not even close frames. Data in flight waits until `mend` is called.
    */
   cut(from: string, to: string): void {
     this.cuts.add(wayName(from, to))
@@ -54,17 +54,14 @@ export class MemoryHub {
     })
   }
 
-  /**
-   * Breaks all links between two hosts. What is under way is lost, and both ends are told that the connection broke
-   * (1006).
-   */
+  /** Breaks all links between two hosts. Data in flight is lost, and both ends see close code 1006. */
   reset(a: string, b: string): void {
     for (const link of this.linksBetween(a, b)) link.reset()
   }
 
   /**
-   * Loses everything that is sent over the links between two hosts, like a firewall that has forgotten them. Neither
-   * end is told until the returned function breaks the links. New links work.
+   * Drops everything sent over the existing links between two hosts, like a firewall that has lost their state. Neither
+   * end is notified until the returned function breaks the links. New links work.
    */
   blackhole(a: string, b: string): () => void {
     const lost = this.linksBetween(a, b)
@@ -108,7 +105,7 @@ export class MemoryHub {
     return ++this.lastPort
   }
 
-  /** Delivers a part of a handshake. It is lost if the way is cut when it should arrive. */
+  /** Delivers one handshake message after the network delay. It is lost if that direction is cut on arrival. */
   carry(from: string, to: string, arrived: () => void): void {
     const way = this.way(from, to)
     this.later(way.delayMs(0), () => {

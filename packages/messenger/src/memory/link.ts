@@ -11,32 +11,33 @@ import {
 } from '../network.js'
 
 /**
- * Calls back later, like {@link Clock.after}. All that happens on a network in memory happens in such a callback.
- * @param bytes of the frame that arrives by it
+ * Schedules a callback, like {@link Clock.after}. Every event of an in-memory network runs in such a callback.
+ * @param bytes the size of the frame that the callback delivers
  */
 export type Later = (ms: number, call: () => void, bytes?: number) => ReturnType<Clock['after']>
 
 /**
- * The way from one host to another. It is asked for each packet, so its answers may change while packets are under
- * way.
+ * The one-way network path between two hosts. It is consulted for each packet, so it may change while packets are in
+ * flight.
  */
 export interface Way {
   /** Milliseconds (≥ 0) from sending to arriving. No packet overtakes another, whatever this returns. */
   delayMs(bytes: number): number
-  /** While this is true nothing arrives. What is under way waits, as if TCP were sending it again. */
+  /** While this is true nothing is delivered. Packets in flight wait, as if TCP were retransmitting them. */
   isCut(): boolean
-  /** Null if bytes take no time besides the delay. */
+  /** The bandwidth; null for unlimited. */
   readonly rate: { now(): number; bytesPerMs(): number } | null
-  /** So many of the bytes under way do not count as buffered. */
+  /** The simulated kernel buffer: this many bytes in flight do not count as buffered. */
   readonly kernelBytes: number
 }
 
-/** A long frame arrives in parts of at least a TLS record. Over a fast way they are larger, which saves callbacks. */
+/** A long frame arrives in parts of at least one TLS record. On a fast path they are larger, which saves callbacks. */
 const PART_BYTES_MIN = 16 * 1024
 const PART_MS_MIN = 50
 
 /**
- * What is sent: first the answer to the dial, then frames, pings and pongs, at last a close frame or the abrupt end.
+ * A link carries, in order: the answer to the dial; frames, pings and pongs; and finally a close frame or a
+ * termination.
  */
 type Packet =
   | { readonly kind: 'accepted' }
@@ -46,7 +47,7 @@ type Packet =
   | { readonly kind: 'close'; readonly reason: CloseReason }
   | { readonly kind: 'terminated' }
 
-/** One direction of a link. Packets arrive in the order sent, each after its delay, and none while the way is cut. */
+/** One direction of a link. Packets arrive in the order sent, each after its delay, and none while the path is cut. */
 class Direction {
   private readonly later: Later
   private readonly way: Way
@@ -65,7 +66,7 @@ class Direction {
     this.taken = taken
   }
 
-  /** The bytes of the frames under way for which the kernel has no room. */
+  /** The bytes in flight that exceed the simulated kernel buffer. */
   get bytes(): number {
     return Math.max(0, this.bytesUnderWay - this.way.kernelBytes)
   }
@@ -97,8 +98,8 @@ class Direction {
   }
 
   /**
-   * Everything is lost from now on, and what is under way as well. Nothing counts as buffered, since a kernel would
-   * still take it.
+   * Drops the packets in flight and all later ones. Nothing counts as buffered, since a real kernel would still accept
+   * it.
    */
   becomeBlackHole(): void {
     this.isBlackHole = true
@@ -106,7 +107,7 @@ class Direction {
     this.bytesUnderWay = 0
   }
 
-  /** Delivers what is due, unless the way is cut. */
+  /** Delivers the packets that are due, unless the path is cut. */
   deliver(): void {
     for (let first = this.underWay[0]; first?.due && !this.way.isCut(); first = this.underWay[0]) {
       this.underWay.shift()
@@ -120,11 +121,11 @@ class Direction {
 /** One end of a link. */
 export interface EndOptions {
   readonly remote: string
-  /** Of the accepted end: the nonce that the dialler named. */
+  /** Set at the accepting end: the nonce in the dialler's request. */
   readonly nonce?: string | undefined
   readonly maxFrameBytes: number
   readonly highWaterBytes: number
-  /** Callbacks of the process at this end. */
+  /** Schedules callbacks for the process at this end. */
   readonly later: Later
 }
 
@@ -135,9 +136,9 @@ export class MemoryConnection implements Connection {
   onDrain: () => void = () => {}
   onPong: () => void = () => {}
   onBytes: Connection['onBytes']
-  /** For the dialler: the other end has accepted the connection. Nothing arrives before. */
+  /** Called at the dialling end when the other end has accepted the connection, before any frame arrives. */
   onAccepted: () => void = () => {}
-  /** For the network: called when this end is closed, before `onClose`. */
+  /** Cleanup hooks of the network, called when this end closes, before `onClose`. */
   readonly whenEnded: (() => void)[] = []
   private readonly options: EndOptions
   private readonly outgoing: Direction
@@ -145,7 +146,7 @@ export class MemoryConnection implements Connection {
   private reason = BROKEN
   private isFull = false
   private receivable: number | null = null
-  /** How much of the next frame has arrived. */
+  /** How many bytes of the next frame have arrived. */
   private arrivingBytes = 0
   private cancelCloseTimeout: () => void = () => {}
 
@@ -196,17 +197,16 @@ export class MemoryConnection implements Connection {
     this.receivable = bytes
   }
 
-  /** The connection breaks at this end: its owner is told, the other end is not. */
+  /** Breaks the connection at this end only: calls `onClose`, and sends nothing to the other end. */
   break(): void {
     if (this.end()) this.options.later(0, () => this.onClose(this.reason))
   }
 
-  /** The process at this end is killed: the other end is told, and the owner gets no more callbacks. */
+  /** Simulates killing this end's process: the other end sees a broken connection, and `onClose` is not called here. */
   kill(): void {
     if (this.end()) this.outgoing.send({ kind: 'terminated' })
   }
 
-  /** A packet has arrived here. */
   receive(packet: Packet): void {
     switch (packet.kind) {
       case 'accepted':
@@ -240,7 +240,7 @@ export class MemoryConnection implements Connection {
     }
   }
 
-  /** The other end has received a packet, so less is under way. */
+  /** Called when the other end has received a packet. Calls `onDrain` if a full buffer has drained to half. */
   delivered(): void {
     if (!this.isFull || this.bufferedBytes > this.options.highWaterBytes / 2) return
     this.isFull = false
@@ -273,14 +273,17 @@ export class MemoryConnection implements Connection {
 
 interface LinkOptions {
   readonly later: Later
-  /** From the end that dialled to the one that accepted. */
+  /** The path from the dialling end to the accepting end. */
   readonly there: Way
   readonly back: Way
   readonly dialled: EndOptions
   readonly accepted: EndOptions
 }
 
-/** Two ends and the two directions between them. The dialler is about to be told that it was accepted. */
+/**
+ * Both ends of an in-memory connection and the two directions between them. Creating it sends `accepted` to the
+ * dialler.
+ */
 export class MemoryLink {
   readonly dialled: MemoryConnection
   readonly accepted: MemoryConnection
@@ -305,19 +308,19 @@ export class MemoryLink {
     this.back.send({ kind: 'accepted' })
   }
 
-  /** Breaks the link: both ends are told, and what is under way is lost. */
+  /** Breaks the link: both ends get `onClose`, and packets in flight are lost. */
   reset(): void {
     this.dialled.break()
     this.accepted.break()
   }
 
-  /** From now on everything is lost, and neither end is told. */
+  /** Silently drops all packets, in both directions. */
   becomeBlackHole(): void {
     this.there.becomeBlackHole()
     this.back.becomeBlackHole()
   }
 
-  /** A way is open again: delivers what has waited. */
+  /** Delivers the packets that waited while a path was cut. */
   deliver(): void {
     this.there.deliver()
     this.back.deliver()

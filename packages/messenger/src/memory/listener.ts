@@ -1,10 +1,10 @@
 import { type Door, type DoorName, FULL, type Listener, type ListenOptions, NETWORK_CLOSE } from '../network.js'
 import type { Later, MemoryConnection } from './link.js'
 
-/** A port of a host in memory, with its doors and their open connections. */
+/** A listening port of an in-memory host, with its endpoints (doors) and their open connections. */
 export class MemoryListener implements Listener {
   readonly port: number
-  /** Callbacks of the listening process. */
+  /** Schedules callbacks for the listening process. */
   readonly later: Later
   private readonly options: ListenOptions
   private readonly release: () => void
@@ -23,7 +23,7 @@ export class MemoryListener implements Listener {
     this.release = release
   }
 
-  /** The door for a connection from this host, or the HTTP status with which it is rejected. */
+  /** Returns the endpoint for a connection from host `from`, or the HTTP status line that rejects it. */
   doorFor(name: DoorName, from: string): Door | string {
     const door = this.options.doors[name]
     if (door === undefined) return '404 Not Found'
@@ -54,7 +54,7 @@ export class MemoryListener implements Listener {
     this.tellIfEmpty()
   }
 
-  /** The listening process is killed. */
+  /** Simulates killing the listening process. */
   kill(): void {
     this.closed = []
     this.release()

@@ -16,7 +16,7 @@ import { MemoryListener } from './listener.js'
 export class MemoryNetwork implements Network {
   private readonly hub: MemoryHub
   private readonly host: string
-  /** Functions that cancel the dials under way. */
+  /** Functions that cancel the dials in flight. */
   private readonly dials = new Set<() => void>()
   private readonly dialled = new Set<MemoryConnection>()
   private readonly listeners = new Set<MemoryListener>()
@@ -46,7 +46,7 @@ export class MemoryNetwork implements Network {
     }
   }
 
-  /** Listens at this process's host. `options.host`, which names one of its addresses, makes no difference. */
+  /** Listens on this process's host. `options.host` is ignored. */
   listen(options: ListenOptions, done: (listener: Listener | null, error: ListenError | null) => void): void {
     const hub = this.hub
     const port = options.port === 0 ? hub.freePort() : options.port
@@ -65,8 +65,8 @@ export class MemoryNetwork implements Network {
   }
 
   /**
-   * What happens when the process is killed: its dials, listeners and connections end. The other ends are told, and
-   * it gets no more callbacks.
+   * Simulates killing the process: its dials, listeners and connections close. The remote ends are notified, and the
+   * process gets no more callbacks.
    */
   kill(): void {
     this.killed = true
@@ -81,7 +81,7 @@ export class MemoryNetwork implements Network {
     })
 }
 
-/** @param origin the host that dials, and the callbacks of its process */
+/** Opens a connection through `hub`. `from` is the dialling host, and `later` schedules its process's callbacks. */
 function dialInMemory(
   hub: MemoryHub,
   { from, later }: { readonly from: string; readonly later: Later },
@@ -98,7 +98,7 @@ function dialInMemory(
   } else later(0, () => fail('unreachable', 'no such host'))
   return cancel
 
-  /** The request has arrived at the other host. */
+  /** Handles the connection request when it reaches the target host. */
   function request(address: string, to: string): void {
     if (settled) return
     const listener = hub.listenerAt(address)

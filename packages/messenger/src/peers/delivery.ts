@@ -2,25 +2,28 @@ import type { Clock } from '../clocks.js'
 import { type CloseReason, type Connection, NETWORK_CLOSE } from '../network.js'
 
 /**
- * What became of the bytes between two priests: {@link Delivery} knows it at the sender, and {@link Arrival} at the
- * receiver. Only the receiver's word counts. The sender's buffer says nothing, since a kernel takes megabytes even for
- * a dead connection, and a TLS socket counts each write as buffered for a moment.
+ * Tracks data in transit between two priests: {@link Delivery} at the sender, {@link Arrival} at the receiver. Only the
+ * receiver's acknowledgements count. The send buffer is no evidence, since a kernel accepts megabytes even for a dead
+ * connection, and a TLS socket briefly counts every write as buffered.
  */
 
-/** Priests that speak this version send and accept receipts. */
+/** The first peer protocol version with receipts (acknowledgements of received bytes). */
 export const RECEIPTS_VERSION = 6
-/** A receipt is an empty frame. It says that at least so many more bytes have arrived, so a trickle gets few. */
+/** A receipt is an empty frame acknowledging at least this many more bytes, so light traffic causes few receipts. */
 const RECEIPT_BYTES = 8 * 1024
 const RECEIPT_MS_MIN = 100
 /** The least time between two pings. */
 const PING_MS_MIN = 50
-/** How many checks there are in the time that a peer may be silent. */
+/** The number of liveness checks per `silentMs`. */
 const CHECKS = 5
-/** A peer that sends no receipts is given the time that its bytes would take at this rate, 160 kbit/s. */
+/** The assumed rate (160 kbit/s) to a peer that sends no receipts. Its pong timeout grows by the transfer time. */
 const UNSEEN_BYTES_PER_MS = 20
-/** It gets no more than the largest value takes on the slowest supported link. */
+/** The cap on that extra time: what the largest value takes on the slowest supported link. */
 const UNSEEN_MS_MAX = 17_000
-/** A peer has as long to answer as the delivery took, up to this time, before a costly copy may follow. */
+/**
+ * A delivered payload still counts as in transit for as long as its delivery took, up to this limit. The peer can thus
+ * answer before a costly retransmission.
+ */
 const ANSWER_MS_MAX = 400
 
 export interface DeliveryOptions {
@@ -31,20 +34,20 @@ export interface DeliveryOptions {
   readonly onDead: (reason: CloseReason) => void
 }
 
-/** What was sent between two pings. */
+/** The data sent between two pings. */
 interface Stretch {
   bytes: number
-  /** When its first payload was sent: decrees or forwarded bytes. Null if it has only small messages. */
+  /** When the first payload (decrees or forwarded bytes) was sent; null if there were only small messages. */
   payloadAt: number | null
 }
 
 /**
- * A pong says that all before its ping is delivered, and a receipt says that bytes are moving. With neither for too
- * long the connection is dead. That is counted in checks and not in time: after a pause of this process, in which the
- * peer could not be heard, there is one check and not ten.
+ * Tracks delivery to one peer. A pong confirms everything sent before its ping, and a receipt shows that bytes are
+ * moving. With neither for too long, the connection is dead. The silence is counted in checks rather than ms, so that a
+ * long pause of this process counts as a single check.
  */
 export class Delivery {
-  /** When the last receipt came, or the pong that followed it. */
+  /** When the latest receipt, or the pong that followed it, arrived. */
   takenAt = Number.NEGATIVE_INFINITY
   private readonly options: DeliveryOptions
   private unpinged: Stretch = { bytes: 0, payloadAt: null }
@@ -60,25 +63,26 @@ export class Delivery {
     this.options = options
   }
 
-  /** When the oldest payload was sent that is still on its way, or only just delivered; null if there is none. */
+  /** The send time of the oldest payload that is in transit or only just delivered; null if there is none. */
   get oldestSentAt(): number | null {
     const { answering } = this
     if (answering !== null && this.options.clock.now() < answering.until) return answering.payloadAt
     return this.pinged?.payloadAt ?? this.unpinged.payloadAt
   }
 
-  /** A payload will be sent at the end of this turn. */
+  /** Records that a payload (decrees or forwarded bytes) will be sent in the next flush. */
   addPayload(sentAt?: number): void {
     this.lastPayloadAt = sentAt ?? this.options.clock.now()
     this.unpinged.payloadAt ??= this.lastPayloadAt
   }
 
-  /** To be called at the end of each turn. Pings leave only here, so that none overtakes a payload of its turn. */
+  /** Must be called after each flush. Pings are sent only here, so that none overtakes a payload queued before it. */
   flushed(bytes: number): void {
     const { unpinged, options } = this
     unpinged.bytes += bytes
     if (this.pinged !== null) return
-    // Small payloads are answered long before anybody asks where they are, and each ping would wake both sides.
+    // Small payloads postpone the ping: they are answered long before their delivery matters, and each ping wakes both
+    // sides.
     const since = unpinged.bytes < RECEIPT_BYTES ? Math.max(this.pingedAt, this.lastPayloadAt) : this.pingedAt
     const isDue = unpinged.payloadAt !== null && options.clock.now() - since >= PING_MS_MIN
     if (!isDue && (unpinged.bytes === 0 || this.cancelCheck !== null)) return
@@ -118,7 +122,7 @@ export class Delivery {
     this.cancelCheck = null
     if (this.pinged === null) return
     this.checksInVain++
-    // If this process itself was paused, it first reads what has arrived meanwhile.
+    // Decide after pending I/O is read, since the pong may be waiting if this process was paused.
     if (this.isOverdue) this.cancelCheck = this.options.clock.after(0, () => this.decide())
     else this.checkLater()
   }
@@ -136,9 +140,9 @@ export class Delivery {
   }
 }
 
-/** Watches the bytes that a peer sends, also within a frame. */
+/** Tracks the bytes arriving from a peer, even within a frame, and acknowledges them with receipts. */
 export class Arrival {
-  /** When enough for a receipt had last arrived. */
+  /** When another `RECEIPT_BYTES` had last arrived. */
   arrivedAt = Number.NEGATIVE_INFINITY
   /** When the first bytes of the unfinished frame were read; null between two frames. */
   frameBeganAt: number | null = null

@@ -2,15 +2,12 @@ import type { Name } from '@paxon/synod'
 import { CLOSE } from '@paxon/wire'
 import { type CloseReason, NETWORK_CLOSE } from '../network.js'
 
-/** Something that one side did wrong: it ended a connection, or a message could not be sent. For logs and counters. */
+/** An error that closed a peer connection or kept a message from being sent. For logs and counters. */
 export interface Fault extends CloseReason {
-  /** Null for a peer that dialled this priest and has not sent its hello. */
+  /** Null for a peer that dialled this priest and has not sent its hello (handshake). */
   readonly peer: Name | null
   readonly remote: string
-  /**
-   * `us`: this messenger noticed it. `them`: the other side closed the connection, or sent what the network cannot
-   * read.
-   */
+  /** `us`: this messenger detected the fault. `them`: the peer closed the connection, or sent an unreadable frame. */
   readonly by: 'us' | 'them'
 }
 
@@ -26,8 +23,5 @@ const FAULTS = new Set<number>([
   NETWORK_CLOSE.TOO_LARGE,
 ])
 
-/**
- * Whether a connection ended because something was wrong. A peer that leaves, is absent or dies has done nothing
- * wrong.
- */
+/** Whether a close reason indicates an error. A peer that shuts down, is absent or crashes is not a fault. */
 export const isFault = (reason: CloseReason): boolean => FAULTS.has(reason.code)

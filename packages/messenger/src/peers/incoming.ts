@@ -23,7 +23,7 @@ export interface IncomingPeersOptions {
   readonly limits: MessengerLimits
   readonly me: Name
   readonly hello: () => PeerHello
-  /** Why a hello is not accepted; null when it is. */
+  /** Returns the reason to reject a peer's hello (handshake), or null to accept it. */
   readonly refusalOf: (hello: PeerHello) => CloseReason | null
   readonly onMet: (hello: PeerHello) => void
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
@@ -35,24 +35,28 @@ interface IncomingPeer {
   readonly hello: PeerHello
   readonly connection: Connection
   readonly arrival: Arrival
-  /** The life of the last other process that has used this name while one was connected. */
+  /** The `life` (id of a process run) of the latest other process that used this name while one was connected. */
   rival: string | null
-  /** When such a process last came again, which one that has ended cannot do. */
+  /** When the `rival` process last reconnected, which proves that two live processes share the name. */
   doubledAt: number
 }
 
-/** A process that is refused or replaced dials again well within this time, ms. */
+/**
+ * How long a name is reported as used by two processes. A refused or replaced process redials well within this time.
+ */
 const DOUBLED_MS = 5_000
 
-/** The peers that have dialled this priest. All that a peer sends comes this way, once its hello has been accepted. */
+/**
+ * The connections that peers have dialled to this priest. All their messages arrive here, after an accepted handshake.
+ */
 export class IncomingPeers implements Door {
   readonly maxFrameBytes = PEER_FRAME_BYTES_MAX
   readonly maxConnections: number
   private readonly options: IncomingPeersOptions
-  /** Connections whose hello has not come yet, each with a function that cancels its time limit. */
+  /** Connections still awaiting the peer's hello, each with a function that cancels its timeout. */
   private readonly greeting = new Map<Connection, () => void>()
   private readonly peers = new Map<Name, IncomingPeer>()
-  /** Why every new connection is closed; null while connections are accepted. */
+  /** The reason with which every new connection is closed; null while connections are accepted. */
   private shutFor: CloseReason | null = null
 
   constructor(options: IncomingPeersOptions) {
@@ -60,7 +64,7 @@ export class IncomingPeers implements Door {
     this.maxConnections = options.limits.connectionsMax
   }
 
-  /** The peer of this name that is connected now. */
+  /** Returns the identity of the connected peer with this name, or null. */
   identityOf(name: Name): Identity | null {
     return this.peers.get(name)?.identity ?? null
   }
@@ -69,12 +73,12 @@ export class IncomingPeers implements Door {
     return this.peers.get(name)?.arrival
   }
 
-  /** What each connected peer has said of itself. */
+  /** The handshake messages of the connected peers. */
   get hellos(): PeerHello[] {
     return [...this.peers.values()].map(({ hello }) => hello)
   }
 
-  /** The names for which two processes have spoken lately. */
+  /** The priest names that two processes have recently used at the same time. */
   get doubledNames(): Name[] {
     const now = this.options.clock.now()
     return [...this.peers].flatMap(([name, { doubledAt }]) => (now - doubledAt < DOUBLED_MS ? [name] : []))
@@ -82,7 +86,7 @@ export class IncomingPeers implements Door {
 
   onConnection(connection: Connection): void {
     const { clock, limits } = this.options
-    // This also holds for a connection that is closed below, until it has ended.
+    // Set the limit first, so that it also covers a connection that is rejected below and still closing.
     connection.limitIncoming(HELLO_BYTES_MAX)
     if (this.shutFor !== null) return connection.close(this.shutFor.code, this.shutFor.reason)
     if (this.greeting.size >= limits.withoutHelloMax) {
@@ -118,7 +122,7 @@ export class IncomingPeers implements Door {
     this.shutFor = null
   }
 
-  /** Closes the connections of peers that speak only lower versions than this one. */
+  /** Closes the connections of peers whose highest protocol version is below `version`. */
   closeOlderThan(version: number, reason: CloseReason): void {
     for (const [name, peer] of this.peers) {
       if (versionsSpoken(peer.hello)[1] >= version) continue
@@ -162,8 +166,8 @@ export class IncomingPeers implements Door {
   }
 
   /**
-   * The peer has dialled another name, perhaps of a removed priest that had this address. It is only told who is here.
-   * If its connection were accepted, each of its attempts would replace the one that it has dialled to this priest.
+   * Handles a peer that meant to reach another priest, perhaps a removed one that had this address: identifies this
+   * priest and closes. If accepted, each such attempt would replace the peer's proper connection to this priest.
    */
   private answerMisdialled(connection: Connection): void {
     this.endGreeting(connection)
@@ -179,7 +183,7 @@ export class IncomingPeers implements Door {
     this.refuse(connection, from.name, { code: CLOSE.BAD_FRAME, reason: bad.message })
   }
 
-  /** Only the newest connection of a peer counts: an older one may lead to a process that is gone. */
+  /** Closes the previous connection from `name`, which may lead to a process that is gone. */
   private closeOlder(name: Name): void {
     const older = this.peers.get(name)
     if (older === undefined) return

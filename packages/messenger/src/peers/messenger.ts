@@ -17,25 +17,23 @@ export interface MessengerOptions {
   /** A random number in [0, 1). */
   readonly random: () => number
   readonly me: Name
-  /** What this priest tells of itself. Asked for each handshake. */
+  /** Returns this priest's handshake message. Called for each handshake. */
   readonly hello: () => PeerHello
   /**
-   * Why the priest refuses the hello of a peer; null to accept it. `heard` is the peer of the same name that is
-   * connected already. If its birth is another one, two processes use one name, and accepting the new one closes the
-   * other's connection.
+   * Returns the reason to reject a peer's hello, or null to accept it. `heard` is the already connected peer of the
+   * same name. If its `birth` (storage id) differs, two processes use one name, and accepting the new one disconnects
+   * the other.
    */
   readonly refusalOf: (hello: PeerHello, heard: Identity | null) => CloseReason | null
-  /** A hello was accepted: from now on this priest can send to the peer (`out`), or receives from it (`in`). */
+  /** Called after a handshake: this priest can then send to the peer (`out`), or receive from it (`in`). */
   readonly onConnected: (hello: PeerHello, direction: Direction) => void
   /**
-   * Nothing can be sent to a peer any more, or it was found that nothing can be. `refused`: nothing listens at its
-   * address, so its process is gone. Not called for connections that the priest itself has closed.
+   * Called when the outgoing connection to a peer is lost or a dial fails, but not again for the same state, nor if
+   * this priest closed it on purpose. `refused` means that nothing listens at the address, so the peer's process is
+   * gone.
    */
   readonly onLost: (name: Name, refused: boolean) => void
-  /**
-   * The frames of a peer, in the order in which it sent them. A BadFrame thrown for what the frame carries closes the
-   * connection.
-   */
+  /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
   readonly onFrame: (from: Identity, frame: PeerFrame) => void
   readonly onFault: (fault: Fault) => void
   readonly limits?: Partial<MessengerLimits>
@@ -47,10 +45,9 @@ const MOVED: CloseReason = { code: CLOSE.GOING, reason: 'the address of this pee
 const RECONNECTING: CloseReason = { code: CLOSE.GOING, reason: 'this priest reconnects to send a new hello' }
 
 /**
- * Connects one priest to its peers. Like the messengers of the paper (section 3.1) it may lose and delay messages,
- * but never alters them. Every priest dials every other: it sends over the connections that it has dialled, and
- * receives over those that its peers have dialled. Of the handlers only `onFault` may be called while the priest is
- * calling one of the methods.
+ * The transport between one priest and its peers. Like the messengers of the paper (section 3.1) it may lose and delay
+ * messages, but never alters them. Every priest dials every other: it sends over the connections that it dialled, and
+ * receives over those that its peers dialled. `onFault` is the only handler that a method may call synchronously.
  */
 export class Messenger {
   private readonly options: MessengerOptions
@@ -58,7 +55,7 @@ export class Messenger {
   private readonly incoming: IncomingPeers
   private readonly counts: Dropped = { unconnected: 0, overloaded: 0, tooLarge: 0 }
   private addresses: ReadonlyMap<Name, string> = new Map()
-  /** One for each address, while this priest is present. */
+  /** One entry per peer in `addresses`; empty while this priest is absent or closed. */
   private readonly outgoing = new Map<Name, OutgoingPeer>()
   private state: 'present' | 'absent' | 'closed' = 'present'
 
@@ -79,19 +76,19 @@ export class Messenger {
     })
   }
 
-  /** To be given to {@link Network.listen} as the door `peer`. */
+  /** The endpoint for incoming peer connections, to pass to {@link Network.listen} as `doors.peer`. */
   get door(): Door {
     return this.incoming
   }
 
-  /** How many messages were not sent since the start. */
+  /** How many messages have been dropped since the start, by reason. */
   get dropped(): Readonly<Dropped> {
     return this.counts
   }
 
   /**
-   * Where the peers are, `ws://host:port`. Dials peers that are new or have another address, and closes the
-   * connections to those that are missing. An entry for this priest itself is ignored.
+   * Sets the peers' addresses (`ws://host:port`). Dials peers that are new or have moved, and closes the connections to
+   * those left out. An entry for this priest itself is ignored.
    */
   setAddresses(addresses: ReadonlyMap<Name, string>): void {
     this.addresses = new Map(addresses)
@@ -102,8 +99,8 @@ export class Messenger {
   }
 
   /**
-   * Adds a message to the next flush. If the peer is not connected, the message is dropped and counted.
-   * @param sentAt the time by which the sender will ask whether it is still on its way; default now
+   * Queues a message for the next flush. If the peer is not connected, the message is dropped and counted.
+   * @param sentAt the send time that `transitOf` reports for the message; default now
    */
   send(to: Name, message: Message, sentAt?: number): void {
     const queue = this.queue(to)
@@ -112,8 +109,8 @@ export class Messenger {
   }
 
   /**
-   * Adds bytes to the next flush that are forwarded as they are, such as citizens' requests for the president. They
-   * must not be empty. Dropped as in {@link send}.
+   * Queues opaque, non-empty bytes for the next flush, such as citizens' requests forwarded to the president. Dropped
+   * as in {@link send}.
    */
   forward(to: Name, bytes: Uint8Array): void {
     const queue = this.queue(to)
@@ -122,24 +119,24 @@ export class Messenger {
   }
 
   /**
-   * Sends what was added since the last flush: usually one frame for each peer. To be called at the end of each turn.
+   * Sends everything queued since the last flush, usually as one frame per peer. Call it after each batch of events.
    */
   flush(): void {
     const encoder = new FrameEncoder()
     for (const peer of this.outgoing.values()) peer.queue?.flush(encoder)
   }
 
-  /** Whether something can be sent to the peer. */
+  /** Whether the outgoing connection to the peer is established. */
   isConnected(name: Name): boolean {
     return this.queue(name) !== null
   }
 
-  /** Why the last attempt to connect to the peer came to nothing; null if none has since it was connected. */
+  /** Why the last attempt to connect to the peer failed; null if none has failed since it was last connected. */
   whyUnconnected(name: Name): DialFailure | null {
     return this.outgoing.get(name)?.failure ?? null
   }
 
-  /** Whether the peer has sent its hello over a connection that is open, whoever dialled. */
+  /** Whether a connection with the peer, in either direction, is open and has completed its handshake. */
   hasGreeted(name: Name): boolean {
     return this.isConnected(name) || this.incoming.identityOf(name) !== null
   }
@@ -149,7 +146,7 @@ export class Messenger {
     return this.incoming.hellos
   }
 
-  /** The names under which two processes dial this priest. */
+  /** The priest names under which two different processes are dialling this priest. */
   get doubledNames(): Name[] {
     return this.incoming.doubledNames
   }
@@ -158,19 +155,22 @@ export class Messenger {
     return [...this.outgoing.keys()].filter((name) => this.isConnected(name))
   }
 
-  /** How many bytes wait for the peer to take them, without those of the next flush. */
+  /** How many bytes for the peer are in the send buffer, excluding those queued for the next flush. */
   bufferedBytes(name: Name): number {
     return this.queue(name)?.connection.bufferedBytes ?? 0
   }
 
-  /** What is moving between this priest and the peer, including what was added to the next flush. */
+  /** Describes the data in transit to and from the peer, including that queued for the next flush. */
   transitOf(name: Name): Transit {
     const { oldestSentAt, takenAt } = this.queue(name)?.delivery ?? NOTHING_IN_TRANSIT
     const { arrivedAt, frameBeganAt } = this.incoming.arrivalOf(name) ?? NOTHING_IN_TRANSIT
     return { oldestSentAt, takenAt, arrivedAt, frameBeganAt }
   }
 
-  /** An absent priest has no connection to any peer, and accepts none. When it is present again, it dials at once. */
+  /**
+   * With false, closes all peer connections and rejects new ones. With true, accepts them again and redials
+   * immediately.
+   */
   setPresent(present: boolean): void {
     if (this.state === 'closed' || present === (this.state === 'present')) return
     this.state = present ? 'present' : 'absent'
@@ -183,27 +183,24 @@ export class Messenger {
     }
   }
 
-  /** Dials all peers again to send them a new hello, because this priest has been founded or readmitted. */
+  /** Redials all peers to repeat the handshake, after founding or readmission has changed this priest's hello. */
   reconnectAll(): void {
     this.closeAllOutgoing(RECONNECTING)
     this.dialMissing()
   }
 
-  /**
-   * From now on this priest speaks no version below this one. Closes the connections to peers that know only lower
-   * ones.
-   */
+  /** Closes the connections to peers whose highest protocol version is below `version`, this priest's new minimum. */
   endOlderThan(version: number): void {
     const reason = { code: CLOSE.VERSION, reason: `this parliament needs version ${version}: start a newer release` }
     this.incoming.closeOlderThan(version, reason)
     for (const [name, peer] of this.outgoing) {
       if (peer.version !== null && peer.version < version) this.closeOutgoing(name, peer, reason)
     }
-    // They are dialled again, and refused until they run a newer program.
+    // Keep dialling those peers. Their handshakes fail until they are upgraded.
     this.dialMissing()
   }
 
-  /** Closes for good. What was flushed before is still sent. */
+  /** Closes the messenger permanently. Messages already flushed are still sent. */
   close(): void {
     if (this.state === 'closed') return
     this.state = 'closed'
@@ -260,7 +257,7 @@ export class Messenger {
   }
 }
 
-/** Why the hello of a peer is refused by the messenger itself, before the priest is asked; null when it is not. */
+/** Returns the reason to reject a hello with no common version or with this priest's own name; otherwise null. */
 function helloRefusal(hello: PeerHello, ours: PeerHello): CloseReason | null {
   const { name: me } = ours
   if (commonVersion(versionsSpoken(hello), versionsSpoken(ours)) === null) {

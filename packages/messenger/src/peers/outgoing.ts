@@ -27,7 +27,7 @@ export interface OutgoingPeerOptions {
   readonly url: string
   readonly dropped: Dropped
   readonly hello: () => PeerHello
-  /** Why a hello is not accepted; null when it is. */
+  /** Returns the reason to reject the peer's hello (handshake), or null to accept it. */
   readonly refusalOf: (hello: PeerHello) => CloseReason | null
   readonly onMet: (hello: PeerHello) => void
   /** @param refused nothing listens at the peer's address, so its process is gone */
@@ -36,7 +36,7 @@ export interface OutgoingPeerOptions {
 }
 
 type State =
-  /** There is no connection: the redialer is at work, or this peer is closed. */
+  /** No connection: the redialer is retrying, or this `OutgoingPeer` has been closed. */
   | { readonly kind: 'disconnected' }
   | { readonly kind: 'greeting'; readonly connection: Connection; readonly cancelLate: () => void }
   | {
@@ -49,28 +49,29 @@ type State =
   /** This side has ended the connection, and its `onClose` has not been called yet. */
   | { readonly kind: 'ending'; readonly connection: Connection; readonly lastedMs: number }
 
-/** The faults that mean more than a bad connection. */
+/** Maps close codes to kinds of dial failure. Any other code counts as `unreachable`. */
 const FAILURES = new Map<number, DialFailure['kind']>([
   [CLOSE.UNPROVED, 'unproved'],
   [CLOSE.VERSION, 'rejected'],
   [CLOSE.WRONG_PARLIAMENT, 'rejected'],
 ])
 
-/** The connection that this priest dials to one peer, again and again. All that it sends to the peer goes this way. */
+/** The outgoing connection to one peer, redialled whenever it is lost. It carries all messages to that peer. */
 export class OutgoingPeer {
   private readonly options: OutgoingPeerOptions
   private readonly redialer: Redialer
   private state: State = { kind: 'disconnected' }
-  /** What the priest was told last of this peer; null for nothing, or when the peer has dialled this priest since. */
-  private told: 'met' | 'lost' | 'refused' | null = null
   /**
-   * The priest was told that the secrets differ. The peer is still dialled, but the priest is not told of each attempt.
+   * The peer's state as last reported to the priest, to suppress repeats. Reset to null when a disconnected peer dials
+   * in.
    */
+  private told: 'met' | 'lost' | 'refused' | null = null
+  /** Whether a secret mismatch has been reported. Dialling continues, but further mismatches are not reported. */
   private isUnprovedKnown = false
-  /** Why the last attempt to connect came to nothing; null if it succeeded. */
+  /** Why the last attempt to connect failed; null if it succeeded. */
   failure: DialFailure | null = null
 
-  /** Dials at once. */
+  /** Starts dialling immediately. */
   constructor(options: OutgoingPeerOptions) {
     const { network, clock, chance, limits } = options
     this.options = options
@@ -78,7 +79,8 @@ export class OutgoingPeer {
       network,
       clock,
       chance,
-      // The peer sends nothing but its hello and receipts over this connection.
+      // A small frame limit suffices, since the peer sends only its hello and empty acknowledgements over this
+      // connection.
       dial: { door: 'peer', timeoutMs: limits.dialMs, maxFrameBytes: HELLO_BYTES_MAX },
       pauseFirstMs: limits.pauseFirstMs,
       pauseMaxMs: limits.pauseMaxMs,
@@ -104,8 +106,8 @@ export class OutgoingPeer {
   }
 
   /**
-   * The peer has dialled this priest, so it is there. Dials at once if there is no connection to it, or if the
-   * connection leads to an earlier process of the peer.
+   * Called when the peer has dialled this priest, which shows that it is up. Redials immediately if the outgoing
+   * connection is missing or leads to an earlier process of the peer.
    */
   hasDialled(hello: PeerHello): void {
     const { state } = this
@@ -118,7 +120,7 @@ export class OutgoingPeer {
     this.redialer.hurry()
   }
 
-  /** Closes for good. The priest is not told, since it asked for this. */
+  /** Closes the connection and stops redialling, without calling `onLost`. */
   close(reason: CloseReason): void {
     const { state } = this
     this.redialer.stop()
@@ -168,7 +170,9 @@ export class OutgoingPeer {
     onMet(hello)
   }
 
-  /** The address is wrong or outdated, which says nothing against the peer itself. */
+  /**
+   * Handles another priest answering at the peer's address. The peer counts as unreachable, not as having rejected us.
+   */
   private foundAnother(connection: Connection, name: Name): void {
     const reason = `${name} answers at the address of ${this.options.peer}`
     this.refuse(connection, { code: CLOSE.WRONG_PARLIAMENT, reason })
@@ -204,7 +208,7 @@ export class OutgoingPeer {
     this.lost(false)
   }
 
-  /** Lets go of the connection and its timers. Returns for how many ms it was usable. */
+  /** Drops the connection's state and timers. Returns for how many ms the connection was usable. */
   private disconnect(): number {
     const { state } = this
     this.state = { kind: 'disconnected' }
@@ -222,7 +226,7 @@ export class OutgoingPeer {
     }
   }
 
-  /** Tells the priest, unless it knows. */
+  /** Calls `onLost`, unless the same state has already been reported. */
   private lost(refused: boolean): void {
     const news = refused ? 'refused' : 'lost'
     if (this.told === news) return

@@ -18,9 +18,9 @@ import type { MessengerLimits } from './limits.js'
 export interface Dropped {
   /** The peer was not connected yet, or the connection was lost. */
   unconnected: number
-  /** Too much is buffered for the peer. */
+  /** Too much was buffered for the peer. */
   overloaded: number
-  /** No frame can hold it. This is a bug in the code that made it. */
+  /** Too large for any frame, which is a bug in the sending code. */
   tooLarge: number
 }
 
@@ -28,16 +28,16 @@ export interface SendQueueOptions {
   readonly clock: Clock
   readonly limits: MessengerLimits
   readonly sendsReceipts: boolean
-  /** Counts what is not sent. */
+  /** Counters that the queue increments for dropped messages. */
   readonly dropped: Dropped
   readonly onTooLarge: (reason: CloseReason) => void
-  /** The peer takes too little: its connection should be terminated. */
+  /** Called when the peer reads too slowly or is unresponsive. The connection should be terminated. */
   readonly onOverloaded: (reason: CloseReason) => void
 }
 
 /**
- * What is sent to one connected peer. Its buffer is bounded: a slow peer gets fewer decrees, and one that takes
- * nothing loses its connection.
+ * The send queue for one connected peer. Its buffer is bounded: decrees for a slow peer are dropped, and a peer that
+ * stops reading is disconnected.
  */
 export class PeerSendQueue {
   readonly connection: Connection
@@ -60,14 +60,16 @@ export class PeerSendQueue {
     if (this.fitsFrame(message.type, size)) this.pending.add(message, size)
   }
 
-  /** Adds bytes to the next flush that are forwarded as they are. */
+  /** Adds opaque forwarded bytes to the next flush. */
   addForwarded(bytes: Uint8Array): void {
     const size = sizeOfForwarded(bytes)
     this.delivery.addPayload()
     if (this.fitsFrame('forwarded part', size)) this.pending.addForwarded(bytes, size)
   }
 
-  /** Gives the connection all that is pending or, if the peer is slow, what there is room for. */
+  /**
+   * Writes the pending messages to the connection, dropping the decrees and forwarded bytes that do not fit its buffer.
+   */
   flush(encoder: FrameEncoder): void {
     const { pending } = this
     if (pending.isEmpty) return this.delivery.flushed(0)
@@ -86,7 +88,7 @@ export class PeerSendQueue {
     this.delivery.flushed(sent.bytes)
   }
 
-  /** The connection has ended, or is about to. What is pending is lost. */
+  /** Stops the queue when its connection closes. Pending messages are counted as dropped. */
   stop(): void {
     this.delivery.stop()
     this.options.dropped.unconnected += this.pending.count
@@ -102,10 +104,7 @@ export class PeerSendQueue {
   }
 }
 
-/**
- * Encodes the frames of one flush. What several peers are sent alike is encoded once, and the same bytes go to each
- * of them.
- */
+/** Encodes the frames of one flush. Identical frames for several peers are encoded once and share their bytes. */
 export class FrameEncoder {
   private readonly encoded: { readonly pending: PendingFrame; readonly frames: readonly FrameParts[] }[] = []
 
@@ -117,11 +116,11 @@ export class FrameEncoder {
   }
 }
 
-/** The 4 bytes before each head, and what the head has besides the messages and the lengths of forwarded parts. */
+/** A frame's fixed overhead: a 4-byte prefix, and the JSON header without its messages and forwarded lengths. */
 const FRAME_BYTES = 4
 const HEAD_BYTES = 32
 
-/** What one peer is to be sent at the end of a turn: one frame as a rule. */
+/** The messages queued for one peer until the next flush. They usually fit into one frame. */
 export class PendingFrame implements PeerFrame {
   readonly messages: Message[] = []
   readonly forwarded: Uint8Array[] = []
@@ -152,15 +151,12 @@ export class PendingFrame implements PeerFrame {
     this.addSize(size)
   }
 
-  /** Whether it has the same objects in the same order, and so the same encoding. */
+  /** Whether `other` has the same objects in the same order, and therefore the same encoding. */
   isSameAs(other: PendingFrame): boolean {
     return haveSameItems(this.messages, other.messages) && haveSameItems(this.forwarded, other.forwarded)
   }
 
-  /**
-   * The part of it that can be sent when there is room for this many bytes: all small messages, and the decrees that
-   * fit.
-   */
+  /** Returns a copy with all small messages, and only the decrees and forwarded bytes that fit into `bytesMax`. */
   within(bytesMax: number): PendingFrame {
     const kept = new PendingFrame()
     const fits = (size: Size) => kept.bytes + size.head + size.behind <= bytesMax
@@ -175,7 +171,7 @@ export class PendingFrame implements PeerFrame {
     return kept
   }
 
-  /** As few frames as their limits allow. */
+  /** Splits the content into as few frames as the frame limits allow. */
   frames(): PeerFrame[] {
     if (this.fitsOneFrame()) return [this]
     const frames: PeerFrame[] = []
@@ -198,7 +194,7 @@ export class PendingFrame implements PeerFrame {
     return frames
   }
 
-  /** @param more something to be added to it */
+  /** Whether the content fits into one frame, even with an added item of size `more`. */
   private fitsOneFrame(more: Size | null = null): boolean {
     const head = this.head + (more?.head ?? 0)
     const bytes = FRAME_BYTES + head + this.behind + (more?.behind ?? 0)
@@ -220,28 +216,28 @@ export class PendingFrame implements PeerFrame {
 const haveSameItems = <T>(one: readonly T[], other: readonly T[]): boolean =>
   one.length === other.length && one.every((item, index) => item === other[index])
 
-/** The most bytes that something takes in the JSON head of a frame, and behind the head. */
+/** Upper bounds on an item's encoded bytes: in the frame's JSON header (`head`), and in the binary body (`behind`). */
 export interface Size {
   readonly head: number
   readonly behind: number
-  /** How many decrees it has. Thousands of olive-days take hardly any bytes. */
+  /** The number of decrees, limited separately because thousands of no-op (olive-day) decrees take hardly any bytes. */
   readonly decrees: number
 }
 
-/** Whether it can be sent at all: in a frame of its own, of at most so many bytes. */
+/** Whether an item fits into a frame of its own of at most `bytesMax` bytes. */
 const fitsAlone = (size: Size, bytesMax: number): boolean =>
   HEAD_BYTES + size.head <= HEAD_BYTES_MAX && FRAME_BYTES + HEAD_BYTES + size.head + size.behind <= bytesMax
 
-/** The JSON of any message without its lists. */
+/** An upper bound on the JSON of any message, excluding its lists. */
 const MESSAGE_BYTES = 384
-/** The JSON of a run with its ballot, without its lengths. */
+/** An upper bound on the JSON of a run of decrees with its ballot, excluding the decree lengths. */
 const RUN_BYTES = 128
-/** `"<31 letters>.999999999",` */
+/** The longest JSON of one quorum member: `"<31 letters>.999999999",` */
 const LEGISLATOR_BYTES = 44
-/** `1200000,`, and for a forwarded part `16777216,` */
+/** The longest JSON of one length: `1200000,` for a decree, `16777216,` for a forwarded part. */
 const LENGTH_BYTES = 9
 
-/** An upper bound of what {@link encodePeerFrame} makes of a message, found without encoding it. */
+/** Returns an upper bound on a message's size in {@link encodePeerFrame}, without encoding it. */
 export function sizeOfMessage(message: Message): Size {
   switch (message.type) {
     case 'BeginBallot':
@@ -261,7 +257,10 @@ export const sizeOfForwarded = (bytes: Uint8Array): Size => ({
   decrees: 0,
 })
 
-/** These messages are dropped first when a peer is slow. The others are small, and keep the parliament together. */
+/**
+ * Messages with decrees are dropped first when a peer is slow. The others, such as heartbeats and votes, are small and
+ * vital.
+ */
 const hasDecrees = ({ type }: Message): boolean => type === 'BeginBallot' || type === 'LastVote' || type === 'Page'
 
 function sizeOfRuns(messageBytes: number, runs: readonly Run[]): Size {
@@ -271,7 +270,7 @@ function sizeOfRuns(messageBytes: number, runs: readonly Run[]): Size {
   for (const { decrees } of runs) {
     let lengths = 0
     forEachDecree({ from: 1, decrees }, (decree, from, to) => {
-      // Of the olive-day decrees at the end the head has only their number.
+      // The header lists no lengths for trailing empty (no-op) decrees, only their count.
       if (decree.length > 0) lengths = to
       behind += decree.length * (to - from + 1)
     })

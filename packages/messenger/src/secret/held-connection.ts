@@ -2,12 +2,14 @@ import { CLOSE } from '@paxon/wire'
 import type { CloseReason, Connection, FrameParts } from '../network.js'
 import type { AcceptedSecret } from './keyring.js'
 
-/** The other side dials again, and learns then whether its secret still lets it in. */
+/**
+ * The close reason when a secret is revoked. The dialler reconnects, and then learns whether its secret is accepted.
+ */
 export const SECRET_REPLACED: CloseReason = { code: CLOSE.GOING, reason: 'the secret of this connection was replaced' }
 
 /**
- * A dialled connection that is closed when its secret is revoked. A network tells only the owner of a dialled
- * connection that it has ended, so this stands between the two.
+ * Wraps a dialled connection to close it when its secret is revoked. A wrapper is needed to release the secret on
+ * close, since a network reports the close only to the connection's owner.
  */
 export class HeldConnection implements Connection {
   onFrame: (frame: Uint8Array) => void = () => {}

@@ -1,21 +1,21 @@
 import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from './proofs.js'
 
-/** A secret that is accepted besides the own one, and never used to dial. */
+/** A secret that is accepted in addition to this process's own, and never used to dial. */
 export interface OtherSecret {
   readonly secret: Secret
-  /** The entry of the rights or the account that it stands for; null for a secret that has all rights. */
+  /** The access-rights entry or account that the secret authenticates; null for a main secret, which has all rights. */
   readonly name: string | null
-  /** For an account: the version that its connections have. */
+  /** For an account: the account version assigned to connections that use this secret. */
   readonly version?: number
   /** Its entry or account has a newer secret. */
   readonly isOlder?: boolean
-  /** It is derived from a main secret that is not the own one. */
+  /** Whether the secret derives from a main secret other than this process's own. */
   readonly isOfOtherMain?: boolean
   /** For an account: the main secret that it is derived from. */
   readonly derivedFrom?: Secret
 }
 
-/** From this and each main secret, one secret of an account is derived. */
+/** An account's salt. Combined with each main secret, it yields one secret of the account. */
 export interface AccountSalt {
   readonly name: string
   readonly salt: string
@@ -23,17 +23,19 @@ export interface AccountSalt {
   readonly isOlder: boolean
 }
 
-/** A secret that lets connections in, and knows those that rest on it. */
+/** A secret that authenticates connections, and tracks them so that revoking it closes them. */
 export class AcceptedSecret {
   readonly name: string | null
   readonly version: number | undefined
-  /** These two are as in {@link OtherSecret}, and change while connections rest on it. */
+  /** `isOlder` and `isOfOtherMain` are as in {@link OtherSecret}, and may change while connections use the secret. */
   isOlder = false
   isOfOtherMain = false
-  /** The main secret that it is, or is derived from. */
+  /** The main secret that this secret is, or derives from. */
   main: AcceptedSecret | undefined
   readonly proofs: SecretProofs
-  /** Of the same lines with other line ends, as Windows or git change them. They let nobody in, but explain why not. */
+  /**
+   * Variants of the secret with LF and CRLF swapped, as by Windows or git. They grant no access, only a better error.
+   */
   readonly withOtherLineEnds: readonly SecretProofs[]
   private readonly holders = new Set<{ readonly end: () => void }>()
   private revoked = false
@@ -50,20 +52,20 @@ export class AcceptedSecret {
       .map((other) => new SecretProofs(other, mac))
   }
 
-  /** Whether it lets nobody in any more. That is final: the same secret, accepted again, is another object. */
+  /** Whether the secret has been revoked. This is final: accepting the same secret again creates a new object. */
   get isRevoked(): boolean {
     return this.revoked
   }
 
-  /** How many connections rest on it. */
+  /** How many open connections use this secret. */
   get connections(): number {
     return this.holders.size
   }
 
   /**
-   * A connection rests on this secret from now on, which must not be revoked yet.
-   * @param end closes the connection, when the secret is revoked
-   * @returns to be called when the connection has ended
+   * Registers a connection that uses this secret, which must not be revoked yet.
+   * @param end closes the connection when the secret is revoked
+   * @returns a function to call when the connection has closed
    */
   hold(end: () => void): () => void {
     const holder = { end }
@@ -81,7 +83,7 @@ export class AcceptedSecret {
 /** The secret that a process dials with, and all that it accepts. They may be replaced while it runs. */
 export class Keyring {
   private readonly mac: Mac
-  /** By name, version and text. The own secret comes first. */
+  /** The accepted secrets, keyed by name, version and text. This process's own secret comes first. */
   private byIdentity: ReadonlyMap<string, AcceptedSecret>
   private ownIdentity: string
   private ownForDialling: AcceptedSecret
@@ -99,37 +101,37 @@ export class Keyring {
   }
 
   /**
-   * What dialled connections rest on. It is revoked as soon as the own secret is another one, so they are dialled again
-   * with that, and only clients that have not moved yet count among {@link connectionsOnOthers}.
+   * The secret that outgoing connections use. It is revoked as soon as this process's own secret changes, so they
+   * redial with the new one, and {@link connectionsOnOthers} counts only clients that have not switched yet.
    */
   get dialling(): AcceptedSecret {
     return this.ownForDialling
   }
 
-  /** The own secret, then the others. One that stays accepted stays the same object. */
+  /** All accepted secrets, this process's own first. A secret stays the same object while it is accepted. */
   get accepted(): readonly AcceptedSecret[] {
     return [...this.byIdentity.values()]
   }
 
-  /** Undefined unless it is accepted with all rights. */
+  /** Returns the entry for `secret` if it is an accepted main secret (one with all rights). */
   mainOf(secret: Secret): AcceptedSecret | undefined {
     return this.byIdentity.get(identityOf({ secret, name: null }))
   }
 
-  /** How many connections rest on a main secret that is not the own one, or on one that is derived from it. */
+  /** How many connections use a main secret other than this process's own, or a secret derived from such a one. */
   get connectionsOnOthers(): number {
     const others = this.accepted.slice(1).filter(({ name, isOfOtherMain }) => name === null || isOfOtherMain)
     return others.reduce((sum, { connections }) => sum + connections, 0)
   }
 
-  /** Replaces the accounts, as {@link replace} does with other secrets. It needs a `Mac` that calls back at once. */
+  /** Replaces the accounts, as {@link replace} does with other secrets. Requires a synchronous `Mac`. */
   setAccounts(salts: readonly AccountSalt[]): void {
     this.salts = salts
     this.replace(...this.given)
   }
 
   /**
-   * Replaces all secrets, and closes the connections that rest on those which are left out.
+   * Replaces all secrets, and closes the connections whose secret is left out.
    * @throws ParliamentError USAGE for a secret that is empty or too short; nothing has changed then
    */
   replace(own: Secret, given: readonly OtherSecret[]): void {

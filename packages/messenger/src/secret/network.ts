@@ -20,8 +20,8 @@ import { UNPROVED_MS, VerifyingDoor } from './verify-incoming.js'
 import { dialVerified } from './verify-outgoing.js'
 
 /**
- * How many rejected connections are reported in REPORTING_MS at most. The limit keeps a client with many addresses from
- * filling the log.
+ * The maximum number of rejected connections reported per `REPORTING_MS`, so that a client with many addresses cannot
+ * fill the log.
  */
 export const REPORTED_MAX = 64
 const REPORTING_MS = 60_000
@@ -33,18 +33,15 @@ export interface RejectedConnection extends CloseReason {
 }
 
 export interface AuthenticationOptions {
-  /** What both sides must know, of at least SECRET_BYTES_MIN bytes; null for no secret. */
+  /** The shared secret, of at least `SECRET_BYTES_MIN` bytes; null for no authentication. */
   readonly secret: Secret | null
   readonly clock: Clock
-  /** This many random bytes, as hex digits. */
+  /** Returns `bytes` random bytes in hex. */
   readonly randomHex: (bytes: number) => string
   readonly mac: Mac
-  /** The longest round trip to expect, ms. The time for a proof grows with it. */
+  /** The longest expected round trip, in ms. The authentication timeout grows with it. */
   readonly roundTripMs?: number | undefined
-  /**
-   * Called once for each host and reason, however often the host tries, and for at most {@link REPORTED_MAX} a
-   * minute.
-   */
+  /** Reports a rejected connection: once per host and reason, and at most {@link REPORTED_MAX} times a minute. */
   readonly onRejected?: (who: RejectedConnection) => void
 }
 
@@ -54,12 +51,12 @@ const ONLY_DIALLER_HAS_SECRET: CloseReason = {
 }
 
 /**
- * A network on which both sides of each connection prove that they know the same secret, before either gets any other
- * byte of the other (docs/operations/SECURITY.md). Without a secret it works like the network that it wraps, but
- * refuses a dialler that has one. It also limits the rate of new connections, with a secret or without.
+ * A network on which both sides of each connection prove that they know the same secret, before either receives
+ * application data (docs/operations/SECURITY.md). Without a secret it works like the network that it wraps, but refuses
+ * a dialler that has one. Either way, it rate-limits new connections.
  */
 export class AuthenticatedNetwork implements Network {
-  /** Replaces the secret, and accepts others besides it. Null where there is no secret. */
+  /** The accepted secrets, which can be replaced at run time. Null if there is no secret. */
   readonly keyring: Keyring | null
   private readonly inner: Network
   private readonly options: AuthenticationOptions

@@ -1,15 +1,15 @@
 import { accountSecretText, decoded, doorKeyText, ParliamentError, type ProofFacts, proofText, utf8 } from '@paxon/wire'
 
 /**
- * The least length of a secret, in bytes of UTF-8. A listener gets a proof from each dialler and can try guesses on it,
- * so a secret must be too long to guess.
+ * The minimum length of a secret, in UTF-8 bytes. A dialler sends its proof first, so a fake listener could brute-force
+ * a short secret offline.
  */
 export const SECRET_BYTES_MIN = 16
 
-/** A secret, or the content of its file: programs read that with or without an encoding. */
+/** A secret, as a string or as the raw bytes of its file. */
 export type Secret = string | Uint8Array
 
-/** What is wrong with a secret, as the end of a sentence that begins with its name; null for a good one. */
+/** Returns why a secret is unusable, as a phrase such as "is empty"; null if it is usable. */
 export function secretWeakness(secret: Secret): string | null {
   if (typeof secret !== 'string' && !ArrayBuffer.isView(secret)) return `is of the type ${typeof secret}, and not text`
   const text = secretText(secret)
@@ -19,22 +19,25 @@ export function secretWeakness(secret: Secret): string | null {
   return bytes < SECRET_BYTES_MIN ? `has ${bytes} bytes, but needs at least ${SECRET_BYTES_MIN}` : null
 }
 
-/** Two bytes of a mark that are not UTF-8, then ASCII with a zero before or behind each character. */
+/**
+ * Matches UTF-16 misread as UTF-8: an undecodable byte order mark, then ASCII with a zero before or after each
+ * character.
+ */
 const MISREAD_UTF16 = /^\uFFFD\uFFFD(?:(?:[^\0]\0)+|(?:\0[^\0])+)$/
 
-/** The secret without white space around it, since files end with a line end. */
+/** Returns the secret as a trimmed string, since files usually end with a newline. */
 export const secretText = (secret: Secret): string =>
   (typeof secret === 'string' ? secret : (decoded(secret) ?? String(secret))).trim()
 
 /**
- * HMAC-SHA-256 of `bytes` by `key`, which is not empty. Node calls back within the call, so that a simulated run
- * stays in order. Browsers only have an asynchronous one.
+ * Computes the HMAC-SHA-256 of `bytes` with a non-empty `key`. Node's version calls back synchronously, which keeps
+ * simulations deterministic. Browsers only have an asynchronous one.
  */
 export type Mac = (key: Uint8Array, bytes: Uint8Array, done: (mac: Uint8Array) => void) => void
 
 /**
- * Makes and checks proofs that a secret is known. The secret itself is never sent, and each door has a key of its
- * own.
+ * Creates and checks HMAC proofs of knowing a secret. The secret itself is never sent, and each endpoint (door) has its
+ * own derived key.
  */
 export class SecretProofs {
   readonly #secret: Uint8Array
@@ -50,22 +53,22 @@ export class SecretProofs {
     this.#mac = mac
   }
 
-  /** @param done gets the proof in hex, once */
+  /** Computes the proof for `facts`, and passes it to `done` in hex. */
   make(facts: ProofFacts, done: (proof: string) => void): void {
     this.keyOf(facts.door, (key) => this.#mac(key, proofText(facts), (mac) => done(hexOf(mac))))
   }
 
-  /** @param done gets whether this is the proof for these facts, once */
+  /** Checks `proof` against `facts`, and passes the result to `done`. */
   check(facts: ProofFacts, proof: string, done: (isValid: boolean) => void): void {
     this.make(facts, (valid) => done(isSameText(valid, proof)))
   }
 
-  /** @param done gets the secret that this main secret and this salt give the account, once */
+  /** Derives an account's secret from this main secret and `salt`, and passes it to `done`. */
   secretOfAccount(name: string, salt: string, done: (secret: string) => void): void {
     this.#mac(this.#secret, accountSecretText(name, salt), (mac) => done(hexOf(mac)))
   }
 
-  /** @param done gets the key of this door, once */
+  /** Derives the key for the endpoint `door`, and passes it to `done`. */
   keyOf(door: string, done: (key: Uint8Array) => void): void {
     const known = this.#keys.get(door)
     if (known !== undefined) return done(known)
@@ -79,10 +82,7 @@ export class SecretProofs {
 export const hexOf = (bytes: Uint8Array): string =>
   Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('')
 
-/**
- * Compares two texts in a time that does not depend on where they differ, so that nobody can guess a proof digit by
- * digit.
- */
+/** Compares two strings in constant time, so that an attacker cannot guess a proof digit by digit. */
 export function isSameText(one: string, other: string): boolean {
   let difference = one.length ^ other.length
   for (let i = 0; i < one.length; i++) difference |= one.charCodeAt(i) ^ other.charCodeAt(i)
@@ -91,7 +91,7 @@ export function isSameText(one: string, other: string): boolean {
 
 const HMAC = { name: 'HMAC', hash: 'SHA-256' } as const
 
-/** By WebCrypto, which browsers and Node have. */
+/** A `Mac` that uses WebCrypto, which both browsers and Node have. */
 export const webMac: Mac = (key, bytes, done) => {
   void sign(key, bytes).then(done)
 }
@@ -102,7 +102,7 @@ async function sign(key: Uint8Array, bytes: Uint8Array): Promise<Uint8Array> {
   return new Uint8Array(await subtle.sign(HMAC, imported, bytes))
 }
 
-/** Why this platform cannot make proofs by WebCrypto, as a sentence; null if it can. */
+/** Returns an error message if WebCrypto is unavailable; otherwise null. */
 export const missingWebMacReason = (): string | null =>
   globalThis.crypto?.subtle === undefined
     ? 'This page cannot prove a secret: browsers offer crypto.subtle only to pages of https or localhost.'

@@ -13,30 +13,32 @@ import type { CloseReason, Connection, Door, DoorName } from '../network.js'
 import { SECRET_REPLACED } from './held-connection.js'
 import type { AcceptedSecret, Keyring } from './keyring.js'
 
-/** Limits for connections that have not proved the secret. docs/reference/LIMITS.md lists them too. */
+/** Limits for connections that have not authenticated yet. docs/reference/LIMITS.md lists them too. */
 
-/** How many bytes such a connection may send. */
+/** How many bytes an unauthenticated connection may send. */
 export const UNPROVED_BYTES_MAX = 1_024
-/** How many there may be at each door. One more ends the oldest, so that those who know the secret always get in. */
+/** Unauthenticated connections per endpoint. One more evicts the oldest, so idle ones cannot lock out valid clients. */
 export const UNPROVED_MAX = 64
-/** A larger door allows one for each eight of its places, up to this, or a fleet would end its own proofs. */
+/**
+ * A large endpoint raises `UNPROVED_MAX` to an eighth of its connection limit, up to this cap. Otherwise many clients
+ * connecting together would evict each other.
+ */
 export const UNPROVED_OF_FLEET_MAX = 1_024
-/** How long the proof may take at the usual round trip. */
+/** The authentication timeout at the default round-trip time. */
 export const UNPROVED_MS = 3_000
 /**
- * How many bytes may still arrive after a refusal, until the dialler has read the reason. It may be in the middle of
- * a hello.
+ * How many bytes may still arrive after a rejection. The dialler may be sending its hello before it reads the reason.
  */
 const REFUSED_BYTES_MAX = 64 * 1_024
 
 export interface VerifyingDoorOptions {
   readonly name: DoorName
-  /** Gets the connections that have proved the secret. */
+  /** The wrapped endpoint, which receives the authenticated connections. */
   readonly door: Door
   readonly keyring: Keyring
   readonly clock: Clock
   readonly randomHex: (bytes: number) => string
-  /** How long the proof may take. */
+  /** The authentication timeout. */
   readonly proofMs: number
   /** Whether one more connection from this address is accepted now. */
   readonly admits: (address: string) => boolean
@@ -68,9 +70,8 @@ const OTHER_LINE_ENDS: CloseReason = {
 const FULL: CloseReason = { code: CLOSE.OVERLOADED, reason: 'all places are taken' }
 
 /**
- * Protects a door: a connection only reaches it after proving a secret that is accepted, and one with a wrong secret is
- * refused here. Connections that have not proved one yet are counted apart, so that they take no place from those that
- * have.
+ * Wraps an endpoint (door) so that it only receives connections that have proved an accepted secret. Unauthenticated
+ * connections have a separate limit, so that they cannot crowd out authenticated ones.
  */
 export class VerifyingDoor implements Door {
   readonly maxFrameBytes: number
@@ -78,11 +79,11 @@ export class VerifyingDoor implements Door {
   private readonly unprovedMax: number
   private readonly options: VerifyingDoorOptions
   /**
-   * The oldest first, each with a function that cancels its time limit. Refused connections remain here until they
-   * have ended.
+   * Unauthenticated connections, oldest first, each with a function that cancels its timeout. Rejected ones remain
+   * until they have closed.
    */
   private readonly unproved = new Map<Connection, () => void>()
-  /** Those that have proved a secret, until they end. Each has a function that tells its secret of that. */
+  /** Open authenticated connections, each with a function that unregisters it from its secret. */
   private readonly proved = new Map<Connection, () => void>()
 
   constructor(options: VerifyingDoorOptions) {
@@ -92,7 +93,7 @@ export class VerifyingDoor implements Door {
       UNPROVED_OF_FLEET_MAX,
       Math.max(UNPROVED_MAX, Math.floor(options.door.maxConnections / 8)),
     )
-    // Twice as many, because a connection that was ended for another may still count for a moment.
+    // Allow twice `unprovedMax`, because an evicted connection may still count for a moment.
     this.maxConnections = options.door.maxConnections + 2 * this.unprovedMax
   }
 
@@ -127,7 +128,7 @@ export class VerifyingDoor implements Door {
   private receiveProof(connection: Connection, diallerNonce: string, listenerNonce: string, frame: Uint8Array): void {
     const { name, door } = this.options
     const message = tryDecode(decodeProofMessage, frame)
-    // A connection has one try.
+    // Ignore further frames: each connection gets one authentication attempt.
     connection.onFrame = () => {}
     const refuse = (reason: string) => this.refuse(connection, { code: CLOSE.BAD_FRAME, reason })
     if (message instanceof BadFrame) return refuse(message.message)
@@ -144,7 +145,9 @@ export class VerifyingDoor implements Door {
     })
   }
 
-  /** The clients of an account have a URL, and no secret file to compare. */
+  /**
+   * The close reason for a wrong secret. If accounts exist, it omits secret files, since their clients only have a URL.
+   */
   private get wrongSecret(): CloseReason {
     return this.options.keyring.accepted.some(({ version }) => version !== undefined) ? UNKNOWN_SECRET : WRONG_SECRET
   }
@@ -213,7 +216,10 @@ export class VerifyingDoor implements Door {
   }
 }
 
-/** Tests one item after the other. Where `test` calls back at once this is a loop, since 1,000 would fill the stack. */
+/**
+ * Finds the first item that passes `test`. Synchronous callbacks are handled in a loop, since recursing over 1,000
+ * items would overflow the stack.
+ */
 function findFirst<T>(
   items: readonly T[],
   test: (item: T, done: (fits: boolean) => void) => void,

@@ -20,7 +20,7 @@ import { HeldConnection, SECRET_REPLACED } from './held-connection.js'
 import type { AcceptedSecret } from './keyring.js'
 
 /**
- * How much the listener may send before its proof has been checked. Its first messages may follow the proof at once.
+ * How many bytes the listener may send before its proof is verified. Its first messages may directly follow the proof.
  */
 const UNVERIFIED_BYTES_MAX = 256 * 1_024
 
@@ -33,17 +33,14 @@ export interface VerifiedDialOptions {
 
 type DialDone = (connection: Connection | null, failure: DialFailure | null) => void
 
-/**
- * Dials, proves to the listener that the secret is known here, and checks its proof. Only then `done` gets the
- * connection.
- */
+/** Dials and performs mutual authentication. `done` gets the connection only after the listener's proof is verified. */
 export function dialVerified(given: VerifiedDialOptions, options: DialOptions, done: DialDone): () => void {
   const { inner, clock, randomHex, secret } = given
   const { proofs } = secret
   const { door, timeoutMs } = options
   const diallerNonce = randomHex(NONCE_BYTES)
   let listenerNonce: string | null = null
-  /** What arrives while the listener's proof is being checked. */
+  /** The frames and the close event that arrive while the listener's proof is being verified, for replay afterwards. */
   const heldFrames: Uint8Array[] = []
   let heldClose: CloseReason | null = null
   let settled = false

@@ -4,30 +4,31 @@ import { ParliamentError, showInvisible } from '@paxon/wire'
 import type { Pem, TlsIdentity, TlsOptions } from './option-types.js'
 import { certificatesIn, privateKeyIn, unusable } from './pem.js'
 
-// Refuses here what diallers would refuse. Open connections outlast a certificate, so a bad one would otherwise be
-// noticed only when all priests have it, and one of them starts again. These checks are those that can be made at
-// once, as `setTls` needs them. OpenSSL has the last word, in try-certificates.ts.
+// Rejects certificates that diallers would reject. Open connections survive a certificate change, so a bad one would
+// otherwise be noticed only once all priests have it and one restarts. These checks are synchronous, as `setTls`
+// requires. try-certificates.ts makes the definitive check with OpenSSL.
 
 /** Certificates that were found usable. */
 export interface Credentials {
   /** Null: there is no certificate, and nothing listens with TLS. */
   readonly identity: TlsIdentity | null
-  /** When the first of the certificate and its authorities ends, in ms of the time of day. */
+  /** The earliest expiry among the certificate and its issuers, in epoch ms. */
   readonly endsAt: number | null
-  /** As clean PEM. Undefined: those that Node knows. */
+  /** The trusted certificate authorities, as normalized PEM; undefined for Node's built-in ones. */
   readonly authorities: readonly string[] | undefined
-  /** The fingerprint of the one among them that the certificate leads to. */
+  /** The fingerprint of the root in `authorities` that the certificate chains to. */
   readonly issuer?: string | undefined
 }
 
-/** @internal The key is of another certificate, as it is for a moment while both are renewed. */
+/** @internal The private key does not match the certificate, as happens briefly while both are being renewed. */
 export class KeyMismatchError extends ParliamentError {}
 
 const FOR_SERVERS = '1.3.6.1.5.5.7.3.1'
 
 /**
+ * Parses and validates the certificates and key in `options`.
  * @param urls the addresses at which others reach this listener
- * @param now ms of the time of day
+ * @param now epoch ms
  * @throws ParliamentError USAGE
  */
 export function credentialsFrom(options: TlsOptions, urls: readonly string[], now: number): Credentials {
@@ -52,7 +53,8 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
   const signers = signersOf(own, chain, trusted ?? [], now)
   if (trusted !== undefined && !signers.some((each) => isRootIn(trusted, each)))
     throw unusable(ofCert, `is not signed by an authority in ${ofCa}: add its root there, and intermediates after it`)
-  // The authorities that Node knows may end the path early, before a cross-signed root that has expired.
+  // Without `ca`, skip invalid certificates above the direct issuer: a built-in root may end the path before an expired
+  // cross-signed one.
   const path = signers.filter((each, at) => trusted !== undefined || at < 2 || whyNotValid(each, now) === null)
   for (const each of path) {
     const why = whyNotValid(each, now)
@@ -86,14 +88,14 @@ const isSignedBy = (certificate: X509Certificate, issuer: X509Certificate): bool
 const isRootIn = (trusted: readonly X509Certificate[], { subject, issuer, raw }: X509Certificate): boolean =>
   subject === issuer && trusted.some((each) => each.raw.equals(raw))
 
-/** A certificate and who signed each, up to a trusted root or as far as they are known. Their order does not matter. */
+/** Returns `own` followed by its issuers, up to a trusted root or as far as known. The inputs may be in any order. */
 function signersOf(
   own: X509Certificate,
   chain: readonly X509Certificate[],
   trusted: readonly X509Certificate[],
   now: number,
 ) {
-  // An authority that was renewed may be there twice.
+  // Prefer valid certificates, since a renewed authority may be listed twice.
   const isLapsed = (certificate: X509Certificate) => Number(whyNotValid(certificate, now) !== null)
   const candidates = [
     ...trusted.toSorted((a, b) => isLapsed(a) - isLapsed(b) || endOf(b) - endOf(a)),

@@ -1,17 +1,18 @@
 import type { Pem } from './option-types.js'
 import { certificatesIn, privateKeyIn } from './pem.js'
 
-// Other packages get texts, since programs for browsers compile these declarations without the types of Node.
+// These wrappers return strings rather than Node's crypto objects, since browser projects compile their declarations
+// without Node's types.
 
 /**
- * Each certificate of a file as people save it, as clean PEM.
+ * Returns each certificate in a loosely formatted PEM file, as normalized PEM.
  * @throws ParliamentError USAGE
  * @internal
  */
 export const cleanCertificates = (pem: Pem, origin: string): string[] => certificatesIn(pem, origin).map(String)
 
 /**
- * The private key of such a file, as clean PEM.
+ * Returns the private key in a loosely formatted PEM file, as normalized PEM.
  * @throws ParliamentError USAGE
  * @internal
  */

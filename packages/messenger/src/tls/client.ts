@@ -4,7 +4,7 @@ import { connect, createSecureContext, type SecureContext, type TLSSocket } from
 import { showInvisible } from '@paxon/wire'
 import type { DialFailure } from '../network.js'
 
-/** Making a context reads all of its authorities, which takes longer than a handshake. */
+/** Cached, because creating a context parses all its certificate authorities, which takes longer than a handshake. */
 const contexts = new WeakMap<readonly string[], SecureContext>()
 
 /** Begins TLS over a socket that is connected to this host. */
@@ -13,8 +13,8 @@ export function dialTls(socket: Duplex, host: string, authorities: readonly stri
     socket,
     host,
     servername: isIP(host) === 0 ? host : '',
-    // Also with NODE_TLS_REJECT_UNAUTHORIZED=0. The proof of the secret is not bound to the connection, so whoever
-    // stood in between could pass it on, and then write as a priest.
+    // Verify even with NODE_TLS_REJECT_UNAUTHORIZED=0. The proof of the secret is not bound to the TLS session, so a
+    // man in the middle could relay it and then act as a priest.
     rejectUnauthorized: true,
     ...(authorities === undefined ? {} : { secureContext: contextOf(authorities) }),
   })
@@ -34,12 +34,13 @@ interface TlsError extends Error {
 const CAUSE_LENGTH_MAX = 300
 
 /**
- * Why a handshake has failed and what to do; null for an error that has nothing to do with TLS.
- * @param socket knows whether it has refused the certificate, for whichever of OpenSSL's many reasons
+ * Explains a failed TLS handshake and how to fix it. Returns null for an error unrelated to TLS.
+ * @param socket shows whether the certificate was rejected, for any of OpenSSL's many reasons
  */
 export function tlsFailureText(error: TlsError, socket?: TLSSocket): string | null {
   const { code = '', reason, message } = error
-  // The other side chooses the names in it. The messages of OpenSSL have numbers that differ each time.
+  // Sanitize the text, since the remote side chooses the names in it. Prefer the bare reason, since OpenSSL's full
+  // messages contain varying numbers.
   const cause = showInvisible((reason ?? openSslReason(message) ?? message).slice(0, CAUSE_LENGTH_MAX))
   if (tlsCauseOf(error) === 'plain port')
     return 'this port has no TLS: start its process with --tls-cert and --tls-key, or dial it with ws://'

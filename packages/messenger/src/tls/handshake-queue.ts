@@ -1,13 +1,19 @@
 import { hostOf } from '../connection-rate-limit.js'
 import { realTime } from '../real-time.js'
 
-/** A handshake takes 1 to 4 ms of the processor. Node accepts only one connection in a turn, so two catch up. */
+/**
+ * Handshakes started per event loop iteration. Each takes 1 to 4 ms of CPU. Node accepts one connection per iteration,
+ * so two drain a backlog.
+ */
 const HANDSHAKES_IN_A_TURN = 2
-/** A round ends after so many turns of the event loop or after this time, even if connections keep arriving. */
+/** A scheduling round ends after this many event loop iterations or ms, even if connections keep arriving. */
 const ROUND = { turns: 16, ms: 50 }
-/** A turn of this length that begins no handshake owes one, and a shorter turn owes a part of one. */
+/**
+ * An event loop iteration this long that starts no handshake earns an extra one at the round's end; a shorter one earns
+ * a fraction.
+ */
 const LONG_TURN_MS = 4
-/** Beyond so many, further connections are left in the kernel's queue, where they cost this process nothing. */
+/** The queue length beyond which connections are left in the kernel's backlog, where they cost this process nothing. */
 export const HANDSHAKES_WAITING = 4_096
 
 /** What the queue needs of the listener, which limits the sockets. */
@@ -18,18 +24,19 @@ export interface HandshakeRoom {
 }
 
 /**
- * Begins a few handshakes in each turn of the event loop, and serves their hosts in turn. Hundreds that arrive together
- * would otherwise hold up heartbeats and the open connections for a second, and would answer together too.
+ * Starts a few TLS handshakes per event loop iteration, round-robin across hosts. Otherwise hundreds arriving together
+ * would stall heartbeats and open connections for a second, and their next messages would arrive together too.
  *
- * The kernel's queue knows no hosts, so a crowd must wait here and not there. Therefore a host gets one handshake in
- * each round, and a round lasts while connections are being accepted. Its short turns empty the kernel's queue.
- * Turns that are long with other work are made up for at its end, or a busy process would fall behind a steady host.
+ * The kernel's backlog is not fair between hosts, so a burst must wait here instead. Each host therefore gets one
+ * handshake per round, and a round lasts while connections are being accepted, so that its short iterations drain the
+ * backlog. Iterations prolonged by other work earn extra handshakes at the round's end, or a busy process would fall
+ * behind a steadily connecting host.
  */
 export class HandshakeQueue {
   /** How many handshakes wait. */
   size = 0
   private readonly room: HandshakeRoom
-  /** By host, in the order of their turns. No line is empty. */
+  /** The waiting handshakes of each host, in round-robin order. No set is empty. */
   private readonly lines = new Map<string, Set<() => void>>()
   private round = newRound()
   private hasAccepted = false
@@ -39,12 +46,12 @@ export class HandshakeQueue {
     this.room = room
   }
 
-  /** The listener has accepted a connection, so more may wait in the kernel. */
+  /** Records that the listener has accepted a connection, so more may be waiting in the kernel. */
   accepted(): void {
     this.hasAccepted = true
   }
 
-  /** @returns takes the handshake out of the queue, if it has not begun */
+  /** Queues a handshake. Returns a function that removes it, if it has not started. */
   add(address: string, begin: () => void): () => void {
     const host = hostOf(address)
     const line = this.lines.get(host) ?? new Set()
@@ -103,7 +110,8 @@ export class HandshakeQueue {
   }
 
   private get isRoundOver(): boolean {
-    // To accept more than there is room for would close connections that could have waited in the kernel.
+    // End the round when the queue is full: accepting more would evict connections that could have waited in the
+    // kernel.
     if (!this.hasAccepted || this.size >= Math.min(HANDSHAKES_WAITING, this.room.freeSockets())) return true
     return this.round.turns >= ROUND.turns || realTime().performance.now() - this.round.begunAt >= ROUND.ms
   }

@@ -8,23 +8,25 @@ import { handshakeFailure } from './try-certificates.js'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
-/** From so long before the end of its certificate, a listener warns once a day. */
+/** A listener warns daily once its certificate expires within this time. */
 export const END_WARNING_MS = 14 * DAY_MS
-/** So many failures are logged in this time, of dials and of accepted connections each, and none of them twice. */
+/**
+ * At most this many distinct TLS failures are logged per `FAILURES_MS`, counting outgoing and incoming ones separately.
+ */
 export const FAILURES_LOGGED_MAX = 64
 export const FAILURES_MS = 600_000
 
-/** The process whose connections these are. */
+/** The process that uses a `TlsNetwork`. */
 export interface TlsOwner {
   readonly clock: Clock
-  /** The addresses at which others are told to reach it. Its certificate must be for their hosts. */
+  /** The process's advertised addresses. Its certificate must cover their hosts. */
   readonly urls?: readonly string[]
   readonly warn?: (fields: Readonly<Record<string, unknown>>, text: string) => void
 }
 
 /**
- * A network that dials and listens with the certificates that are in force. Without any it works like the
- * network that it wraps, and still reports the dials that fail because of TLS.
+ * A network that dials and listens with the current TLS certificates. Without any it works like the network that it
+ * wraps, but still reports dials that fail because of TLS.
  */
 export class TlsNetwork implements Network {
   readonly #inner: Network
@@ -48,23 +50,23 @@ export class TlsNetwork implements Network {
     return this.#credentials.identity !== null && this.#options.allowPlain !== true
   }
 
-  /** Those that it trusts in place of Node's, as PEM. */
+  /** The trusted certificate authorities, as PEM; undefined for Node's built-in ones. */
   get authorities(): readonly string[] | undefined {
     return this.#credentials.authorities
   }
 
-  /** The fingerprint of the one among them that its certificate leads to. */
+  /** The fingerprint of the root in `authorities` that this process's certificate chains to. */
   get issuer(): string | null {
     return this.#credentials.issuer ?? null
   }
 
-  /** When the first of the certificate and its authorities ends, in ms of the time of day; null without one. */
+  /** The earliest expiry among the certificate and its issuers, in epoch ms; null without a certificate. */
   get endsAt(): number | null {
     return this.#credentials.endsAt
   }
 
   /**
-   * Exchanges what is given, for new connections. Open ones stay.
+   * Replaces the given certificates and key for new connections. Open connections are unaffected.
    * @throws ParliamentError as the constructor does; nothing has changed then
    */
   set(certificates: TlsCertificates): void {
@@ -153,7 +155,9 @@ export class TlsNetwork implements Network {
 
 const OPTIONS = ['cert', 'key', 'ca', 'allowPlain', 'origins']
 
-/** Any other field is refused: whoever writes `rejectUnauthorized` or `pfx` relies on it. */
+/**
+ * Rejects unknown options rather than ignoring them, since a user who sets `rejectUnauthorized` or `pfx` relies on it.
+ */
 function checked(options: TlsOptions): TlsOptions {
   checkOptions('the options of TLS', options, OPTIONS)
   if (Object.keys(definedOf(options)).every((name) => OPTIONS.includes(name))) return options
@@ -161,7 +165,10 @@ function checked(options: TlsOptions): TlsOptions {
   throw new ParliamentError('BAD_REQUEST', why)
 }
 
-/** A client shows no certificate. It may be given the options of a priest in the same program all the same. */
+/**
+ * Drops `cert` and `key`: a client presents no certificate, but may be given the options of a priest in the same
+ * program.
+ */
 export function onlyTrust(trust: TlsTrust | undefined): TlsOptions {
   const { ca, origins } = checked(trust || {})
   return { ca, origins }

@@ -1,23 +1,23 @@
 /** The content of a PEM file, as text or bytes. */
 export type Pem = string | Uint8Array
 
-/**
- * The most that a certificate with its chain, a key, or a list of authorities may have. All public ones have 220 KB.
- */
+/** The maximum size of a certificate chain, key or list of authorities. All public authorities together take 220 KB. */
 export const PEM_BYTES_MAX = 1024 * 1024
 
-/** Whom a client trusts. */
+/** The certificate authorities that a client trusts. */
 export interface TlsTrust {
   /**
-   * The certificates of the authorities to trust, in place of those that Node knows. One text may have several. A
-   * browser ignores it, and uses its own authorities.
+   * The certificates of the authorities to trust, instead of Node's built-in ones. One PEM value may contain several.
+   * Browsers ignore this option.
    */
   readonly ca?: Pem | readonly Pem[] | undefined
 }
 
-/** What a priest or god shows and whom it trusts. All of it can be exchanged while it runs. */
+/**
+ * The certificate, key and trusted authorities of a priest or god (the supervisor). All can be replaced at run time.
+ */
 export interface TlsCertificates extends TlsTrust {
-  /** Its certificate, followed by those of intermediate authorities. */
+  /** The server certificate, followed by those of intermediate authorities. */
   readonly cert?: Pem | undefined
   /** The private key of that certificate, without a passphrase. */
   readonly key?: Pem | undefined
@@ -25,15 +25,15 @@ export interface TlsCertificates extends TlsTrust {
 
 /** With a certificate, a priest or god requires TLS of all connections, also of those that it dials. */
 export interface TlsOptions extends TlsCertificates {
-  /** Lets plain connections in too, and dials each address as it is written: for the change from `ws://`. */
+  /** Also accepts plain connections, and dials `ws://` addresses without TLS. Meant for migrating to TLS. */
   readonly allowPlain?: boolean | undefined
-  /** What errors call the three, such as the paths of their files. */
+  /** The names that error messages use for `cert`, `key` and `ca`, such as their file paths. */
   readonly origins?: TlsOrigins | undefined
 }
 
 export type TlsOrigins = { readonly [Name in keyof TlsCertificates]?: string | undefined }
 
-/** A certificate with its key, as clean PEM. */
+/** A certificate with its key, as normalized PEM. */
 export interface TlsIdentity {
   readonly cert: string
   readonly key: string
@@ -41,7 +41,7 @@ export interface TlsIdentity {
 
 /** What a listener needs to serve TLS. */
 export interface ListenTls {
-  /** Asked for each connection. It gives the same object until the certificate is exchanged. */
+  /** Called for each connection. Returns the same object until the certificate is replaced. */
   readonly identity: () => TlsIdentity
   readonly allowsPlain: boolean
   /** A handshake has failed, or a plain request was refused. */
@@ -52,12 +52,14 @@ export interface ListenTls {
 export const withTls = (url: string): string => url.replace(/^ws:/, 'wss:')
 
 /**
- * How a client dials the addresses that priests tell it. If it was given only addresses with TLS, it dials these with
- * TLS too: otherwise it would move to a president that advertises `ws://`, and send its values in the clear.
+ * Returns the URL to dial for an address that a client learnt from a priest. If all `given` addresses use TLS, it does
+ * too. Otherwise the client could follow a president that advertises `ws://`, and send its values in the clear.
  */
 export const learntAddress = (given: readonly string[], url: string): string =>
   given.every((each) => each.startsWith('wss:')) ? withTls(url) : url
 
-/** Whether an error goes back to a dial in which a certificate was not accepted, or only one side spoke TLS. */
+/**
+ * Whether an error's root cause is a dial that failed on a rejected certificate, or because only one side spoke TLS.
+ */
 export const isOfTls = ({ cause }: Error): boolean =>
   cause instanceof Error ? isOfTls(cause) : (cause as { readonly kind?: string } | undefined)?.kind === 'tls'

@@ -2,13 +2,14 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
 import { fileText, ParliamentError } from '@paxon/wire'
 import { PEM_BYTES_MAX, type Pem } from './option-types.js'
 
-// Reads PEM as people save it. No error shows any of it, since a key may be where a certificate was meant.
+// Parses loosely formatted PEM. Errors never quote its content, since a private key may have been given as a
+// certificate.
 
-/** @param origin begins the sentence */
+/** @param origin the name of the option or file, which begins the error message */
 export const unusable = (origin: string, why: string): ParliamentError =>
   new ParliamentError('USAGE', `${origin} ${why}`)
 
-/** @returns at least one, in the order of the text @throws ParliamentError USAGE */
+/** @returns at least one certificate, in file order @throws ParliamentError USAGE */
 export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = blocksIn(pem, origin)
   const [first, ...others] = blocks
@@ -29,7 +30,7 @@ export function privateKeyIn(pem: Pem, origin: string): KeyObject {
   const blocks = blocksIn(pem, origin)
   const block = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))
   if (block === undefined) throw lacking('private key', blocks, origin)
-  // The older format says so in a header, and base64 has no comma.
+  // The legacy key format marks encryption in a header. Base64 has no comma, so the key data cannot match.
   if (block.label.startsWith('ENCRYPTED') || block.text.includes(',ENCRYPTED'))
     throw unusable(origin, 'has a key with a passphrase: remove that with "openssl pkey -in FILE -out NEW"')
   try {
@@ -51,20 +52,22 @@ function lacking(what: string, [other]: readonly Block[], origin: string): Parli
   return unusable(origin, `has no ${what}: give the content of a PEM file, which has a line with -----BEGIN`)
 }
 
-/** What stands between blocks is left out, such as the attributes that a conversion from PKCS #12 writes. */
+/**
+ * Splits PEM into blocks, skipping text between them, such as the attributes that a conversion from PKCS #12 writes.
+ */
 function blocksIn(pem: Pem, origin: string): Block[] {
   const [, ...parts] = textOf(pem, origin).split('-----BEGIN ')
   return parts.map((part) => {
     const [, label, body] = /^([A-Z0-9 ]{1,40})-----(.*?)-----END \1-----/s.exec(part) ?? []
     if (label === undefined || body === undefined)
       throw unusable(origin, 'is cut off, since a BEGIN has no END: copy the file again')
-    // Variables of the environment often have their line ends as \n, or as spaces.
+    // PEM from environment variables often has a literal \n or spaces in place of line breaks.
     const lines = body.split(/\s|\\[rn]/).filter((line) => line !== '')
     return { label, text: `-----BEGIN ${label}-----\n${lines.join('\n')}\n-----END ${label}-----\n` }
   })
 }
 
-/** How DER begins: a sequence, with a length that is no printable character. */
+/** Detects the start of DER: a SEQUENCE tag, with a length that is not a printable character. */
 const isBinary = (bytes: Uint8Array): boolean => bytes[0] === 0x30 && ((bytes[1] ?? 0) >= 0x80 || bytes[2] === 0x02)
 
 function textOf(pem: Pem, origin: string): string {
@@ -78,7 +81,7 @@ function textOf(pem: Pem, origin: string): string {
   try {
     return fileText(pem)
   } catch {
-    // The blocks are ASCII, whatever code page the names between them have.
+    // Fall back on Latin-1: the PEM blocks are ASCII, whatever the encoding of the text between them.
     if (!pem.includes(0)) return Buffer.from(pem).toString('latin1')
     throw unusable(origin, 'is not text, or is UTF-16 without a byte order mark: save it as UTF-8')
   }

@@ -5,27 +5,29 @@ import { pathOf } from '../websocket/http-exchange.js'
 import type { HandshakeQueue } from './handshake-queue.js'
 import type { ListenTls } from './option-types.js'
 
-/** The first byte of a handshake. That of an HTTP request is a letter. */
+/** The first byte of a TLS handshake. An HTTP request starts with a letter instead. */
 const HANDSHAKE = 0x16
-/** What a client may send before its turn, since thousands may wait. A hello has about 2 KiB. */
+/** How much a client may send while its handshake is queued, since thousands may wait. A ClientHello is about 2 KiB. */
 const HELLO_BYTES_MAX = 16 * 1024
 
-/** Probes and Prometheus ask for these, and are rarely given an authority. They show no key and no value. */
+/**
+ * Paths also served without TLS, since probes and Prometheus rarely have the CA certificate. They expose no keys or
+ * values.
+ */
 const ALSO_PLAIN = /^\/(?:live|ready|metrics)(?:\?|$)/
 
 export interface Acceptor {
-  /** Whether a request must be refused because it came without TLS. That is reported. */
+  /** Whether a request must be refused because it came without TLS. A refusal is reported to `onFailure`. */
   refuses(request: IncomingMessage, isUpgrade: boolean): boolean
-  /** Ends the connections that the HTTP server does not know yet. */
+  /** Closes the connections not yet handed to the HTTP server. */
   close(): void
 }
 
 /**
- * Lets an HTTP server serve TLS and plain connections at one port. It goes on listening itself, since a server that is
- * only handed its sockets enforces none of its time limits. To be called before others listen for `connection`.
- *
+ * Lets an HTTP server serve TLS and plain connections on one port. `server` remains the listener, since a server that
+ * is only handed sockets enforces none of its timeouts. Call this before adding other `connection` listeners.
  * @param limitMs how long a client may take to begin its handshake, and then to complete it
- * @param onSecured from now on the requests of this connection come from another socket
+ * @param onSecured called after the handshake, with the TLS socket that replaces the TCP socket
  */
 export function acceptTls(
   server: Server,
@@ -37,7 +39,7 @@ export function acceptTls(
   const httpListeners = server.listeners('connection')
   let identity = tls.identity()
   const tlsServer = createServer(identity)
-  /** By both of their ends, since nothing else leads from a socket of TLS to the one below it. */
+  /** Keyed by remote and local address, the only way to get from a TLS socket to its underlying TCP socket. */
   const arrivals = new Map<string, Arrival>()
 
   server.removeAllListeners('connection').on('connection', arrived)
@@ -74,7 +76,7 @@ export function acceptTls(
         for (const listener of httpListeners) listener.call(server, served)
       },
       fail(why) {
-        // A probe that only connects has done nothing wrong.
+        // Do not report a client that never began a handshake, such as a TCP health probe.
         if (isHandshaking) tls.onFailure(remote, why)
         end()
         socket.destroy()
@@ -83,8 +85,8 @@ export function acceptTls(
     const limit = () => setTimeout(() => arrival.fail(`its handshake took more than ${limitMs} ms`), limitMs)
     let late = limit()
     arrivals.set(ends, arrival)
-    // A client that leaves without a reason is no failure of TLS: its dial may have timed out while this process was
-    // busy. One that refuses the certificate reports that itself.
+    // A client that just disconnects is not a TLS failure: its dial may have timed out while this process was busy. A
+    // client that rejects the certificate reports that itself.
     socket.on('error', () => {}).once('close', end)
     socket.once('readable', () => {
       const first: Buffer | null = socket.read()
@@ -92,9 +94,9 @@ export function acceptTls(
       socket.unshift(first)
       if (first[0] !== HANDSHAKE) return arrival.serve(socket)
       isHandshaking = true
-      // An HTTP server keeps a socket open after its client's end, but a handshake cannot be completed then.
+      // An HTTP server allows half-open sockets, but a handshake cannot complete once the client has closed its side.
       socket.allowHalfOpen = false
-      // The wait for its turn is not the client's fault.
+      // Time in the handshake queue does not count against the client's timeout.
       clearTimeout(late)
       const putHelloBack = holdHello(socket, arrival)
       leaveQueue = handshakes.add(socket.remoteAddress ?? '', () => {
@@ -106,7 +108,7 @@ export function acceptTls(
   }
 
   function beginHandshake(socket: Socket): void {
-    // A socket tells of its end only later in the turn.
+    // The socket may be destroyed but still queued, since its `close` event fires later.
     if (socket.destroyed) return
     if (identity !== tls.identity()) {
       identity = tls.identity()
@@ -132,9 +134,9 @@ export function acceptTls(
 }
 
 /**
- * Reads what a client sends while it waits for its turn. A socket tells of its end only once all of that is read, so
- * the queue would otherwise spend handshakes on clients that have hung up.
- * @returns puts the bytes back for the handshake
+ * Buffers what a client sends while its handshake is queued. A socket emits `end` only once everything is read, so the
+ * queue would otherwise waste handshakes on disconnected clients.
+ * @returns a function that puts the bytes back for the handshake
  */
 function holdHello(socket: Socket, arrival: Arrival): () => void {
   let hello = Buffer.alloc(0)
@@ -154,7 +156,7 @@ function holdHello(socket: Socket, arrival: Arrival): () => void {
 /** A connection that has sent nothing yet, or is in its handshake. */
 interface Arrival {
   readonly socket: Socket
-  /** Gives it to the HTTP server. */
+  /** Hands the socket to the HTTP server. */
   serve(socket: Socket): void
   fail(why: string): void
   end(): void

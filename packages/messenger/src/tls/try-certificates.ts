@@ -5,14 +5,18 @@ import { dialTls, tlsFailureText } from './client.js'
 import type { TlsOptions } from './option-types.js'
 
 /**
- * Why a dialler with these authorities would refuse this certificate; null if it would not, or there is none.
- * @throws ParliamentError USAGE for what is wrong without a handshake
+ * Returns why a client that trusts `options.ca` would reject `options.cert`; null if it would not, or there is no
+ * certificate.
+ * @throws ParliamentError USAGE for errors found without a handshake
  * @internal
  */
 export const tryCertificates = async (options: TlsOptions): Promise<string | null> =>
   handshakeFailure(credentialsFrom(options, [], Date.now()))
 
-/** Lets OpenSSL judge a certificate, in a handshake in memory. The names in it are left to {@link credentialsFrom}. */
+/**
+ * Has OpenSSL verify a certificate in an in-memory handshake. Host names are checked by {@link credentialsFrom}
+ * instead.
+ */
 export async function handshakeFailure({ identity, authorities }: Credentials): Promise<string | null> {
   if (identity === null) return null
   const [there, back] = [new PassThrough(), new PassThrough()]
@@ -22,7 +26,7 @@ export async function handshakeFailure({ identity, authorities }: Credentials): 
   const why = await new Promise<string | null>((resolve) => {
     dialler.on('secureConnect', () => resolve(null))
     dialler.on('error', (error: NodeJS.ErrnoException) => {
-      // Node compares names only after OpenSSL has accepted the chain.
+      // A name mismatch counts as success, since Node compares names only after OpenSSL has accepted the chain.
       if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') resolve(null)
       else resolve(tlsFailureText(error, dialler) ?? error.message)
     })

@@ -1,9 +1,12 @@
 import type { WebSocketConnection } from './connection.js'
 
-/** Limits the memory of unfinished frames at one door, which would otherwise grow with the number of connections. */
+/**
+ * Caps the memory of partially received frames at one endpoint, which would otherwise grow with the number of
+ * connections.
+ */
 export class ArrivingFrames {
   private readonly bytesMax: number
-  /** In the order in which their frames began. */
+  /** The size of each connection's partial frame, oldest frame first. */
   private readonly bytesOf = new Map<WebSocketConnection, number>()
   private bytes = 0
 

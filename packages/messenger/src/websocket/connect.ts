@@ -3,12 +3,12 @@ import { connect, isIP, type Socket } from 'node:net'
 import { lookUp } from './name-lookup.js'
 
 /**
- * After so long without an answer the next address of a name is tried too, ms (RFC 8305). A host that is 300 ms away is
- * then still reached by its second address within the second that priests give a dial.
+ * The delay before also trying a host's next address (RFC 8305). A host 300 ms away is then still reached at its second
+ * address within a priest's 1 s dial timeout.
  */
 const NEXT_ADDRESS_MS = 150
 
-/** An error of Node's. Where a name has several addresses, there is one in `errors` for each. */
+/** A connection error from Node. If the host has several addresses, `errors` has one error for each. */
 export interface DialError extends Error {
   readonly code?: string
   readonly errors?: readonly DialError[]
@@ -17,10 +17,10 @@ export interface DialError extends Error {
 type Connected = (error: DialError | null, socket: Socket | null) => void
 
 /**
- * Connects to the first address of a host that answers. Earlier attempts go on while later addresses are tried: Node
- * itself ends each after 250 ms, so that it never reaches a host which is further away than that.
+ * Connects to the first address of a host that answers. Earlier attempts continue while later addresses are tried.
+ * Node's own logic aborts each after 250 ms, so it never reaches a more distant host.
  * @param record which address to begin with. A frozen process still accepts connections, so a caller must vary it.
- * @returns gives up; `done` is not called then. To be called after a failure too.
+ * @returns a function that cancels without calling `done`. Call it after a failure too.
  */
 export function connectToHost(host: string, port: number, record: number, done: Connected): () => void {
   const attempts = new Set<Socket>()
@@ -52,7 +52,7 @@ export function connectToHost(host: string, port: number, record: number, done: 
       end()
       done(null, socket)
     })
-    // Stays, since an error that nobody handles would end the process.
+    // This listener is never removed, since an unhandled error would crash the process.
     socket.on('error', (error) => {
       if (isOver) return
       attempts.delete(socket)
@@ -66,15 +66,15 @@ export function connectToHost(host: string, port: number, record: number, done: 
     tryNext()
   }
   const family = isIP(host)
-  // Deno's right to reach HOST:PORT does not cover a lookup of that host, except within a connection.
+  // Skip our own lookup in Deno, whose permission for HOST:PORT covers a lookup only as part of connecting.
   if (family === 0 && !('Deno' in globalThis)) endLookup = lookUp(host, found)
   else found(null, [{ address: host, family }])
   return end
 }
 
 /**
- * IPv6 and IPv4 in turn, beginning with the kind of the first, since all addresses of one kind may be unreachable.
- * Each kind is sorted, because a name server that rotates its answers could undo the caller's turns.
+ * Interleaves IPv6 and IPv4 addresses, starting with the family of the first, since a whole family may be unreachable.
+ * Each family is sorted, because a name server that rotates its answers could undo the rotation by `record`.
  */
 function byTurns(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
   const sorted = [...addresses].sort((a, b) => Number(a.address > b.address) - Number(a.address < b.address))

@@ -12,18 +12,20 @@ import {
 } from '../network.js'
 import { writeMessage } from './write-message.js'
 
-/** A connection to a machine that is gone still counts at its door. By this the kernel finds out that it is dead. */
+/**
+ * TCP keep-alive detects connections to vanished machines, which would otherwise keep counting towards the endpoint's
+ * limit.
+ */
 const KEEP_ALIVE_MS = 30_000
 
-/** The most bytes that WebSocket puts before a message. */
+/** The maximum size of a WebSocket frame header. */
 const HEAD_BYTES_MAX = 14
-/** The bytes that it puts before a client's ping or pong. */
+/** The header size of a client's ping or pong. */
 const CONTROL_HEAD_BYTES = 6
 
 /**
- * A connection over an open WebSocket, on either side. `bufferedBytes` counts what the kernel has not taken yet.
- * Received frames are views of what was read from the socket at once, so a small frame may keep up to 64 KiB in
- * memory.
+ * A connection over an open WebSocket, on either side. `bufferedBytes` counts what the kernel has not accepted yet.
+ * Received frames are views of the socket's read buffer, so a small frame may keep up to 64 KiB in memory.
  */
 export class WebSocketConnection implements Connection {
   onFrame: (frame: Uint8Array) => void = () => {}
@@ -37,15 +39,15 @@ export class WebSocketConnection implements Connection {
   private readonly socket: Socket
   private readonly side: 'dialled' | 'accepted'
   /**
-   * Random masks keep a proxy from taking our bytes for a request of HTTP (RFC 6455, section 10.3). They cost more than
-   * all else that is done with a frame, so the mask is zero under TLS and on loopback.
+   * Whether to mask frames randomly, which keeps a proxy from mistaking them for HTTP requests (RFC 6455, section
+   * 10.3). Masking costs more than all other work on a frame, so the mask is zero under TLS and on loopback.
    */
   private readonly needsMask: boolean
   private readonly highWaterBytes: number
-  /** Why this side has ended the connection; null if it has not. */
+  /** The reason for which this side closed the connection; null if it has not. */
   private ended: CloseReason | null = null
   private isFull = false
-  /** How many bytes may still arrive; null for any number. */
+  /** The remaining allowance of incoming bytes; null for no limit. */
   private receivable: number | null = null
   /** How many bytes had been read from the socket when the last frame was complete. */
   private completeTo: number
@@ -53,8 +55,8 @@ export class WebSocketConnection implements Connection {
 
   /**
    * @param socket the socket of `webSocket`
-   * @param side whether this process has dialled or accepted the connection
-   * @param highWaterBytes with more bytes buffered, send() returns false until no more than half of it is buffered
+   * @param side whether this process dialled or accepted the connection
+   * @param highWaterBytes above this many buffered bytes, `send` returns false until the buffer drains to half of it
    */
   constructor(
     webSocket: WebSocket,
@@ -74,7 +76,7 @@ export class WebSocketConnection implements Connection {
     this.completeTo = socket.bytesRead
     socket.setKeepAlive(true, KEEP_ALIVE_MS)
     socket.once('end', this.otherSideEnded)
-    // ws has added its listener already, so it has read the chunk when this one is called.
+    // The `ws` library added its listener first, so it has parsed the chunk by the time this one runs.
     socket.on('data', (chunk: Uint8Array) => this.onBytes?.(chunk.length, this.arrivingBytes > 0))
     webSocket.on('message', this.received)
     webSocket.on('ping', this.receivedControl)
@@ -92,7 +94,9 @@ export class WebSocketConnection implements Connection {
     return this.socket.bytesRead
   }
 
-  /** How much of the next frame has arrived. What was read together with the end of the last one is not counted. */
+  /**
+   * The bytes received of the incomplete frame, excluding any that were read together with the previous frame's end.
+   */
   get arrivingBytes(): number {
     return this.socket.bytesRead - this.completeTo
   }
@@ -104,7 +108,7 @@ export class WebSocketConnection implements Connection {
     const mayFill = this.bufferedBytes + HEAD_BYTES_MAX + length > this.highWaterBytes / 2
     const written = mayFill ? this.written : undefined
     if (this.needsMask) this.webSocket.send(Buffer.concat(parts, length), written)
-    // Frames go to the socket directly. Without compression nothing waits inside ws, so they overtake nothing.
+    // Bypass the `ws` library. Order is preserved, since it queues nothing when compression is off.
     else writeMessage(this.socket, parts, length, this.side === 'dialled', written)
     if (this.bufferedBytes > this.highWaterBytes) this.isFull = true
     return !this.isFull
@@ -127,7 +131,7 @@ export class WebSocketConnection implements Connection {
   }
 
   limitIncoming(bytes: number | null): void {
-    // The bytes are counted before ws gets them, so that no frame which is too long is read or kept.
+    // Count bytes before the `ws` library gets them, so that an oversized frame is neither parsed nor kept.
     if (bytes === null) this.socket.off('data', this.count)
     else if (this.receivable === null) this.socket.prependListener('data', this.count)
     this.receivable = bytes
@@ -163,7 +167,7 @@ export class WebSocketConnection implements Connection {
       this.close(NETWORK_CLOSE.NOT_BINARY, 'text frames are not accepted')
       return
     }
-    // With its default binaryType ws gives one Buffer. Every network gives plain arrays, since slice() of a Buffer
+    // By default `ws` delivers one Buffer. Pass on a plain Uint8Array like the other networks, since Buffer's slice()
     // does not copy.
     const bytes = data as Buffer
     this.onFrame(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length))
@@ -175,7 +179,7 @@ export class WebSocketConnection implements Connection {
   }
 
   /**
-   * ws has received something invalid or too large, and closes the connection. Without a handler the error would end
+   * Handles invalid or oversized input, for which `ws` closes the connection. Without a handler the error would crash
    * the process.
    */
   private readonly failed = (error: Error & { readonly code?: string }): void => {
@@ -185,8 +189,8 @@ export class WebSocketConnection implements Connection {
   }
 
   /**
-   * After a close frame nothing is left to send, and without one the other side is gone. Otherwise a client that
-   * closes its half and never reads could keep the connection for ever.
+   * Terminates when the remote side half-closes: either it sent a close frame and nothing is left to send, or it is
+   * gone. Otherwise a client that half-closes and never reads could hold the connection forever.
    */
   private readonly otherSideEnded = (): void => {
     this.webSocket.terminate()

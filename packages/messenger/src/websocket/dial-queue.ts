@@ -1,6 +1,6 @@
 import type { Connection, DialFailure } from '../network.js'
 
-/** How many clients of this process connect at once. Further ones wait for their turn. */
+/** The maximum number of concurrent client dials in this process. Further ones are queued. */
 export const DIALS_AT_ONCE = 32
 
 type Done = (connection: Connection | null, failure: DialFailure | null) => void
@@ -12,19 +12,17 @@ interface Turn {
 }
 
 const underWay = new Set<Turn>()
-/** In the order in which they begin. */
+/** The queued dials, oldest first. */
 const waiting = new Set<Turn>()
 
 /**
- * Begins a dial as soon as fewer than {@link DIALS_AT_ONCE} others are under way. If a process with a thousand clients
- * began all handshakes together, each would take longer than its timeout, and all would begin again.
+ * Starts a dial as soon as fewer than {@link DIALS_AT_ONCE} others are in flight. If a process with a thousand clients
+ * started all handshakes together, all would time out and start over.
  *
- * When a dial fails, those that wait for the same URL fail too, since they would find the same. So if a host does not
- * answer, all clients go on to the next one after a single timeout. Until then that host may have all turns, so one
- * dial to each URL is always allowed.
- *
- * @param dial calls back once, and not before it has returned; the function that it returns cancels the dial
- * @returns cancels the dial, whether it has begun or not
+ * When a dial fails, those queued for the same URL fail too, so all clients move on from an unresponsive host after a
+ * single timeout. Until then that host may occupy every slot, so one dial per URL is always allowed.
+ * @param dial calls back once, asynchronously; returns a function that cancels the dial
+ * @returns a function that cancels the dial, whether it has started or not
  */
 export function dialInTurn(url: string, dial: (done: Done) => () => void, done: Done): () => void {
   let isSettled = false

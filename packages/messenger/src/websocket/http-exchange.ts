@@ -3,15 +3,15 @@ import type { Socket } from 'node:net'
 import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
 
 /**
- * An idle connection is closed after this time. Proxies keep theirs for a minute, and have to close first: they would
- * not know what has come of a request that they sent at that moment.
+ * The idle timeout. Proxies keep connections for a minute, and must close first: otherwise they would not know the
+ * outcome of a request sent just as we close.
  */
 const HTTP_IDLE_MS = 75_000
 
-/** Requests on one connection whose answers wait behind another one. With one more, the connection is closed. */
+/** The maximum number of pipelined requests waiting on one connection. One more closes the connection. */
 const PIPELINED_MAX = 16
 
-/** What stands before the path of a target in absolute form, as clients send it to proxies. */
+/** Matches the scheme and host of a request target in absolute form, as clients send it to proxies. */
 const AUTHORITY = /^(?:http|ws)s?:\/\/([^/?]*)\/?/i
 
 /** The path and the query. */
@@ -20,9 +20,8 @@ const targetOf = ({ url = '' }: IncomingMessage): string => url.replace(AUTHORIT
 export const pathOf = (request: IncomingMessage): string => targetOf(request).split('?', 1)[0] ?? ''
 
 /**
- * The class for the requests of a server. Java's client and `curl --http2` offer an upgrade to HTTP/2 with each
- * request, and Node would treat those like the requests for a WebSocket. Version 20 has no option to decline.
- * @param paths only these take an upgrade
+ * Returns a request class that ignores upgrade offers except at `paths`. Java's client and `curl --http2` offer an
+ * HTTP/2 upgrade with each request, which Node would treat like a WebSocket request. Node 20 has no option to decline.
  */
 export function requestClassFor(paths: readonly string[]): typeof IncomingMessage {
   return class extends IncomingMessage {
@@ -38,14 +37,14 @@ export function requestClassFor(paths: readonly string[]): typeof IncomingMessag
   }
 }
 
-/** The answers of each connection that Node has not given to its socket, since one before them is unfinished. */
+/** The pipelined responses of each connection, which wait for the socket until earlier responses finish. */
 const pipelined = new WeakMap<Socket, ServerResponse[]>()
 
 const waitingAt = (socket: Socket): ServerResponse[] =>
   pipelined.get(socket)?.filter((response) => response.socket === null && !response.writableFinished) ?? []
 
 /**
- * One packet can hold thousands of requests, and Node would keep them all.
+ * Enforces `PIPELINED_MAX`. One packet can hold thousands of requests, and Node would keep them all.
  * @returns false if the connection is closed
  */
 export function hasRoomFor({ socket }: IncomingMessage, response: ServerResponse): boolean {
@@ -59,9 +58,9 @@ export function hasRoomFor({ socket }: IncomingMessage, response: ServerResponse
 }
 
 /**
- * Prepares a server for a service.
- * @param onKept the socket is no spare one any more
- * @returns gives a request to the service, and says whether it was one of the service's
+ * Configures `server` for `service`.
+ * @param onKept called when the service exempts a socket from eviction
+ * @returns a function that passes a request to the service, or returns false if its prefix does not match
  */
 export function serveHttp(
   server: Server,
@@ -95,7 +94,8 @@ function connectionOver(socket: Socket, onKept: (socket: Socket) => void): HttpC
       return waitingAt(socket).reduce((bytes, response) => bytes + response.writableLength, socket.writableLength)
     },
     keep() {
-      // Nothing is sent to a request that waits, so only the kernel can notice that its machine has gone.
+      // Nothing is sent while a long request waits, so only TCP keep-alive can detect that the client's machine is
+      // gone.
       socket.setKeepAlive(true, HTTP_IDLE_MS)
       onKept(socket)
     },

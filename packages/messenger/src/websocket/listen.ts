@@ -25,20 +25,20 @@ import type { WebSocketSettings } from './options.js'
 import { SpareSockets } from './spare-sockets.js'
 
 /**
- * The headers of a request. Those of priests and citizens have about 300 bytes, but a browser adds the cookies of every
- * program that was ever served from the same host, such as localhost, at whatever port.
+ * The maximum size of request headers. Priests and citizens send about 300 bytes, but a browser adds the cookies of
+ * every program ever served from the same host, such as localhost, at any port.
  */
 const HEADER_BYTES_MAX = 64 * 1024
 /**
- * Sockets without a WebSocket: unfinished requests, GET requests, and rejected ones. With one more, the host that has
- * most loses its oldest. Those that wait for their turn at a handshake count apart.
+ * The limit on sockets without a WebSocket: unfinished, GET and rejected requests. Beyond it, the host with the most
+ * loses its oldest. Sockets queued for a TLS handshake are counted separately.
  */
 export const SPARE_SOCKETS = 1_024
 
 const DOOR_NAMES = ['peer', 'citizen', 'god'] as const satisfies DoorName[]
 const PLAIN_TEXT = { 'content-type': 'text/plain; charset=utf-8', connection: 'close' }
 
-/** A door with its open connections. */
+/** An endpoint with its open connections. */
 interface OpenDoor {
   readonly name: DoorName
   readonly door: Door
@@ -46,7 +46,7 @@ interface OpenDoor {
   readonly connections: Set<WebSocketConnection>
 }
 
-/** Listens with one HTTP server. The path of a request names the door. */
+/** Starts one HTTP server for all endpoints (doors). The request path selects the endpoint. */
 export function listenForWebSockets(
   options: ListenOptions,
   settings: WebSocketSettings,
@@ -58,7 +58,7 @@ export function listenForWebSockets(
   let sockets = 0
   const handshakes = new HandshakeQueue({ freeSockets: () => socketsMax - sockets, onBegun: makeRoom })
   const arriving = new ArrivingFrames(settings.arrivingBytesMax)
-  // Twice as many, because a socket that was closed may still count for a moment.
+  // Allow twice `SPARE_SOCKETS`, because a closed socket may still count for a moment.
   let maxConnections = 2 * SPARE_SOCKETS + HANDSHAKES_WAITING
   for (const name of DOOR_NAMES) {
     const door = options.doors[name]
@@ -83,7 +83,7 @@ export function listenForWebSockets(
   server.on('upgrade', onUpgrade)
   server.once('error', onListenError)
   let cancelCheck = () => {}
-  // A connection that finds the kernel's queue full is tried again only after a second.
+  // Use a large backlog, since a client that finds it full retries only after a second.
   server.listen({ host: options.host, port: options.port, backlog: SPARE_SOCKETS }, onListening)
 
   function onListenError(error: ListenError): void {
@@ -92,15 +92,18 @@ export function listenForWebSockets(
 
   function onListening(): void {
     server.off('error', onListenError)
-    // From now on only accepting a connection can fail, for lack of file descriptors. That client is lost, the port
-    // is not.
+    // Later errors come from accept running out of file descriptors. Ignore them: one client is lost, but the port
+    // stays open.
     server.on('error', () => {})
     checkUnfinished()
     const address = server.address()
     done({ port: typeof address === 'object' && address !== null ? address.port : options.port, close }, null)
   }
 
-  /** The clock calls back after what has arrived was read, however busy this process was. */
+  /**
+   * Periodically closes connections with a stalled frame. The clock fires after pending I/O is read, so our own delays
+   * do not count.
+   */
   function checkUnfinished(): void {
     cancelCheck = systemClock.after(settings.frameTimeoutMs, () => {
       for (const { connections } of doors.values()) for (const connection of connections) connection.endUnfinished()
@@ -127,7 +130,7 @@ export function listenForWebSockets(
     onSocket(socket)
   }
 
-  /** A client that connects and sends nothing has to make room when others come. */
+  /** Registers a socket as evictable, so that clients that connect and send nothing cannot lock others out. */
   function onSocket(socket: Socket): void {
     spareSockets.add(socket, socket.remoteAddress ?? '')
     socket.once('close', () => spareSockets.delete(socket))
@@ -178,7 +181,7 @@ export function listenForWebSockets(
   }
 
   function accept({ name, door, connections }: OpenDoor, webSocket: WebSocket, request: IncomingMessage): void {
-    // Registered before the connection's own handler, so that its owner already finds the place free when it is told.
+    // Register this before the connection's own close handler, so that the slot is already free when `onClose` runs.
     webSocket.once('close', () => {
       connections.delete(connection)
       arriving.forget(connection)
@@ -225,11 +228,11 @@ function webSocketServer(door: Door): WebSocketServer {
   return new WebSocketServer(options)
 }
 
-/** Rejects when the request breaks off. */
+/** Reads the body and passes it to `onPost`. Rejects if the client aborts the request. */
 async function answerPost(request: IncomingMessage, onPost: NonNullable<ListenOptions['onPost']>): Promise<HttpAnswer> {
   const parts: Buffer[] = []
   let length = 0
-  // The connection must outlast a body that is refused, or the client would not hear why.
+  // Keep the connection open when the body is too large, or the client would not receive the 413.
   for await (const part of request.iterator({ destroyOnReturn: false })) {
     parts.push(part)
     length += part.length
@@ -250,9 +253,7 @@ function offersOurProtocol(request: IncomingMessage): boolean {
   return offered.split(',').some((name) => name.trim() === SUBPROTOCOL)
 }
 
-/**
- * Rejects a WebSocket request. Nobody else handles this socket any more, so its errors and its end are handled here.
- */
+/** Rejects a WebSocket request. The HTTP server has released the socket, so its errors and closing are handled here. */
 function reject(socket: Duplex, status: string): void {
   socket.on('error', () => {})
   socket.once('finish', () => socket.destroy())

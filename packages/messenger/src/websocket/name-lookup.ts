@@ -2,16 +2,18 @@ import { lookup, promises } from 'node:dns'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
-// Finds the addresses of host names. The system's lookup cannot be cancelled: while a name server is silent, it holds
-// one of the two threads that Node has for lookups, and the process cannot end. So on Linux the name servers are asked
-// directly, which needs no thread, and the system is asked only where it will answer at once.
+// Resolves host names. The system's lookup cannot be cancelled: while a name server is silent, it blocks one of Node's
+// two lookup threads, and the process cannot exit. On Linux the name servers are therefore queried directly, which
+// needs no thread, and the system is used only where it will answer promptly.
 
 /** A name server that has not answered after this time is asked again, or the next one is. The time then doubles. */
 const RETRY_MS = 500
 const TRIES = 4
-/** After this time a dial goes on with the addresses that its name had last, ms. */
+/** If a lookup takes longer than this, the dial proceeds with the name's cached addresses. */
 const FRESH_MS = 150
-/** Lookups end when no dial has wanted any for this time, ms. It outlasts the longest pause between two dials. */
+/**
+ * Pending lookups are aborted once no dial has needed any for this long. It exceeds the longest backoff between dials.
+ */
 const UNWANTED_MS = 1_600
 const REMEMBERED_MAX = 1_024
 
@@ -19,15 +21,18 @@ const REMEMBERED_MAX = 1_024
 type LookupAddress = { readonly address: string; readonly family: number }
 type Found = (error: Error | null, addresses: readonly LookupAddress[]) => void
 
-/** One for each name. A lookup outlasts the dial that began it, since a name server may be slower than a dial. */
+/**
+ * The lookup in flight for each name. It outlives the dial that started it, since DNS may be slower than the dial
+ * timeout.
+ */
 const underWay = new Map<string, { readonly waiting: Set<Found>; readonly abort: AbortController }>()
 const remembered = new Map<string, readonly LookupAddress[]>()
 let dials = 0
 let unwanted: NodeJS.Timeout | undefined
 
 /**
- * Looks a name up for a dial, and calls back at most once.
- * @returns to be called once, when the dial no longer connects
+ * Resolves a name for a dial, and calls back at most once.
+ * @returns a function to call once, when the dial has finished or is cancelled
  */
 export function lookUp(name: string, done: Found): () => void {
   const { waiting } = underWay.get(name) ?? begin(name)
@@ -50,7 +55,7 @@ export function lookUp(name: string, done: Found): () => void {
 }
 
 /**
- * Says so if the host of an address cannot be dialled because its lookup has not ended; otherwise null.
+ * Returns an error message if the host of `url` is still being resolved and has no cached address; otherwise null.
  * @internal
  */
 export function slowLookupText(url: string): string | null {
@@ -72,7 +77,7 @@ function begin(name: string) {
   addressesOf(name, begun.abort.signal).then(
     (addresses) => end(null, addresses),
     (error: NodeJS.ErrnoException) => {
-      // Only a name server that answers can say that a name is gone.
+      // Fall back on the cached addresses, unless a name server has answered that the name does not exist.
       const last = error.code === 'ENOTFOUND' ? undefined : remembered.get(name)
       end(last === undefined ? error : null, last ?? [])
     },
@@ -98,15 +103,15 @@ async function addressesOf(name: string, signal: AbortSignal): Promise<readonly 
     const why = code === 'ENOTFOUND' ? 'no such name' : 'the name server does not answer'
     throw Object.assign(new Error(`the lookup of ${name} has failed: ${why}`), { code })
   }
-  // The system may have other sources, and the name servers will not hold it up.
+  // Try the system resolver, which may have other sources. It will not block, since no name server was slow.
   return new Promise((resolve, reject) =>
     lookup(name, { all: true }, (error, addresses) => (error === null ? resolve(addresses) : reject(error))),
   )
 }
 
-/** @returns `isDenied`: the name servers have said that there is no such address */
+/** Queries IPv4 and IPv6 addresses. `isDenied` is false if a query failed for any reason but "no such address". */
 async function askNameServers(name: string, signal: AbortSignal) {
-  // A new one reads the list of servers again, and has no cache.
+  // A new resolver rereads the list of servers, and has no cache.
   const resolver = new promises.Resolver({ timeout: RETRY_MS, tries: TRIES })
   const cancel = () => resolver.cancel()
   let enough: NodeJS.Timeout | undefined
@@ -114,7 +119,7 @@ async function askNameServers(name: string, signal: AbortSignal) {
   const ask = async (family: 4 | 6) => {
     try {
       const addresses = await (family === 4 ? resolver.resolve4(name) : resolver.resolve6(name))
-      // Some firewalls drop the questions for one of the two families.
+      // Once one address family has answered, limit the wait for the other, whose queries some firewalls drop.
       enough ??= setTimeout(cancel, RETRY_MS)
       return addresses.map((address) => ({ address, family }))
     } catch (error) {
@@ -129,10 +134,10 @@ async function askNameServers(name: string, signal: AbortSignal) {
   return { addresses, isDenied }
 }
 
-/** The machine answers for `localhost` itself, and its neighbours for `printer.local`. */
+/** Names resolved without a name server: `localhost` locally, and names like `printer.local` by mDNS. */
 const WITHOUT_NAME_SERVER = /(?:^|\.)localhost\.?$|^[^.]+\.local\.?$/
 
-/** With the search list, in the order of resolv.conf(5). None if the name is left to the system. */
+/** Expands `name` with the search list, in the order of resolv.conf(5). Empty if the system should resolve the name. */
 function namesToAsk(name: string): string[] {
   if (process.platform !== 'linux' || WITHOUT_NAME_SERVER.test(name)) return []
   const settings = linesOf('/etc/resolv.conf')

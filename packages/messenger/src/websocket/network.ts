@@ -24,7 +24,7 @@ import { listenForWebSockets } from './listen.js'
 import { slowLookupText } from './name-lookup.js'
 import { DEFAULT_SETTINGS, dialLimitMs, dialledUrl, INVALID_ADDRESS, type WebSocketSettings } from './options.js'
 
-/** Connections over WebSocket, in Node. One port serves all doors, which differ by their path, and GET requests. */
+/** Connections over WebSocket, in Node. One port serves GET requests and all endpoints, which differ by path. */
 export class WebSocketNetwork implements Network {
   private readonly settings: WebSocketSettings
 
@@ -34,11 +34,12 @@ export class WebSocketNetwork implements Network {
 
   dial(options: DialOptions, done: (connection: Connection | null, failure: DialFailure | null) => void): () => void {
     const dial = (ended: typeof done) => dialWebSocket(options, this.settings, ended)
-    // Priests and god have few connections to make, and must not wait for clients in the same process.
+    // Only client dials are queued. Priests and god make few connections, and must not wait behind clients in the same
+    // process.
     return options.door === 'citizen' ? dialInTurn(dialledUrl(options).url, dial, done) : dial(done)
   }
 
-  /** `::` stands for all addresses, of IPv4 too. Where the system has no IPv6 it stands for those of IPv4. */
+  /** The host `::` listens on all IPv6 and IPv4 addresses, and falls back to `0.0.0.0` on a system without IPv6. */
   listen(options: ListenOptions, done: (listener: Listener | null, error: ListenError | null) => void): void {
     listenForWebSockets(options, this.settings, (listener, error) => {
       if (options.host === '::' && error?.code === 'EAFNOSUPPORT') this.listen({ ...options, host: '0.0.0.0' }, done)
@@ -47,7 +48,7 @@ export class WebSocketNetwork implements Network {
   }
 }
 
-/** One timeout holds for the whole dial: looking up the name, connecting and the handshake. */
+/** Opens a WebSocket. One timeout covers the DNS lookup, the TCP connection and the handshake. */
 function dialWebSocket(
   options: DialOptions,
   settings: WebSocketSettings,
@@ -77,7 +78,7 @@ function dialWebSocket(
     if (!settle()) return
     const { highWaterBytes } = settings
     if (socket !== undefined) done(new WebSocketConnection(webSocket, socket, 'dialled', url, highWaterBytes), null)
-    // Bun 1.3 puts a module of its own in the place of ws, which shows no more of its socket than a browser does.
+    // Bun 1.3 replaces `ws` with its own module, which hides the underlying socket as a browser does.
     else
       done(
         new BrowserConnection(webSocket as unknown as BrowserSocket, url, options.maxFrameBytes, highWaterBytes),
@@ -91,7 +92,7 @@ function dialWebSocket(
     else if (status === FULL) fail('full', status)
     else fail('rejected', status, definedOf({ status: response.statusCode }))
   })
-  // terminate() causes an error too, and an error that nobody handles would end the process.
+  // Keep listening for errors: terminate() emits one too, and an unhandled error would crash the process.
   webSocket.on('error', failWith)
   return giveUp
 
@@ -104,7 +105,10 @@ function dialWebSocket(
       else connected(null, socket)
     })
   }
-  /** Newer Nodes end a request with "socket hang up" if it gets a socket whose handshake is still under way. */
+  /**
+   * Completes the TLS handshake before handing over the socket. Otherwise newer Node versions fail with "socket hang
+   * up".
+   */
   function secure(plain: Socket, host: string, connected: (error: null, socket: Socket) => void): void {
     const socket = dialTls(plain.setNoDelay(), host, options.authorities)
     secured = socket
@@ -149,7 +153,7 @@ function clientOptions({
   }
 }
 
-/** An error without a code, or with one of the HTTP parser, means that a server answered which is not one of ours. */
+/** Classifies a dial error. One without a code, or from the HTTP parser, means that a foreign server answered. */
 function kindOf(error: DialError): DialFailure['kind'] {
   if ((error.errors ?? [error]).some(({ code }) => code === 'ECONNREFUSED')) return 'refused'
   return error.code === undefined || error.code.startsWith('HPE_') ? 'rejected' : 'unreachable'

@@ -3,10 +3,9 @@ import type { DialOptions } from '../network.js'
 /** Settings of Node's WebSocket network. docs/reference/LIMITS.md lists them too. */
 export interface WebSocketSettings {
   /**
-   * Origins (`https://host:port`) whose web pages may connect, at the citizens' door only. Browsers always name the
-   * origin of the page and Node never does, so no page can pass for a priest. By default no origin is allowed, not
-   * even that of this port: an attacker can make a name of its own resolve to this address, and then this port would
-   * be the page's own origin.
+   * Origins (`https://host:port`) whose web pages may connect, and only to `/citizen`. Browsers always send a page's
+   * origin and Node never does, so no page can pose as a priest. By default no origin is allowed, not even this port's
+   * own, since an attacker's page could become same-origin through DNS rebinding.
    */
   readonly allowOrigins: readonly string[]
   /** With more bytes buffered, a connection's send() returns false. Default: 1 MiB. */
@@ -22,8 +21,8 @@ export interface WebSocketSettings {
    */
   readonly frameTimeoutMs: number
   /**
-   * With more bytes of unfinished frames of all citizens, those who began theirs first are disconnected. Default:
-   * 256 MiB.
+   * The cap on the bytes of partially received frames of all citizens. Beyond it, those with the oldest frames are
+   * disconnected. Default: 256 MiB.
    */
   readonly arrivingBytesMax: number
 }
@@ -37,15 +36,15 @@ export const DEFAULT_SETTINGS: WebSocketSettings = {
 }
 
 export interface DialledUrl {
-  /** With the path of the door, for logs and errors. */
+  /** The URL including the endpoint's path, for logs and errors. */
   readonly url: string
-  /** With the nonce, for the socket. Null where `url` is not a valid address. */
+  /** The URL to connect to, including the nonce. Null if `url` is invalid. */
   readonly requested: string | null
 }
 
 /**
- * The URL that a dial requests. Addresses come from other programs, and a socket may only get what it can dial: it
- * throws for other texts, and ws would even connect to Unix sockets.
+ * Builds and validates the URL of a dial. Addresses come from other programs: a WebSocket throws on an invalid one, and
+ * `ws` would even connect to Unix sockets.
  */
 export function dialledUrl({ url, door, nonce }: DialOptions): DialledUrl {
   const whole = `${url.replace(/(?<!\/)\/+$/, '')}/${door}`
@@ -54,10 +53,7 @@ export function dialledUrl({ url, door, nonce }: DialOptions): DialledUrl {
   return { url: whole, requested: nonce === undefined ? whole : `${whole}?nonce=${nonce}` }
 }
 
-/**
- * How long a dial may take, ms: `timeoutMs`, or twice that with TLS, whose handshake has as many round trips again as
- * the others of a dial.
- */
+/** Returns the dial timeout in ms: `timeoutMs`, or twice that with TLS, which doubles the round trips of a dial. */
 export const dialLimitMs = ({ url, timeoutMs }: DialOptions): number =>
   url.startsWith('wss:') ? 2 * timeoutMs : timeoutMs
 

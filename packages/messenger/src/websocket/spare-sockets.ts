@@ -6,11 +6,13 @@ interface Host<Socket> {
   readonly sockets: Set<Socket>
 }
 
-/** The sockets that may be closed to make room for others. Each method takes constant time. */
+/** The sockets that may be evicted for new ones, grouped by host. Each method takes constant time. */
 export class SpareSockets<Socket> {
   private readonly bySocket = new Map<Socket, Host<Socket>>()
   private readonly byName = new Map<string, Host<Socket>>()
-  /** At place n are the hosts that have more than n sockets. No set is empty, so the last has those with most. */
+  /**
+   * `ranks[n]` holds the hosts with more than n sockets. No set is empty, so the last holds the hosts with the most.
+   */
   private readonly ranks: Set<Host<Socket>>[] = []
 
   get size(): number {
@@ -27,7 +29,7 @@ export class SpareSockets<Socket> {
     this.bySocket.set(socket, host)
   }
 
-  /** Does nothing for a socket that is not among them. */
+  /** Removes `socket`, if present. */
   delete(socket: Socket): void {
     const host = this.bySocket.get(socket)
     if (host === undefined) return
@@ -38,7 +40,7 @@ export class SpareSockets<Socket> {
     if (host.sockets.size === 0) this.byName.delete(host.name)
   }
 
-  /** Takes out the oldest socket of the host that has most. */
+  /** Removes and returns the oldest socket of the host with the most sockets. */
   takeOne(): Socket | undefined {
     const [host] = this.ranks.at(-1) ?? []
     const [oldest] = host?.sockets ?? []

@@ -5,7 +5,7 @@ import type { FrameParts } from '../network.js'
 const FINAL_BINARY = 0x82
 const MASKED = 0x80
 const MASK_BYTES = 4
-/** In the second byte these mean that the length is in the next two, or in the next eight. */
+/** Values of a frame's second byte which mean that the length follows in the next two or eight bytes. */
 const LENGTH_IN_TWO_BYTES = 126
 const LENGTH_IN_EIGHT_BYTES = 127
 
@@ -13,12 +13,11 @@ const LENGTH_IN_EIGHT_BYTES = 127
 const COPIED_BYTES_MAX = 4_096
 
 /**
- * Writes a binary WebSocket message (RFC 6455, section 5.2). ws would make two buffers of a short one, which takes a
- * twentieth of the whole time of a single decree, and it takes a long one only if its parts are joined first.
- *
- * @param length of all parts together
- * @param isMasked for messages of a client, which get a mask of zeros
- * @param written is called when the kernel has taken all of it
+ * Writes a binary WebSocket message (RFC 6455, section 5.2). The `ws` library would write a short one as two buffers,
+ * costing a twentieth of a single decree's total time, and would need a long one's parts joined first.
+ * @param length the total length of `parts`
+ * @param isMasked true for a client's messages, which get an all-zero mask
+ * @param written called when the kernel has accepted the whole message
  */
 export function writeMessage(
   socket: Socket,
@@ -39,7 +38,7 @@ export function writeMessage(
   socket.uncork()
 }
 
-/** @param room how many free bytes follow the head */
+/** Builds the WebSocket frame header, followed by `room` uninitialized bytes for the payload. */
 function headOf(length: number, isMasked: boolean, room: number): Buffer {
   const maskAt = length < LENGTH_IN_TWO_BYTES ? 2 : length <= 0xffff ? 4 : 10
   const end = maskAt + (isMasked ? MASK_BYTES : 0)
