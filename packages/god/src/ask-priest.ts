@@ -11,7 +11,7 @@ import {
   type Secret,
 } from '@paxon/messenger'
 
-/** What is needed to ask a running priest. */
+/** What is needed to connect to a running priest. */
 export interface Access {
   readonly network: Network
   readonly clock: Clock
@@ -19,7 +19,7 @@ export interface Access {
   readonly secret?: Secret | undefined
 }
 
-/** @internal Asks one priest with the secret of this moment. */
+/** @internal Sends a question to one priest, authenticating with the current secret. */
 export function askPriest(url: string, access: Access & Asker, question: PriestQuestion): Promise<PriestAnswer> {
   const { clock, randomHex, secret = null, client } = access
   const network = new AuthenticatedNetwork(access.network, { secret, clock, randomHex, mac: nodeMac })
@@ -27,9 +27,9 @@ export function askPriest(url: string, access: Access & Asker, question: PriestQ
 }
 
 /**
- * Asks for a priest's status, for a caller that must not take a slow priest for none. It asks again while the priest
- * has no room for a connection, gives up a handshake, or has not read from its ledger which parliament it belongs to.
- * @returns `isLate` if time ran out before it was clear who is there
+ * Requests a priest's status, for callers that must not mistake a slow priest for a missing one. Retries while the
+ * priest is at its connection limit, aborts the handshake, or has not yet read its parliament id from its ledger.
+ * @returns an answer with `isLate` if time ran out before the priest was identified
  * @internal
  */
 export function askPatiently(url: string, access: Access, ms: number): Promise<PriestAnswer> {

@@ -6,34 +6,37 @@ import { isName, type Name, nameOf } from '@paxon/synod'
 import { nameValue, ParliamentError } from '@paxon/wire'
 import type { Pages } from './listen.js'
 
-/** What the chamber page can do to a priest. `back` undoes each of the others. */
+/** What the chamber page (web console) can do to a priest. `back` undoes the others. */
 export const PRIEST_CHANGES = ['absent', 'freeze', 'kill', 'back'] as const
 export type PriestChange = (typeof PRIEST_CHANGES)[number]
 
-/** What god tells the chamber page, at `/parliament.json`. */
+/** The data that god serves to the chamber page at `/parliament.json`. */
 export interface ChamberFacts {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   /** Whether the page must ask for the parliament's secret. */
   readonly hasSecret: boolean
-  /** What whoever has the token may do to a priest. */
+  /** The actions that holders of the token may apply to a priest. */
   readonly changes: readonly PriestChange[]
-  /** The names in the charter, if there is one. */
+  /** The priests named in the charter (cluster configuration file), if any. */
   readonly founders?: readonly string[]
-  /** Whether the first page shows values and housekeeping only on request. */
+  /** Whether the home page hides values and housekeeping decrees until the user asks for them. */
   readonly isDiscreet?: boolean
-  /** Why processes cannot answer, where god runs them itself. One that has `ended` was not killed from the page. */
+  /**
+   * Why a priest process that god manages cannot answer. `ended` means that it exited without being killed from the
+   * page.
+   */
   readonly troubles?: Readonly<Record<string, 'killed' | 'frozen' | 'ended'>>
 }
 
 export interface ChamberOptions {
   /** The folder with the page's files. */
   readonly site: string
-  /** Whoever knows it may change priests; null: nobody may. */
+  /** The token required to change priests. Null forbids all changes. */
   readonly token: string | null
-  /** Where browsers find the page, `http://host:port`. Requests to change something are refused from anywhere else. */
+  /** The page's origin, `http://host:port`. Change requests from other origins are refused. */
   readonly origin: () => string
   readonly facts: () => ChamberFacts
-  /** @throws ParliamentError */
+  /** Applies `change` to a priest. @throws ParliamentError */
   readonly change: (name: Name, change: PriestChange) => Promise<void>
 }
 
@@ -44,7 +47,7 @@ const TYPES: Readonly<Record<string, string>> = {
   svg: 'image/svg+xml',
 }
 
-/** Serves the chamber page (docs/operations/CHAMBER.md). Priests are asked by the page itself, as by any citizen. */
+/** Serves the chamber page (docs/operations/CHAMBER.md). The page queries the priests directly, like any client. */
 export function chamberPages(options: ChamberOptions): Pages {
   return {
     onGet: (path) => {
@@ -59,7 +62,7 @@ export function chamberPages(options: ChamberOptions): Pages {
   }
 }
 
-/** Only names without a slash or a dot before the type are looked up, so that no path leads out of the folder. */
+/** Serves a static file. Only plain `name.ext` paths match, which prevents path traversal. */
 function fileAnswer(path: string, options: ChamberOptions): HttpAnswer | null {
   const [, file, type = ''] = /^\/([a-z]+\.([a-z]+))$/.exec(path) ?? []
   const contentType = TYPES[type]
@@ -71,9 +74,9 @@ function fileAnswer(path: string, options: ChamberOptions): HttpAnswer | null {
   }
 }
 
-/** The page loads only what comes with it, and talks only to god and to the priests. */
+/** Returns response headers that restrict the page to its own files, and to connections with god and the priests. */
 function headers(contentType: string, { facts }: ChamberOptions): Record<string, string> {
-  // The client asks a priest that has failed by HTTP whether it is back.
+  // Allow HTTP too: the client probes a failed priest over HTTP before reconnecting.
   const urls = facts().priests.flatMap(({ url }) => [url, url.replace(/^ws/, 'http')])
   const priests = urls.map((url) => policySource(new URL(url)))
   const own = "script-src 'self'; style-src 'self'; img-src 'self'"
@@ -88,14 +91,15 @@ function headers(contentType: string, { facts }: ChamberOptions): Record<string,
 }
 
 /**
- * A policy can name no IPv6 address, and no host with an underscore. Browsers would block these, so the port must do.
+ * A Content-Security-Policy cannot name IPv6 addresses or hosts with an underscore, so for those allow any host on the
+ * port.
  */
 const policySource = ({ origin, protocol, hostname, port }: URL): string =>
   /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`
 
 /**
- * The token is in the body, and browsers name the page that a request comes from. So another web page can neither send
- * such a request with the token of this one, nor use it if it got to know it.
+ * Handles `POST /priests`. To stop other web pages, it requires both the token in the body, which browsers do not add
+ * automatically, and the right `Origin`, in case the token leaks.
  */
 async function changePriest({ origin, body }: HttpPost, options: ChamberOptions): Promise<HttpAnswer> {
   if (origin !== options.origin())
@@ -130,6 +134,6 @@ function readRequest(body: string): Partial<Record<'token' | 'priest' | 'change'
 
 const digest = (text: string): Buffer => createHash('sha256').update(text).digest()
 
-/** Takes as long for a token that is nearly right as for any other. */
+/** Compares in constant time. */
 const isSame = (given: unknown, token: string): boolean =>
   typeof given === 'string' && timingSafeEqual(digest(given), digest(token))

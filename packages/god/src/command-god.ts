@@ -35,8 +35,8 @@ export interface GodCommand {
   /** God's address, `ws://host:port`. */
   readonly url: string
   /**
-   * `down` ends all priests; `absent` cuts one off from peers and citizens; `present` ends that. `found` is for a god
-   * that founds on command.
+   * `down` stops all priests; `absent` cuts one off from peers and citizens; `present` reconnects it. `found` creates
+   * the parliament, if god has `foundsOnCommand`.
    */
   readonly command: 'down' | 'absent' | 'present' | 'found'
   /** The founders, for `found`. */
@@ -45,22 +45,22 @@ export interface GodCommand {
   readonly name?: Name | undefined
   /** How long the whole call may take. */
   readonly deadlineMs: number
-  /** How long it may take to reach god, as a part of `deadlineMs`; all of it unless given. */
+  /** The part of `deadlineMs` allowed for connecting to god. Default: all of it. */
   readonly reachMs?: number | undefined
   readonly network: Network
   readonly clock: Clock
-  /** The secret that god asks for; none unless given. */
+  /** The secret that god requires. Default: none. */
   readonly secret?: Secret | undefined
-  /** For `wss://`: the authorities to trust, as a citizen has them. */
+  /** For `wss://`: the certificate authorities to trust, as in the client's options. */
   readonly tls?: TlsTrust | undefined
-  /** That many random bytes, as hex digits. */
+  /** Returns this many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
 }
 
 /**
  * Sends god a command and waits until it is done.
- * @throws ParliamentError USAGE for a weak secret; UNREACHABLE; WRONG_SECRET; BAD_REQUEST when god refuses;
- * OUTCOME_UNKNOWN when it does not say in time whether it is done
+ * @throws ParliamentError USAGE for a weak secret; UNREACHABLE; WRONG_SECRET; BAD_REQUEST if god refuses;
+ * OUTCOME_UNKNOWN if god does not report the result in time
  */
 export async function commandGod(options: GodCommand): Promise<void> {
   const { url, deadlineMs, reachMs = deadlineMs, clock, secret = null } = options
@@ -81,7 +81,7 @@ export async function commandGod(options: GodCommand): Promise<void> {
       if (failure?.kind === 'tls') return reject(new ParliamentError('UNREACHABLE', failure.message))
       fail(`${failure?.message}`)
     })
-    // `timeoutMs` is not enough: it allows the connection that long, and then the proof of the secret that long again.
+    // The dial's `timeoutMs` applies separately to connecting and to authenticating, so enforce the total here.
     const cancelTimeout = clock.after(reachMs, () => {
       cancelDial()
       fail(`no answer in ${reachMs} ms`)
@@ -119,7 +119,7 @@ function sendCommand(
 
 const wrongSecret = (why: string) => new ParliamentError('WRONG_SECRET', why)
 
-/** Null for any other message: a later god may send more kinds. */
+/** Decodes a `done` message. Returns null for anything else, since a newer god may send more types. */
 function readDone(frame: Uint8Array): Extract<GodMessage, { type: 'done' }> | null {
   try {
     const message = decodeGodMessage(frame)
@@ -131,24 +131,24 @@ function readDone(frame: Uint8Array): Extract<GodMessage, { type: 'done' }> | nu
 }
 
 const DEADLINE_MS = 5_000
-/** A timer cannot run longer. */
+/** The longest delay that a timer supports. */
 const DEADLINE_MS_MAX = 2 ** 31 - 1
 
-/** Which priest is to be absent or present; see {@link setPresence}. */
+/** Options for {@link setPresence}. */
 export interface PresenceOptions {
   /** God's address, `ws://host:port`. */
   readonly god: string
   /** The priest's name. */
   readonly name: string
-  /** False cuts the priest off from peers and citizens, so that only god reaches it; true ends that. */
+  /** False cuts the priest off from peers and citizens, so that only god reaches it; true reconnects it. */
   readonly present: boolean
-  /** The secret that god asks for; none unless given. */
+  /** The secret that god requires. Default: none. */
   readonly secret?: Secret | undefined
-  /** For `wss://`: the authorities to trust, as a citizen has them. */
+  /** For `wss://`: the certificate authorities to trust, as in the client's options. */
   readonly tls?: TlsTrust | undefined
   /** How long the call may take; default 5,000. */
   readonly deadlineMs?: number | undefined
-  /** How long it may take to reach god, as a part of `deadlineMs`; all of it unless given. */
+  /** The part of `deadlineMs` allowed for connecting to god. Default: all of it. */
   readonly reachMs?: number | undefined
 }
 
@@ -163,8 +163,8 @@ const PRESENCE_OPTIONS: OptionNames<PresenceOptions> = {
 }
 
 /**
- * Makes a priest absent, or present again, to try out what a parliament does without it. Resolves when it is so.
- *
+ * Cuts a priest off from its peers and clients, or reconnects it, to test how a parliament copes. Resolves once the
+ * priest confirms.
  * @example await setPresence({ god: 'ws://127.0.0.1:4700', name: 'beta', present: false })
  * @throws ParliamentError BAD_REQUEST for an invalid or misspelt option, before anything is sent; others as
  * {@link commandGod}

@@ -45,61 +45,61 @@ import { nodeRandomHex } from './random-hex.js'
 import { timesFor } from './scaled-timeouts.js'
 import { waitUntil } from './wait.js'
 
-/** The pause after another god's higher ballot doubles each time; from the sixth time on it stays at 32 beats. */
+/** Caps the backoff after another god's higher ballot: from the sixth refusal on, it stays at 32 retry intervals. */
 const REFUSALS_MAX = 6
-/** How often a cautious god warns that its names are not those of the roll. */
+/** How often a god with `isCautious` repeats the warning that `names` differs from the roll. */
 const WARN_MS = 60_000
-/** Beyond this many addresses, those of no use are forgotten. As many reasons for turning priests away are kept. */
+/** Above this many addresses, unused ones are evicted. Also bounds `turnedAway`. */
 const REMEMBERED_MAX = 64
 const DISMISS_POLL_MS = 10
-/** God sends little. A connection that has this much unsent data is not being read, and is terminated. */
+/** A connection with more unsent data is terminated: god sends little, so the other side is not reading. */
 const BUFFERED_BYTES_MAX = 4 * GOD_FRAME_BYTES_MAX
 
 /** What god reports to the program that runs it. */
 export interface GodListener {
   /** A priest has connected. */
   onMet(hello: GodHello): void
-  /** A priest's connection has ended. */
+  /** A priest has disconnected. */
   onLost(name: Name): void
   /** A parliament was founded, or the priests already had one. */
   onFounded(founding: Founding): void
-  /** A priest has told of a later roll than god knew. */
+  /** A priest has reported a newer roll than god knew. */
   onRoll?(roll: RollState): void
   /** No parliament can be founded until a person acts; `why` says what to do. */
   onStopped(why: string): void
-  /** The command `down` has come. Resolves when all priests have left; rejects with the error to report. */
+  /** God received the command `down`. Must resolve once all priests have left, or reject with the error to report. */
   onDown(): Promise<void>
 }
 
 /** Options of a `God`. */
 export interface GodOptions extends GodAddress {
-  /** The priests to found a parliament of. Without any, god founds nothing and only passes addresses on. */
+  /** The founding priests. If empty, god founds no parliament and only relays addresses. */
   readonly names: readonly Name[]
-  /** It founds only while the command `found` is connected, and until then only passes addresses on. */
+  /** Found a parliament only while a `found` command is connected. Until then god only relays addresses. */
   readonly foundsOnCommand?: boolean | undefined
   /**
-   * For a god that may be started again with the names of long ago. If their priests have lost their disks, it would
-   * found a second parliament. So it first gives other priests time to connect, and warns while the roll has other names.
+   * Set this if god may be restarted with outdated `names`: if those priests had lost their disks, it would found a
+   * second parliament. God then waits for other priests to connect first, and warns while the roll differs from
+   * `names`.
    */
   readonly isCautious?: boolean | undefined
-  /** `{ cert, key }`, as a priest has them; none unless given. {@link God.setTls} exchanges them. */
+  /** `{ cert, key }`, as for a priest. Default: no TLS. {@link God.setTls} replaces them. */
   readonly tls?: TlsOptions | undefined
-  /** Addresses at which it is known to be reached. Its certificate must be for their hosts. */
+  /** URLs at which god is reached. Its certificate must cover their hosts. */
   readonly urls?: readonly string[] | undefined
   /** The most decrees that may be in progress at once. It is fixed at the founding. */
   readonly alpha?: number | undefined
   /** Gives random numbers from [0, 1); default `Math.random`. */
   readonly chance: () => number
   /**
-   * Decides on each priest that connects, before anything that it says counts: why it is turned away, or null to let it
-   * in.
+   * Called for each connecting priest before its handshake is used. Returns a reason to reject it, or null to admit it.
    */
   readonly objection?: ((hello: GodHello) => string | null) | undefined
-  /** It is told who comes and goes, and when the parliament is founded. */
+  /** Notified when priests connect or disconnect, and when the parliament is founded. */
   readonly listener: GodListener
 }
 
-/** Each option has a default, and the listener may have any of its calls. Without `onDown`, `down` is refused. */
+/** Every option and listener callback is optional. Without `onDown`, the command `down` is refused. */
 type GivenOptions = Optional<Omit<GodOptions, 'listener'>> & { readonly listener?: Partial<GodListener> | undefined }
 
 const nothing = () => {}
@@ -127,8 +127,8 @@ interface Link {
 
 /**
  * Founds a parliament and tells its priests each other's addresses. God has no vote, and the priests do not need it
- * once they know each other. It stores nothing: priests tell it all that it must know when they connect, so a god can
- * be replaced at any time.
+ * once they know each other. It stores nothing: priests report all that it needs when they connect, so a god can be
+ * replaced at any time.
  */
 export class God {
   private readonly options: ReturnType<typeof withDefaults>
@@ -137,36 +137,35 @@ export class God {
   private readonly id: string
   private readonly tls: TlsNetwork
   private founder: Founder
-  /** Those that `founder` founds a parliament of. None while god waits for the command `found`. */
+  /** The founding priests given to `founder`. Empty while god waits for the command `found`. */
   private names: readonly Name[]
-  /** The connections of the commands `found` that have no answer yet. */
+  /** The connections of `found` commands that await an answer. */
   private readonly foundCommands = new Set<Connection>()
   private readonly presence: PresenceRequests
   private readonly links = new Map<Name, Link>()
-  /** Also those of priests that have disconnected: they usually come back on the same address. */
+  /** Includes disconnected priests, which usually return at the same address. */
   private readonly addresses = new Map<Name, Address>()
-  /** The names whose addresses are those of priests that were turned away. */
+  /** The names whose entry in `addresses` came from a rejected priest. */
   private readonly strangers = new Set<Name>()
-  /** The reason for each priest that was turned away and has not been let in since. */
+  /** The reason for each rejected priest that has not been admitted since. */
   private readonly turnedAway = new Map<Name, string>()
   private authenticated: AuthenticatedNetwork | null = null
   private listening: Listener | null = null
-  /** Null unless god runs. */
+  /** Cancels the timer that drives the founding. Null unless god is running. */
   private cancelBeat: (() => void) | null = null
-  /** How often another god had begun a higher ballot. */
+  /** How often a founding ballot was preempted by another god's higher one. */
   private refusals = 0
-  /** The status that was logged last. */
   private loggedStatus = ''
   private reportedParliament: string | null = null
   /** When to log what may be wrong if priests are still missing. */
   private remindAtMs = 0
   private foundsFromMs = Number.NEGATIVE_INFINITY
-  /** The latest roll that a priest has told, and its parliament. */
+  /** The latest roll that a priest has reported, and its parliament. */
   private latest: { readonly parliament: string; readonly roll: RollState } | null = null
-  /** What was last logged of names that are not those of the roll, and when. */
+  /** The last warning that `names` differs from the roll, and its time. */
   private warned = { text: '', at: 0 }
 
-  /** @param given {@link GodOptions}, each of which may be left out, as may the calls of the listener */
+  /** @param given {@link GodOptions}; every option and listener callback is optional */
   constructor(given: GivenOptions) {
     const options = withDefaults(given)
     this.options = options
@@ -180,14 +179,15 @@ export class God {
     this.presence = new PresenceRequests(options.clock, presenceMs, (name) => this.links.get(name)?.connection)
   }
 
-  /** Begins to listen, and to found a parliament. @throws ParliamentError USAGE when the port is not available */
+  /** Starts listening and founding a parliament. @throws ParliamentError USAGE if the port is not available */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
     this.begin()
   }
 
   /**
-   * For the port of a priest, which checks certificates and secrets. `begin` then takes the place of `enter`.
+   * God's endpoint, for mounting on a priest's port, which handles TLS and authentication. Then call `begin` instead of
+   * `enter`.
    * @internal
    */
   get door(): Door {
@@ -202,8 +202,8 @@ export class God {
   }
 
   /**
-   * Replaces the options `secret` and `acceptSecrets`. Connections that rest on a secret which is left out are closed.
-   * @throws ParliamentError USAGE: a secret is weak, or god was made without one. Nothing has changed then
+   * Replaces the options `secret` and `acceptSecrets`. Closes connections that authenticated with a removed secret.
+   * @throws ParliamentError USAGE, changing nothing, if a secret is weak or god was created without one
    */
   setSecrets(secrets: GodSecrets): void {
     replaceSecrets(this.network, secrets)
@@ -215,19 +215,19 @@ export class God {
   }
 
   /**
-   * Exchanges the certificate and its key. Open connections stay.
-   * @throws ParliamentError USAGE if they cannot be used; nothing has changed then
+   * Replaces the certificate and its key. Existing connections stay open.
+   * @throws ParliamentError USAGE, changing nothing, if they cannot be used
    */
   setTls(certificates: TlsCertificates): void {
     this.tls.set(certificates)
   }
 
-  /** @internal What a logger prints. Its fields have secrets and keys. */
+  /** @internal Keeps loggers from printing this object's fields, which hold secrets and keys. */
   toJSON(): object {
     return { port: this.port }
   }
 
-  /** @internal The same for `console.log`. */
+  /** @internal Like `toJSON`, for `console.log`. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
     return this.toJSON()
   }
@@ -237,12 +237,12 @@ export class God {
     return this.listening?.port ?? this.options.port
   }
 
-  /** How far the founding has come. */
+  /** The progress of the founding. */
   get status(): FoundingStatus {
     return this.founder.status
   }
 
-  /** The latest roll that a priest of god's parliament has told; null while none has, as below feature level 4. */
+  /** The latest roll that a priest of god's parliament has reported. Null if none has, as below feature level 4. */
   get roll(): RollState | null {
     const { status, latest } = this
     return 'founding' in status && status.founding.parliament === latest?.parliament ? latest.roll : null
@@ -257,7 +257,10 @@ export class God {
     return [...this.links.keys()]
   }
 
-  /** Where citizens find the priests that have connected, by name. Those that have gone and are not on the roll are left out. */
+  /**
+   * The client addresses of the priests that have connected, by name. Omits disconnected priests that are not on the
+   * roll.
+   */
   get citizenAddresses(): ReadonlyMap<Name, string> {
     const isShown = (name: Name) => this.roll === null || this.links.has(name) || isOnRoll(this.roll, name)
     return new Map(
@@ -278,13 +281,13 @@ export class God {
     })
   }
 
-  /** Tells all connected priests to leave. The president hands over to nobody, since all of them leave. */
+  /** Tells all connected priests to shut down. Since all do, the president does not transfer leadership. */
   tellAllToLeave(): void {
     for (const { connection } of this.links.values()) send(connection, { type: 'leave', all: true })
   }
 
   /**
-   * Tells all connected priests to leave, and waits until they have. God itself goes on.
+   * Tells all connected priests to shut down, and waits until they disconnect. God keeps running.
    * @throws ParliamentError OUTCOME_UNKNOWN, naming the priests that are still connected after 3 s, or more with
    * `roundTripMs`
    */
@@ -300,7 +303,7 @@ export class God {
     )
   }
 
-  /** Ends god. The priests go on without it. */
+  /** Stops god. The priests keep running. */
   async close(): Promise<void> {
     this.cancelBeat?.()
     this.cancelBeat = null
@@ -309,7 +312,7 @@ export class God {
     if (listening !== null) await new Promise<void>((resolve) => listening.close(resolve))
   }
 
-  /** A new connection: its first frame says whether it is a priest or a command line. */
+  /** Handles a new connection. Its first frame shows whether it is a priest or a CLI command. */
   private readonly greet = (connection: Connection): void => {
     const { helloMs } = this.times
     const cancel = this.options.clock.after(helloMs, () => connection.close(CLOSE.LATE, 'no hello came'))
@@ -329,12 +332,13 @@ export class God {
       return connection.close(CLOSE.VERSION, `this god speaks versions ${VERSIONS.join(' to ')}`)
     if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
     this.founder.toldParliament(hello)
-    // God joins the parliament of the first priest that has one. This hello may show that the first one does not belong
-    // here.
+    // God adopts the parliament of the first priest that has one. This hello may reveal that choice as wrong, so
+    // recheck the connected priests.
     for (const link of this.links.values()) this.turnAway(link)
     if (this.turnAway({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
-    // Its address is news to those from whom it was kept.
+    // Forget the address stored while this priest was rejected, so that `shareAddress` sends it to the priests it was
+    // hidden from.
     if (this.strangers.delete(name)) this.addresses.delete(name)
     this.links.get(name)?.connection.close(CLOSE.REPLACED, `a newer connection of ${name} took its place`)
     this.links.set(name, { hello, connection })
@@ -377,7 +381,10 @@ export class God {
     if (isNews) this.options.listener.onRoll?.(roll)
   }
 
-  /** The roll has changed. The priest may have ignored the address of a name that is wanted now. */
+  /**
+   * Handles a repeated hello, sent when the roll changes. Resends the addresses, since the priest may have ignored that
+   * of a name that has since been added.
+   */
   private heardAgain(connection: Connection, hello: GodHello): void {
     this.links.set(hello.name, { hello, connection })
     this.founder.toldParliament(hello)
@@ -386,7 +393,10 @@ export class God {
     this.shareAddress(hello.name, hello.address)
   }
 
-  /** A newcomer that is waited for was turned away. With its address the president finds out why, and tells the user. */
+  /**
+   * If a rejected priest is one that the roll is waiting to add, shares its address, so that the president can find the
+   * cause and report it.
+   */
   private showRefused({ name, address }: GodHello): void {
     const { roll } = this
     if (roll?.wanted.includes(name) !== true || hasSeat(roll, name) || this.links.has(name)) return
@@ -395,8 +405,8 @@ export class God {
   }
 
   /**
-   * Closes the connection of a priest that does not belong here. It will try again and again, so the log says it only
-   * once.
+   * Closes a priest's connection if there is a `reason` to reject it, and returns whether it did. The priest keeps
+   * retrying, so the reason is logged only once.
    */
   private turnAway({ hello, connection }: Link, reason = this.founder.strangerReason(hello)): boolean {
     if (reason === null) return false
@@ -436,7 +446,7 @@ export class God {
     }
   }
 
-  /** Carries out what a command line asks for, and answers once. */
+  /** Runs a CLI command and answers once. */
   private obey(connection: Connection, { command, name, names = [] }: Extract<GodMessage, { type: 'command' }>): void {
     connection.onFrame = () => connection.close(CLOSE.BAD_FRAME, 'one command a connection')
     connection.onClose = () => {}
@@ -456,8 +466,8 @@ export class God {
   }
 
   /**
-   * Founds while this connection lasts. It does not wait for priests: if the command's machine lost its network
-   * meanwhile, god would not notice, and might found days later.
+   * Handles the command `found`, founding only while its connection is open. It does not wait for missing priests: if
+   * the caller lost its network meanwhile, god would not notice, and might found days later.
    */
   private found(connection: Connection, expected: readonly Name[]): void {
     const refusal = this.refusalToFound(expected)
@@ -480,7 +490,10 @@ export class God {
     return { error: `${missing.join(', ')} did not connect to it: see the log there`, isEarly: true }
   }
 
-  /** A founding that has not passed ends with its commands. By B3 the next one carries on with its votes. */
+  /**
+   * Answers all pending `found` commands. On an error the attempt is abandoned; by B3 the next attempt adopts any votes
+   * already cast.
+   */
   private answerFound(done: Done): void {
     if (this.foundCommands.size === 0) return
     for (const connection of this.foundCommands) send(connection, { type: 'done', ...done })
@@ -488,7 +501,7 @@ export class God {
     if (done.error !== null) this.replaceFounder([])
   }
 
-  /** The new one has an id of its own, so that it never begins a ballot of the one before. */
+  /** The new `Founder` gets a fresh id, so that it never reuses a ballot of the previous one. */
   private replaceFounder(names: readonly Name[]): void {
     this.names = names
     this.refusals = 0
@@ -504,33 +517,37 @@ export class God {
     return new Founder({ names: this.names, god, parliament: randomHex(16), alpha, latestLevel, mayFound })
   }
 
-  /** For the log, which shows the name before it. A priest that is not connected may not even exist. */
+  /**
+   * Returns the log text for a command; the log prefixes the priest's name. A priest that is not connected may not even
+   * exist.
+   */
   private commandText(command: string, name: Name | undefined): string {
     if (name === undefined) return `received the command "${command}"`
     return this.links.has(name) ? `is to become ${command}` : `is not connected, so that it cannot become ${command}`
   }
 
-  /** Stores a priest's address. All priests get the list when it changes; the priest itself gets it in any case. */
+  /** Stores a priest's address and sends that priest the address list. If the list changed, all priests get it. */
   private shareAddress(name: Name, address: Address): void {
     const before = this.addresses.get(name)
     if (before === undefined) this.makeRoom()
     const isNew = isAddress(address) && (before?.peer !== address.peer || before.citizens !== address.citizens)
     if (isNew) this.addresses.set(name, address)
-    // While a priest with a seat is connected, god knows the present roll, and so which addresses are stale.
+    // Filter out stale addresses only while a member is connected, since only then does god know the current roll.
     const stale = this.roll?.seats.some((seat) => this.links.has(seat.name)) === true ? this.unusedNames() : []
     for (const [other, { hello, connection }] of this.links)
       if (isNew || other === name) send(connection, { type: 'addresses', addresses: this.addressesFor(hello, stale) })
   }
 
-  /** A priest with an empty ledger joins the parliament of the first peer that it meets, so it must meet no stranger. */
+  /**
+   * Hides rejected priests from a priest with an empty ledger, which would join the parliament of the first peer it
+   * meets.
+   */
   private addressesFor({ founding }: GodHello, stale: readonly Name[]): Record<string, Address> {
     const isShown = (name: Name) => !stale.includes(name) && (founding !== null || !this.strangers.has(name))
     return Object.fromEntries([...this.addresses].filter(([name]) => isShown(name)))
   }
 
-  /**
-   * Forgets the oldest address that is of no use, if there are too many. The limit of connections bounds the others.
-   */
+  /** Evicts the oldest unused address if there are too many. The connection limit bounds the rest. */
   private makeRoom(): void {
     const [unused] = this.addresses.size < REMEMBERED_MAX ? [] : this.unusedNames()
     if (unused === undefined) return
@@ -538,7 +555,7 @@ export class God {
     this.addresses.delete(unused)
   }
 
-  /** The priests that have gone and are not needed, the oldest first. */
+  /** Returns the disconnected priests whose addresses are not needed, oldest first. */
   private unusedNames(): Name[] {
     const { roll } = this
     const needed = roll === null ? new Set(this.options.names) : neededNames(roll)
@@ -553,8 +570,7 @@ export class God {
   }
 
   /**
-   * Logs the founding's status and tells the listener, once for each change. Also called at each beat, for the
-   * reminder.
+   * Logs the founding status and notifies the listener, once per change. Also called periodically, to drive `remind`.
    */
   private reportStatus(): void {
     const { status } = this.founder
@@ -605,8 +621,8 @@ export class God {
   }
 
   /**
-   * Another god has begun a higher ballot: waits before the next one of its own, twice as long each time. With equal
-   * pauses, two gods over slow disks would outbid each other for ever.
+   * Backs off exponentially after another god's higher ballot. With fixed delays, two gods could preempt each other
+   * forever when the priests' disks are slow.
    */
   private backOff(): void {
     this.refusals = Math.min(REFUSALS_MAX, this.refusals + 1)
@@ -623,7 +639,7 @@ export class God {
     })
   }
 
-  /** Null for a frame that cannot be read; its connection is then closed. */
+  /** Decodes a frame. If it is malformed, closes the connection and returns null. */
   private read(connection: Connection, frame: Uint8Array): GodMessage | null {
     try {
       return decodeGodMessage(frame)
@@ -649,8 +665,8 @@ function send(connection: Connection, message: GodMessage | FoundingMessage): vo
 }
 
 /**
- * Called once: with null when it is done, else with the reason. `isDoubtful`: it may have been done all the same, or
- * may be later.
+ * Called once, with null on success or else the reason. `isDoubtful` means that the change may have happened anyway, or
+ * may still happen.
  */
 type PresenceAnswer = (error: string | null, isDoubtful?: boolean) => void
 
@@ -660,7 +676,7 @@ interface PresenceRequest {
   readonly answer: PresenceAnswer
 }
 
-/** Requests of command lines to make a priest absent or present, until that priest confirms. */
+/** Tracks requests to make a priest absent or present until that priest confirms. */
 class PresenceRequests {
   private readonly clock: Clock
   private readonly answerMs: number
@@ -693,7 +709,7 @@ class PresenceRequests {
     connection.send(encodeGodMessage({ type: what }))
   }
 
-  /** A priest reports that it is absent or present. */
+  /** Resolves the requests that match the presence a priest has reported. */
   changed(name: Name, present: boolean): void {
     for (const request of this.pending) if (request.name === name && request.present === present) request.answer(null)
   }
@@ -704,7 +720,7 @@ class PresenceRequests {
   }
 }
 
-/** The founding's status, for the log. */
+/** Formats the founding status for the log. */
 function statusText(status: FoundingStatus, names: readonly Name[], roll: RollState | null): string {
   switch (status.state) {
     case 'waiting':
@@ -729,7 +745,6 @@ function statusText(status: FoundingStatus, names: readonly Name[], roll: RollSt
   }
 }
 
-/** What to do about priests that have not connected. */
 const missingText = (missing: readonly Name[]): string =>
   `still waiting for ${missing.join(', ')} to connect to this god: start them with its address (--god). If they run ` +
   'with another god, start every priest with the addresses of all gods, or keep one god only'

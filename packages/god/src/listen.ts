@@ -14,7 +14,7 @@ import type { Name } from '@paxon/synod'
 import { GOD_FRAME_BYTES_MAX, ParliamentError } from '@paxon/wire'
 import { pause } from './wait.js'
 
-/** Connections of priests and command lines at once. */
+/** The limit on concurrent connections from priests and CLI commands. */
 export const CONNECTIONS_MAX = 128
 
 type LogLine = (fields: Readonly<Record<string, unknown>>, text: string) => void
@@ -27,29 +27,29 @@ export interface GodAddress {
   readonly host: string
   /** The port to listen on; default 0, which stands for a free one. */
   readonly port: number
-  /** The secret that priests and command lines must prove; none unless given. */
+  /** The secret that priests and CLI commands must authenticate with. Default: none. */
   readonly secret?: Secret | undefined
-  /** More secrets that are accepted, while the secret is being changed. */
+  /** Further secrets to accept during a secret rotation. */
   readonly acceptSecrets?: readonly Secret[] | undefined
-  /** The longest round trip to expect to priests and command lines, in ms; default 300, at most 2,000. */
+  /** The longest expected round trip to priests and CLI commands, in ms; default 300, at most 2,000. */
   readonly roundTripMs?: number | undefined
   /** Default: `systemClock`. */
   readonly clock: Clock
-  /** Gives that many random bytes, as hex digits; by default those of Node. */
+  /** Returns this many random bytes, as hex digits. Default: Node's `randomBytes`. */
   readonly randomHex: (bytes: number) => string
   /** A logger such as pino, which gets the events of docs/reference/LOGS.md. By default nothing is logged. */
   readonly logger: Readonly<Record<'info' | 'warn' | 'error', LogLine>>
-  /** What god's port answers to browsers besides `/live`; nothing unless given. */
+  /** HTTP handlers for god's port besides `/live`. Default: none. */
   readonly pages?: Pages | undefined
 }
 
-/** Answers requests that are no WebSocket. */
+/** Handlers for plain HTTP requests. */
 export type Pages = Required<Pick<ListenOptions, 'onGet' | 'onPost'>>
 
 /** The secrets that god accepts. */
 export type GodSecrets = Pick<GodAddress, 'acceptSecrets'> & { readonly secret: Secret }
 
-/** A network on which priests and command lines must prove one of god's secrets. @throws ParliamentError USAGE */
+/** Returns a network that requires one of god's secrets on each connection. @throws ParliamentError USAGE */
 export function godNetwork(address: GodAddress): AuthenticatedNetwork {
   const { logger, secret = null, acceptSecrets } = address
   const onRejected = (rejected: RejectedConnection) =>
@@ -62,7 +62,7 @@ export function godNetwork(address: GodAddress): AuthenticatedNetwork {
   return network
 }
 
-/** @throws ParliamentError USAGE, and then nothing has changed */
+/** @throws ParliamentError USAGE, changing nothing */
 export function replaceSecrets({ keyring }: AuthenticatedNetwork, { secret, acceptSecrets = [] }: GodSecrets): void {
   if (keyring === null)
     throw new ParliamentError(
@@ -77,8 +77,8 @@ export function replaceSecrets({ keyring }: AuthenticatedNetwork, { secret, acce
 }
 
 /**
- * Listens for priests and command lines.
- * @param address its network is one of {@link godNetwork}
+ * Listens for priests and CLI commands.
+ * @param address its `network` must come from {@link godNetwork}
  * @throws ParliamentError USAGE when the port is not available
  */
 export async function listenAsGod(
@@ -118,13 +118,11 @@ function godPortError(host: string, port: number, error: NodeJS.ErrnoException |
 
 type Place = Pick<GodAddress, 'network' | 'host' | 'port'>
 
-/**
- * How long a port may stay taken before it counts as such: a process that was just killed may not have released it yet.
- */
+/** How long to retry a taken port, since a process that was just killed may not have released it yet. */
 const PORT_MS = 300
 const PORT_POLL_MS = 20
 
-/** Checks that a priest that is to be started could listen there. @throws ParliamentError USAGE when it could not */
+/** Checks that a priest's port is available before starting it. @throws ParliamentError USAGE */
 export async function requireFreePort(name: Name, place: Place, clock: Clock): Promise<void> {
   const why = await portError(place, clock)
   if (why === null) return
@@ -134,7 +132,7 @@ export async function requireFreePort(name: Name, place: Place, clock: Clock): P
   )
 }
 
-/** Why a port cannot be listened on; null where it can. */
+/** Returns why a port cannot be listened on, or null if it can. */
 export async function portError({ network, host, port }: Place, clock: Clock): Promise<string | null> {
   let why = ''
   const isFree = async () => {

@@ -1,4 +1,4 @@
 import { randomBytes } from 'node:crypto'
 
-/** This many random bytes of this machine, as hex digits. */
+/** Returns this many random bytes, as hex digits. */
 export const nodeRandomHex = (bytes: number): string => randomBytes(bytes).toString('hex')

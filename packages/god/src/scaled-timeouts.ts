@@ -2,9 +2,11 @@ import { HANDSHAKE_ROUND_TRIPS, stretch, stretched } from '@paxon/wire'
 
 /** A connection that has not sent a hello or a command by then is closed (LATE). */
 export const HELLO_MS = 3_000
-/** How often god repeats or continues a founding ballot, times 1 to 2 at random. */
+/** The interval at which god retries or advances a founding ballot, multiplied by a random 1 to 2. */
 export const FOUNDING_BEAT_MS = 100
-/** A cautious god founds nothing for this long after its start. Priests dial their gods at least once a second. */
+/**
+ * A god with `isCautious` waits this long after startup before founding. Priests try to connect at least once a second.
+ */
 export const CAUTION_MS = 3_000
 /** How long a priest may take to become absent or present. */
 export const PRESENCE_MS = 2_000
@@ -19,9 +21,9 @@ const USUAL = {
   dismissMs: 3_000,
 }
 
-/** The times of a god that expects this round trip, all in ms. */
+/** Returns god's timeouts in ms, scaled to the expected round-trip time. */
 export const timesFor = (roundTripMs: number) => ({
   ...stretched(USUAL, roundTripMs),
-  // A priest may have dialled just before god listened. Then it hears of the refusal, pauses, and dials again.
+  // Allow for a priest that tried to connect just before god listened: it must get the refusal, pause, and reconnect.
   cautionMs: stretch(CAUTION_MS, roundTripMs, HANDSHAKE_ROUND_TRIPS + 3),
 })

@@ -7,8 +7,8 @@ export const pause = (clock: Clock, ms: number): Promise<void> =>
   })
 
 /**
- * Checks a condition every `everyMs`, for what no event reports, such as a lock that is released.
- * @returns whether it held before the deadline
+ * Polls `condition` every `everyMs`, for changes that raise no event, such as a released lock.
+ * @returns whether it became true before the deadline
  */
 export async function waitUntil(
   clock: Clock,

@@ -5,17 +5,17 @@ import { LATEST_LEVEL } from '@paxon/law'
 import { asErrno, BackupCheck, type BackupHead } from '@paxon/ledger'
 import { ParliamentError } from '@paxon/wire'
 
-/** A backup: the path of its file, all of its bytes, or its bytes in pieces. It may be compressed with gzip. */
+/** A backup: a file path, a buffer, or a stream of chunks. It may be compressed with gzip. */
 export type BackupFile = string | Uint8Array | AsyncIterable<Uint8Array>
 
 const PIECE_BYTES = 256 * 1024
 
-/** Reads a backup once, from its beginning to its end, so that it may come through a pipe. */
+/** Reads a backup in a single pass, so that it can come from a pipe. */
 export class BackupSource {
   private readonly name: string
   private readonly check = new BackupCheck()
   private readonly pieces: AsyncGenerator<Uint8Array, undefined>
-  /** The bytes of the snapshot that came in one piece with the end of the head. */
+  /** The first snapshot bytes, which arrived in the same chunk as the end of the header. */
   private first: Uint8Array = new Uint8Array(0)
 
   constructor(file: BackupFile) {
@@ -23,7 +23,7 @@ export class BackupSource {
     this.pieces = this.checked(unzipped(piecesOf(file)))
   }
 
-  /** @throws ParliamentError USAGE */
+  /** Reads the header. @throws ParliamentError USAGE */
   async head(): Promise<BackupHead> {
     while (this.check.head === null) this.first = (await this.pieces.next()).value ?? this.first
     const { level } = this.check.head
@@ -34,7 +34,10 @@ export class BackupSource {
     )
   }
 
-  /** What follows the head. @throws ParliamentError USAGE, at the latest after the last piece, if it is not intact */
+  /**
+   * Yields the snapshot that follows the header. @throws ParliamentError USAGE if the backup is damaged, possibly only
+   * after the last chunk
+   */
   async *snapshot(onRead?: (bytes: number, of: number) => void): AsyncGenerator<Uint8Array, undefined> {
     const tell = () => onRead?.(this.check.length, this.check.head?.bytes ?? 0)
     tell()
@@ -45,7 +48,10 @@ export class BackupSource {
     }
   }
 
-  /** For a snapshot that makes no sense. Damage is the likely cause, and only the end of the backup tells. */
+  /**
+   * Returns the error for a snapshot that cannot be decoded. Reads the rest first, because the likely cause is damage,
+   * which is only detected at the end.
+   */
   async refusalFor({ message }: RangeError): Promise<ParliamentError> {
     for await (const _ of this.pieces);
     return new ParliamentError(
@@ -81,13 +87,13 @@ async function* piecesOf(file: BackupFile): AsyncGenerator<Uint8Array, undefined
   const given = typeof file === 'string' ? createReadStream(file, { highWaterMark: PIECE_BYTES }) : file
   for await (const bytes of given instanceof Uint8Array ? [given] : given) {
     if (!ArrayBuffer.isView(bytes)) throw new TypeError('its pieces are not bytes, so read it without an encoding')
-    // Copied, since the giver may use its buffer again for the next piece.
+    // Copy, since the source may reuse its buffer for the next chunk.
     for (let at = 0; at < bytes.byteLength; at += PIECE_BYTES)
       yield new Uint8Array(bytes.buffer, bytes.byteOffset + at, Math.min(PIECE_BYTES, bytes.byteLength - at)).slice()
   }
 }
 
-/** No backup begins with this byte. */
+/** An uncompressed backup never begins with this byte. */
 const GZIP_FIRST_BYTE = 0x1f
 
 async function* unzipped(pieces: AsyncGenerator<Uint8Array, undefined>): AsyncGenerator<Uint8Array, undefined> {
@@ -101,6 +107,6 @@ async function* unzipped(pieces: AsyncGenerator<Uint8Array, undefined>): AsyncGe
       await pieces.return(undefined)
     }
   })()
-  // An error of any part reaches the reader through the last one.
+  // `pipeline` propagates errors to its last stream, so the callback can be empty.
   yield* first[0] === GZIP_FIRST_BYTE ? pipeline(all, createGunzip({ chunkSize: PIECE_BYTES }), () => {}) : all
 }

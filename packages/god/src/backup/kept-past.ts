@@ -6,8 +6,8 @@ const OR_ELSE =
   'If nothing else is left, --rewrite-past (the option rewritePast) takes what this law makes of the decrees'
 
 /**
- * Holds the law of `refound` to what the ledgers say that a majority has shared. Call it for the state at which the law
- * begins, and after each decree.
+ * Checks that the law given to `refound` reproduces the history that the old parliament agreed on. Call it for the
+ * initial state and after each decree.
  * @throws ParliamentError USAGE
  */
 export function requireSamePast(executor: LawExecutor, known: readonly Agreed[]): void {
@@ -17,7 +17,7 @@ export function requireSamePast(executor: LawExecutor, known: readonly Agreed[])
         'USAGE',
         `the law may have been changed at decree ${boundary.number}, and none of these ledgers has an intact snapshot that includes it: add the folder of another priest, or restore a backup. ${OR_ELSE}`,
       )
-    // Where decrees are missing, the answers differ with any law.
+    // Compare the answers only if the decree checksums match: with decrees missing, any law would answer differently.
     if (
       digest?.number === executor.number &&
       digest.decrees === executor.decreesDigest &&

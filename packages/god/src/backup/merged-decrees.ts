@@ -1,21 +1,21 @@
 import type { HeldDecree } from '@paxon/ledger'
 import { compareBallots, type Decree } from '@paxon/synod'
 
-/** What several ledgers together say of a number. */
+/** The decree that the merged ledgers have for one number. */
 export interface FoundDecree {
   readonly number: number
   readonly decree: Decree
-  /** Whether it is known to have passed. Else it is only what was voted for in the highest ballot. */
+  /** Whether the decree is known to have passed. If not, it is the vote with the highest ballot. */
   readonly hasPassed: boolean
 }
 
 /**
- * Merges the decrees of several ledgers, in the order of their numbers. Numbers that none of them holds are left out.
+ * Merges the decrees of several ledgers in number order, skipping numbers that no ledger holds.
  *
- * If two ledgers hold votes for different decrees, only the one of the higher ballot may have passed: its president had
- * asked a majority for their votes, and would have found the other one if that had passed (condition B3).
- * @param ledgers each in the order of the numbers
- * @param after only numbers above this one are given
+ * Of two conflicting votes, only the one with the higher ballot can have passed: its president queried a majority, and
+ * would have adopted the other decree if that had passed (condition B3).
+ * @param ledgers each sorted by number
+ * @param after only higher numbers are yielded
  */
 export function* mergedDecrees(
   ledgers: readonly Iterable<HeldDecree>[],
@@ -31,7 +31,7 @@ export function* mergedDecrees(
   }
 }
 
-/** A ledger learns decrees without a vote only after they have passed. */
+/** A decree without a ballot was learnt, not voted for, which happens only after it passed. */
 const hasPassed = ({ passed, ballot }: HeldDecree): boolean => passed || ballot === null
 
 const isSurer = (one: HeldDecree, other: HeldDecree): boolean =>
@@ -47,7 +47,7 @@ class Reader {
     while (this.next !== null && this.next.number <= after)
   }
 
-  /** Gives the next one, and reads on. */
+  /** Returns the next decree, if any, and advances. */
   take(): HeldDecree[] {
     const taken = this.next
     const { done, value } = this.decrees.next()

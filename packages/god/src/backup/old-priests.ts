@@ -4,31 +4,37 @@ import type { Address, Name, Roll } from '@paxon/synod'
 import { ParliamentError, says } from '@paxon/wire'
 import { type Access, askPatiently } from '../ask-priest.js'
 
-// Before `refound` makes a second parliament, it looks whether the first one still runs.
+// Checks whether the old parliament is still running before `refound` creates a second one.
 
-/** Enough for a handshake and an answer over the longest round trip that priests can be given. */
+/** Enough for a handshake and a reply at the longest configurable round-trip time. */
 const ANSWER_MS = 20_000
 
 interface OldParliament {
   readonly parliament: string
   readonly rolls: readonly Roll[]
-  /** Ledgers may know different addresses of one priest, and priests may share that of a load balancer. */
+  /**
+   * A list, because ledgers may record different addresses for one priest, and priests may share a load balancer's
+   * address.
+   */
   readonly addresses: readonly (readonly [Name, Address])[]
-  /** The priests of which the user knows that they do not run. */
+  /** The priests that the user has declared not to be running. */
   readonly gone: readonly string[]
 }
 
-/** Whether a process has the port of this address. */
+/** Reports whether a process is listening on the port of `url`. */
 type PortCheck = (url: string) => Promise<boolean>
 
-/** `mute`: a process is there, and does not say who it is. `unreached`: nothing came back from the machine. */
+/**
+ * The result of probing a priest. `mute`: a process listens but does not identify itself. `unreached`: the machine did
+ * not respond.
+ */
 interface Sighting {
   readonly name: Name
   readonly state: 'voter' | 'learner' | 'mute' | 'unreached' | 'gone'
   readonly hearsPresident?: boolean
 }
 
-/** @throws ParliamentError USAGE if a majority of one of the rolls runs, or may only be too busy to answer */
+/** @throws ParliamentError USAGE if a majority of any of the rolls is running, or may just be too busy to answer */
 export async function requireNoMajorityRunning(old: OldParliament, access: Access, isTaken: PortCheck) {
   const { parliament, rolls, addresses, gone } = old
   const places = addresses.flatMap(([name, { citizens, peer }]) => [citizens, peer].map((url) => ({ name, url })))
@@ -55,7 +61,7 @@ export async function requireNoMajorityRunning(old: OldParliament, access: Acces
   return { running, unreached: named('mute', 'unreached').filter(isInDoubt) }
 }
 
-/** @throws ParliamentError USAGE when the priest there has another secret, or cannot be asked because of TLS */
+/** Probes one address. @throws ParliamentError USAGE if the priest there has another secret, or TLS fails */
 async function lookAt(
   { name, url }: { readonly name: Name; readonly url: string },
   parliament: string,
@@ -70,11 +76,11 @@ async function lookAt(
     throw usage(
       `a priest is running where one of this parliament was, and does not know this secret (${secretError}): give the --secret-file of the parliament, or end that priest first`,
     )
-  // A priest that was made absent does not say who it is.
+  // A priest that was made absent does not identify itself, so assume that it votes.
   if (answer.isAbsent) return { name, state: 'voter' }
   if (welcome?.parliament === parliament) {
     const status = reply?.type === 'status' ? reply.status : null
-    // Until it has read its ledger, every priest calls itself a learner.
+    // Every priest reports the role `learner` until it has read its ledger.
     const state = status?.role === 'learner' && !says('opening-ledger', status.why) ? 'learner' : 'voter'
     return { name: welcome.name, state, hearsPresident: status?.president != null }
   }
@@ -84,7 +90,7 @@ async function lookAt(
 
 const CONNECT_MS = 4_000
 
-/** The kernel accepts connections for a process that is busy or frozen. A machine that is lost accepts none. */
+/** Tells a busy or frozen process, whose kernel still accepts TCP connections, from a dead machine. */
 export const acceptsConnections: PortCheck = (url) => {
   const { protocol, hostname, port } = new URL(url)
   const socket = connect(Number(port || (protocol === 'wss:' ? 443 : 80)), hostname.replace(/^\[|\]$/g, ''))

@@ -43,15 +43,15 @@ import {
 } from './write-island.js'
 
 export interface RefoundOptions extends NewIslandOptions, Optional<IslandWriterOptions>, Optional<Access> {
-  /** The folders of the priests whose ledgers are left, each DIR/NAME. They are only read. */
+  /** The folders (DIR/NAME) of the priests whose ledgers survive. They are only read. */
   readonly folders: readonly string[]
-  /** The law that the old parliament kept; keys and values unless given. */
+  /** The old parliament's law (state machine). Default: the key-value store. */
   readonly law?: Law | DefinedLaw | undefined
-  /** Goes on although the law answers old decrees differently than before. Confirmed calls may be undone. */
+  /** Continue even if the law gives different results for old decrees. This may undo acknowledged calls. */
   readonly rewritePast?: boolean | undefined
-  /** The authorities to trust when it looks whether priests of the old parliament still run. */
+  /** The certificate authorities to trust when checking whether old priests are still running. */
   readonly tls?: TlsTrust | undefined
-  /** Priests that you know not to run, although their ports accept connections, as those of a proxy do. */
+  /** Priests that you know are not running, although their ports accept connections, as with a proxy. */
   readonly gone?: readonly string[] | undefined
 }
 
@@ -67,39 +67,39 @@ const OPTIONS: OptionNames<RefoundOptions> = {
   ...ISLAND_OPTIONS,
 }
 
-/** A first and a last number. */
+/** An inclusive range of decree numbers. */
 export type Range = readonly [from: number, to: number]
 
-/** How much of the old parliament was found. */
+/** How much of the old parliament's history was recovered. */
 export interface Found {
-  /** The last decree that was found. Nobody knows whether there were later ones, unless `isMajority`. */
+  /** The last decree found. Later ones may have existed, unless `isMajority` is true. */
   readonly decree: number
   /**
-   * The ledgers are those of a majority, and in the middle of a change those of a majority of each roll. So all that was
-   * acknowledged is there, unless one of them is an old copy.
+   * Whether the ledgers form a majority (of each roll, during a membership change). If so, every acknowledged write was
+   * recovered, unless a ledger is an outdated copy.
    */
   readonly isMajority: boolean
-  /** The priests with a seat on such a roll whose ledgers were not given, or are not whole. */
+  /** The members of the roll (or rolls) whose ledgers were not given or are incomplete. */
   readonly lacking: readonly Name[]
-  /** Only votes for these were found. What passed may be another decree, or none. */
+  /** Decrees for which only votes were found. A different decree, or none, may have passed. */
   readonly uncertain: readonly Range[]
-  /** These are in none of the ledgers. Olive-day decrees, which change nothing, have taken their place. */
+  /** Decrees found in no ledger. They were replaced by no-ops (olive-day decrees). */
   readonly missing: readonly Range[]
 }
 
 export interface Refounded extends WrittenIsland {
   readonly from: Found & { readonly parliament: string }
-  /** Priests of the old parliament that still run, and are no majority. */
+  /** Old priests that are still running, but do not form a majority. */
   readonly running: readonly Name[]
-  /** Priests of the old parliament that could not be asked. Make sure that they do not run. */
+  /** Old priests that could not be reached. Make sure that they are not running. */
   readonly unreached: readonly Name[]
 }
 
 /**
- * Founds another parliament from the ledgers that are left of one whose majority is lost for good. All that is known to
- * have passed is carried out, and then the votes of the highest ballots.
- * @throws ParliamentError USAGE where the ledgers do not belong together, or a majority still runs; BAD_REQUEST for a
- * wrong option
+ * Creates a new parliament from the surviving ledgers of one that has permanently lost its majority. Applies the
+ * decrees known to have passed, and for other numbers the vote with the highest ballot.
+ * @throws ParliamentError USAGE if the ledgers do not belong together, or a majority is still running; BAD_REQUEST for
+ * an invalid option
  */
 export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   checkIslandOptions('refound', wanted, OPTIONS)
@@ -133,7 +133,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     bytes,
     law: { name: law.name, version: law.version },
     alpha: founding.alpha,
-    // The priests that are lost may have voted for so many more.
+    // The lost priests may have voted for up to `alpha` further decrees.
     lastNumber: executor.number + founding.alpha,
     priests: executor.membership.seats.map(({ name }) => nameOf(name)),
   }
@@ -142,10 +142,10 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
   return { ...island, from: { parliament: founding.parliament, ...found }, ...left }
 }
 
-/** A ledger that is left of a priest. */
+/** A surviving ledger. */
 interface Remains {
   readonly folder: string
-  /** Where it lies: in that folder, or where the priest has put it aside. */
+  /** The ledger's location: `folder`, or where the priest set it aside as untrustworthy. */
   readonly place: string | LedgerFolders
   readonly reading: LedgerReading
   readonly founding: Founding
@@ -153,9 +153,9 @@ interface Remains {
 }
 
 /**
- * The ledger of a priest, and those that it has put aside. If all priests doubt their ledgers after a power failure,
- * only the latter have decrees.
- * @throws ParliamentError USAGE where it is not the folder of a stopped priest with a ledger
+ * Reads a priest's ledger, and any that it set aside as untrustworthy. If every priest did that after a power failure,
+ * only the set-aside ledgers hold decrees.
+ * @throws ParliamentError USAGE unless `folder` belongs to a stopped priest with a ledger
  */
 function remainsIn(disk: Disk, folder: string): readonly Remains[] {
   if (hasPriestOrCopy(disk, folder))
@@ -164,7 +164,7 @@ function remainsIn(disk: Disk, folder: string): readonly Remains[] {
   const readings = places.flatMap((place) => {
     const reading = readable(folder, () => readLedger(disk, place))
     const [refused] = reading?.refused ?? []
-    // What lies in it would count as missing.
+    // Fail on an unreadable segment file, or its decrees would count as missing.
     if (refused !== undefined) throw unreadable(folder, `${refused.page}: ${refused.why}`)
     return reading === null ? [] : { place, reading }
   })
@@ -195,7 +195,7 @@ function readable<T>(folder: string, read: () => T): T {
 const unreadable = (folder: string, why: string): ParliamentError =>
   usage(`${folder} cannot be read (${why}): see who owns it, or leave it out`)
 
-/** @throws ParliamentError USAGE where the ledgers are of several parliaments */
+/** @throws ParliamentError USAGE if the ledgers belong to different parliaments */
 function oneParliament(remains: readonly Remains[]): Remains {
   const [first, ...others] = remains
   if (first === undefined) throw usage('no ledger is given: name the folders of the priests that are left')
@@ -206,14 +206,14 @@ function oneParliament(remains: readonly Remains[]): Remains {
   )
 }
 
-/** @throws ParliamentError USAGE where it is another law than that of the parliament */
+/** @throws ParliamentError USAGE if `given` is not the parliament's law */
 function lawOf({ law: { name } }: Founding, given: RefoundOptions['law']): Law {
   const law = isDefinedLaw(given) ? FunctionsLaw.of(given) : (given ?? new KeyValueLaw())
   if (law.name === name) return law
   throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }
 
-/** @returns also the rolls that decide on any number which is not known to have passed */
+/** Replays the merged ledgers. The returned `rolls` are those responsible for any number not known to have passed. */
 function carryOutAll(
   disk: Disk,
   founding: Founding,
@@ -225,14 +225,17 @@ function carryOutAll(
   const uncertain: [number, number][] = []
   const missing: [number, number][] = []
   const deciding = new Set<RollInForce>()
-  /** Only a majority of its own roll can tell what has passed as the next number, even if a later roll is known. */
+  /**
+   * Marks the next number as uncertain or missing, and records its roll: only a majority of that roll can show what
+   * passed, even if a later roll is known.
+   */
   const doubtNext = (ranges: [number, number][]) => {
     add(ranges, executor.number + 1)
     const [roll] = executor.rolls
     if (roll !== undefined) deciding.add(roll)
   }
   const cutTo = Math.max(...remains.map(({ reading }) => reading.keptFrom)) - 1
-  /** Decrees that were cut have passed, and later ones rest on them: no olive-day decree can take their place. */
+  /** Decrees removed by compaction did pass, and later ones depend on them, so no-ops cannot replace them. */
   const requireNoneCut = (next: number) => {
     const from = executor.number + 1
     if (from < next && from <= cutTo)
@@ -268,11 +271,11 @@ function carryOutAll(
   return { executor, rolls, decree: executor.number, isMajority, lacking: [...lacking], uncertain, missing }
 }
 
-/** The law keeps names and births as plain texts. */
+/** The law stores names and births (storage ids) as plain strings. */
 const rollOf = ({ seats }: RollInForce): Roll =>
   new Roll(seats.map((seat) => ({ ...seat, name: nameOf(seat.name), birth: birthOf(seat.birth) })))
 
-/** The seats whose ledgers are left whole. To be called after all decrees were read, which finds what is damaged. */
+/** Returns the seats whose ledgers survive intact. Call it after reading all decrees, since reading detects damage. */
 const seatsLeft = (roll: Roll, remains: readonly Remains[]): SeatSet =>
   remains.reduce((set, { folder, place, reading }) => {
     const { me, findings, durableState } = reading
@@ -280,13 +283,13 @@ const seatsLeft = (roll: Roll, remains: readonly Remains[]): SeatSet =>
     return me !== null && isWhole && place === folder && !isOldCopy(reading, remains) ? set | roll.seatOf(me) : set
   }, 0)
 
-/** Whether the priest of another ledger remembers a later start of this one, or more than it holds. */
+/** Reports whether a ledger is an outdated copy: another ledger records a later start or batch of its priest. */
 const isOldCopy = ({ me, start, batch }: LedgerReading, remains: readonly Remains[]): boolean =>
   remains
     .flatMap(({ reading }) => reading.durableState.peerLedgers)
     .some((known) => known.birth === me?.birth && (known.start > start || Math.max(known.batch, known.before) > batch))
 
-/** Begins with the last agreed snapshot that is intact; without one the law begins at decree 1. */
+/** Restores the latest intact snapshot that a majority agreed on. Without one, replay starts at decree 1. */
 function startFromSnapshot(disk: Disk, executor: LawExecutor, remains: readonly Remains[]): void {
   const snapshots = remains.flatMap(({ place, snapshots: all }) => all.map((info) => ({ place, info })))
   const agreed = snapshots.filter(({ info }) => info.agreed).sort((a, b) => b.info.number - a.info.number)
@@ -296,7 +299,7 @@ function startFromSnapshot(disk: Disk, executor: LawExecutor, remains: readonly 
   }
 }
 
-/** Adds a number to ranges in their order. */
+/** Appends `number` to sorted ranges, extending the last if adjacent. */
 function add(ranges: [number, number][], number: number): void {
   const last = ranges.at(-1)
   if (last?.[1] === number - 1) last[1] = number

@@ -15,22 +15,21 @@ import {
 export interface RestoreOptions extends NewIslandOptions, Optional<IslandWriterOptions> {
   /** The backup: the path of its file, all of its bytes, or a stream of them. It may be compressed with gzip. */
   readonly file: BackupFile
-  /** @internal So many bytes of the state were read. */
+  /** @internal Progress callback: bytes of the snapshot read so far, and in total. */
   readonly onRead?: ((bytes: number, of: number) => void) | undefined
 }
 
 const OPTIONS: OptionNames<RestoreOptions> = { file: true, onRead: true, ...ISLAND_OPTIONS }
 
 export interface Restored extends WrittenIsland {
-  /** What the backup was of: the old parliament, and the decree as of which it has the state. */
+  /** The backup's origin: the old parliament's id, and the last decree included. */
   readonly from: { readonly parliament: string; readonly decree: number }
 }
 
 /**
- * Founds another parliament with the state of a backup, by writing the folders of its priests. `parliament up --dir`
- * starts them, and so does `parliament priest`, if each folder is copied to the machine of its priest.
- * @throws ParliamentError USAGE where the backup is damaged, or there is something in the folder already; BAD_REQUEST
- * for a wrong option
+ * Creates a new parliament from a backup by writing a folder for each priest. Start them with `parliament up --dir`, or
+ * copy each folder to its machine and run `parliament priest`.
+ * @throws ParliamentError USAGE if the backup is damaged or `dir` is not empty; BAD_REQUEST for an invalid option
  */
 export async function restore(options: RestoreOptions): Promise<Restored> {
   checkIslandOptions('restore', options, OPTIONS)
@@ -56,7 +55,7 @@ export async function restore(options: RestoreOptions): Promise<Restored> {
 }
 
 /**
- * Checks what a program without types may get wrong in the options of `restore` and `refound`.
+ * Validates the options of `restore` and `refound`, for untyped callers.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkIslandOptions(call: string, options: NewIslandOptions, names: OptionNames): void {

@@ -9,30 +9,30 @@ import { ISLAND_FILE, islandText, UNFINISHED, unstartedIsland } from '../island/
 import { nodeRandomHex } from '../random-hex.js'
 import { finished, type LedgerWriterOptions, writeLedgers } from './write-ledgers.js'
 
-// Founds a parliament that begins with a state, by writing the folder of its island.
+// Creates a parliament with an initial state by writing its island, the folder that holds all its priests' folders.
 
-/** The state of the old parliament, and what its founding said. */
+/** The old parliament's state and founding settings. */
 export interface OldState extends Pick<Founding, 'law' | 'alpha'> {
-  /** As `LawExecutor.snapshotInPieces` gives it. */
+  /** In the format of `LawExecutor.snapshotInPieces`. */
   readonly snapshot: Pieces
   /** The length of the snapshot. */
   readonly bytes: number
-  /** The highest number that the old parliament is known to have given out. */
+  /** The highest decree number that the old parliament is known to have assigned. */
   readonly lastNumber: number
   readonly priests: readonly Name[]
 }
 
-/** What users say of the island that `restore` or `refound` is to write. */
+/** Options for the new parliament that `restore` or `refound` writes. */
 export interface NewIslandOptions {
   /** The folder of the new island. It must not exist yet, or be empty. */
   readonly dir: string
-  /** The names of its priests; those of the old parliament unless given. */
+  /** The names of the new priests. Default: those of the old parliament. */
   readonly priests?: readonly string[] | undefined
-  /** Leaves out all leases, with their locks and their keys. Otherwise each has its whole time to live once more. */
+  /** Drop all leases, with their locks and keys. Otherwise each lease restarts with its full time to live. */
   readonly endLeases?: boolean | undefined
 }
 
-/** The same, checked. */
+/** {@link NewIslandOptions} after validation. */
 interface NewIsland {
   readonly dir: string
   readonly names: readonly Name[]
@@ -40,15 +40,14 @@ interface NewIsland {
 }
 
 export interface IslandWriterOptions extends LedgerWriterOptions {
-  /** Removes a folder with all that is in it, if it is there. */
+  /** Removes a folder recursively, if it exists. */
   readonly removeFolder: (path: string) => void
-  /** Draws so many random bytes, as hex digits. */
+  /** Returns this many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   /** Milliseconds since 1970. */
   readonly unixMs: () => number
 }
 
-/** The options that `restore` and `refound` share. */
 export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions> = {
   dir: true,
   priests: true,
@@ -60,7 +59,7 @@ export const ISLAND_OPTIONS: OptionNames<NewIslandOptions & IslandWriterOptions>
   unixMs: 'rare',
 }
 
-/** Writes on this machine. */
+/** Returns the Node.js defaults. */
 export const nodeIslandWriter = (): IslandWriterOptions => ({
   disk: new NodeDisk(),
   removeFolder: (path) => rmSync(path, { recursive: true, force: true }),
@@ -72,33 +71,33 @@ export const nodeIslandWriter = (): IslandWriterOptions => ({
 /** The new parliament. */
 export interface WrittenIsland {
   readonly parliament: string
-  /** All decrees that it passes have higher numbers than this one. */
+  /** Every decree that the new parliament passes has a higher number than this. */
   readonly decree: number
   readonly priests: readonly Name[]
-  /** The priests that had seats in the old parliament. */
+  /** The members of the old parliament. */
   readonly oldPriests: readonly Name[]
   /** How many keys the old state had, those of leases included; null for a law of your own. */
   readonly keys: number | null
-  /** The law of the old parliament, which this one keeps. */
+  /** The law, which is the same as the old parliament's. */
   readonly law: Founding['law']
   /** For a law of your own: the revision of the state. A law with a higher one migrates it at the first start. */
   readonly revision?: number
   /** The leases and locks that the old parliament had. */
   readonly leases: OldLeases
-  /** The names of its accounts, which are as they were then. Left out if there are none. */
+  /** The names of the accounts, restored unchanged from the old state. Omitted if there are none. */
   readonly accounts?: readonly string[]
 }
 
 /**
- * Nobody knows how many numbers the old parliament gave out after the state was saved, and no version or fencing token
- * may be given out twice. So the new numbers begin at the Unix time, with room for so many decrees in each second.
+ * Versions and fencing tokens must never repeat, but the old parliament may have assigned any number of them after the
+ * state was saved. So new decree numbers start at the Unix time in seconds times this factor.
  */
 const NUMBERS_PER_SECOND = 2 ** 21
 
 /**
- * Writes a new island with this state.
- * @throws ParliamentError USAGE where there is something in `dir` already, or it cannot be written
- * @throws RangeError where the state is no snapshot
+ * Writes a new island with the state `old`.
+ * @throws ParliamentError USAGE if `dir` is not empty or cannot be written
+ * @throws RangeError if the state is not a valid snapshot
  */
 export async function writeIslandWith(
   old: OldState,
@@ -142,9 +141,9 @@ export async function writeIslandWith(
 }
 
 /**
- * Has an island written into another folder, and moves it to `dir` once it is complete. A new `dir` gets all by one
- * rename. One that exists must keep its owner and mode, and may be a link or the root of a volume. So the other folder
- * lies within it, and `island.json` is moved last.
+ * Runs `write` in a temporary folder, and moves the result to `dir` once complete. A new `dir` takes a single rename.
+ * An existing one must keep its owner and mode, and may be a symlink or mount point, so the temporary folder goes
+ * inside it and `island.json` is moved last.
  */
 async function writeWhole(
   dir: string,
@@ -166,7 +165,7 @@ async function writeWhole(
   if (unlock === null)
     throw new ParliamentError('USAGE', `another command is writing ${dir} at this moment: wait until it has ended`)
   try {
-    // A command that was killed may have left something.
+    // Remove leftovers of an earlier run that was killed.
     for (const name of contents()) removeFolder(join(unfinished, name))
     if (!isThere) disk.keepOutOfGit?.(unfinished, () => true)
     await write(unfinished)
@@ -186,12 +185,12 @@ async function writeWhole(
     try {
       removeFolder(unfinished)
     } catch {
-      // The island is complete without that, or else the next command removes it.
+      // Harmless: either the island is complete, or the next run cleans up.
     }
   }
 }
 
-/** The root of a new volume has `lost+found`, and `rm -r DIR/*` leaves the ignore file. */
+/** Tolerates `lost+found`, which a new volume has, and the git ignore file, which survives `rm -r DIR/*`. */
 function requireEmpty(disk: Disk, dir: string): void {
   const found = (disk.list(dir) ?? []).find((name) => ![UNFINISHED, 'lost+found', IGNORE_FILE].includes(name))
   if (found !== undefined)

@@ -3,21 +3,21 @@ import type { Founding, LedgerRecord, Seat } from '@paxon/synod'
 
 export interface LedgerWriterOptions {
   readonly disk: Disk
-  /** Calls back, but not in the same turn. */
+  /** Schedules `call` for a later event loop iteration. */
   readonly later: (call: () => void) => void
 }
 
-/** How the ledgers of a new parliament begin. */
+/** The initial contents of a new parliament's ledgers. */
 export interface Beginning {
   readonly founding: Founding
-  /** The number of the snapshot. */
+  /** The snapshot's decree number. */
   readonly decree: number
   readonly snapshot: AsyncIterable<Uint8Array>
 }
 
 /**
- * Writes a folder for each priest. None of them runs yet, so nobody has to vote on the founding: each ledger says that
- * it has passed, and has the state as an agreed snapshot. That is read once, and goes into all ledgers piece by piece.
+ * Writes a ledger for each priest. No priest runs yet, so the founding needs no vote: each ledger records it as passed,
+ * and holds the state as an agreed snapshot. The snapshot is read once and streamed to all ledgers.
  */
 export async function writeLedgers(
   dir: string,
@@ -39,13 +39,13 @@ export async function writeLedgers(
     await Promise.all(writers.map((writer) => finished((done) => writer.finish((_, error) => done(error)))))
     for (const { snapshots } of ledgers) {
       snapshots.agree(decree)
-      // The read has its turn after the snapshot has got its new name.
+      // This read is queued behind the rename that `agree` starts, so it waits for that rename.
       await finished((done) => snapshots.read(decree, 0, 1, (_, error) => done(error)))
     }
   } finally {
     await Promise.all(ledgers.map(closed))
   }
-  // The next opening goes on from the snapshot. After it the ledger can be read and audited, though no priest has run.
+  // Reopening advances each ledger to its snapshot, so that it can be read and audited before any priest has run.
   for (const seat of founding.roll) {
     const ledger = await opened(dir, seat, options)
     const { passedTo } = ledger.durableState

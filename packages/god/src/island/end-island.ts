@@ -8,24 +8,24 @@ import { Island, type IslandOptions } from './island.js'
 import { readIsland } from './island-file.js'
 
 /**
- * A god needs up to 3 s for its priests, and a killed process may take its time; without a god there is more to wait
- * for.
+ * Covers the 3 s that god gives its priests, the time a killed process takes to exit, and further waits if no god is
+ * running.
  */
 const DEADLINE_MS = 10_000
-/** A priest that has lost god tries to reach it at least this often. */
+/** The longest interval between a priest's attempts to reconnect to god. */
 const RECONNECT_MS = 1_600
 const POLL_MS = 10
 
 export interface EndIslandOptions extends Omit<IslandOptions, 'size' | 'port' | 'restarts' | 'launch'> {
-  /** How long to wait; default 10,000. Whatever has begun to end by then still ends. */
+  /** How long to wait, in ms; default 10,000. A shutdown in progress continues after the deadline. */
   readonly deadlineMs?: number | undefined
 }
 
 /**
- * Ends all priests of an island, and its god if one runs: what `parliament down` does. Resolves once their locks are
+ * Stops all priests of an island, and its god if one is running, like `parliament down`. Resolves once their locks are
  * free.
- * @throws ParliamentError USAGE where there is no island; WRONG_SECRET; UNREACHABLE or OUTCOME_UNKNOWN when not all
- * have ended
+ * @throws ParliamentError USAGE if there is no island; WRONG_SECRET; UNREACHABLE or OUTCOME_UNKNOWN if not all have
+ * exited
  */
 export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIslandOptions): Promise<void> {
   const { disk, clock } = options
@@ -55,8 +55,8 @@ export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIsl
 }
 
 /**
- * The error for a god that runs and does not answer. UNREACHABLE says to start god, but `up` would refuse to while this
- * one runs.
+ * Rewrites UNREACHABLE for a god that is running but hung. The usual message says to start god, which `up` would
+ * refuse.
  */
 function explainHungGod(error: unknown, dir: string): unknown {
   const pid = pidOfGod(dir)

@@ -8,7 +8,7 @@ type Locks = Pick<Disk, 'lock' | 'list' | 'makeFolder' | 'keepOutOfGit'>
 export const GOD_LOCK = 'god.lock'
 /** The ledger locks this file in the folder of its priest. */
 const LEDGER_LOCK = 'lock'
-/** Beside it. A priest that god has started holds this one from its first moment to its last. */
+/** A second lock file in the priest's folder. A priest started by god holds it for its whole process lifetime. */
 const PROCESS_LOCK = 'process.lock'
 
 /**
@@ -29,32 +29,32 @@ export function lockIsland(disk: Locks, dir: string): () => void {
   )
 }
 
-/** Whether a god runs over this island's folder. */
+/** Reports whether a god is running in this island's folder. */
 export const hasGod = (disk: Locks, dir: string): boolean => isHeld(disk, dir, GOD_LOCK)
 
 /**
- * Locks the folder of a priest for the process that is about to be started, which must inherit the descriptor. If god
- * is killed now, the next one sees that process, though no file names it and it has not opened its ledger. Otherwise
- * the next god might move to another port, where that priest would never look for it.
- * @returns null when another process holds the lock
+ * Locks a priest's folder before its process is spawned; the process must inherit the descriptor. If god is killed
+ * right after, the next god still detects that process, even before it opens its ledger. Otherwise the next god might
+ * move to a port where that priest would never find it.
+ * @returns the descriptor, or null if another process holds the lock
  */
 export function lockForProcess(folder: string): number | null {
   mkdirSync(folder, { recursive: true, mode: 0o700 })
-  // This file names an earlier process until the new one has opened its ledger, and that pid must get no signal.
+  // Clear the previous process's pid from the ledger's lock file, so that nobody signals it.
   if (existsSync(join(folder, LEDGER_LOCK))) truncateSync(join(folder, LEDGER_LOCK))
   return lockedDescriptor(join(folder, PROCESS_LOCK))
 }
 
 /**
- * Whether a priest runs over its folder, DIR/NAME. The check takes the locks for a moment, and a priest that starts in
- * that moment would find them taken: only the god that starts the priests of this island may ask.
+ * Reports whether a priest is running in `folder` (DIR/NAME). The check briefly takes the locks, which would fail a
+ * priest starting at that moment, so only the god that starts these priests may call it.
  */
 export const hasPriest = (disk: Locks, folder: string): boolean =>
   isHeld(disk, folder, PROCESS_LOCK) || isHeld(disk, folder, LEDGER_LOCK)
 
 /**
- * The same for a folder that may be a copy on a disk where nothing can be written: there no priest runs. The priest of
- * any other folder must not be starting at this moment.
+ * Like `hasPriest`, but returns false if the check fails, as for a copy on a read-only disk. No priest may be starting
+ * in `folder` during the call.
  */
 export function hasPriestOrCopy(disk: Locks, folder: string): boolean {
   try {
@@ -65,9 +65,8 @@ export function hasPriestOrCopy(disk: Locks, folder: string): boolean {
 }
 
 /**
- * The pid of the priest that holds a lock of this folder; null where it cannot be told. It is valid only while the
- * lock is held.
- * @param known the pid that the priest or `island.json` has told
+ * Returns the pid of the priest that holds a lock in `folder`, or null if unknown. Valid only while the lock is held.
+ * @param known the pid reported by the priest or `island.json`
  */
 export const pidOfPriest = (folder: string, known: number | null = null): number | null =>
   lockHolder(join(folder, LEDGER_LOCK), known) ?? lockHolder(join(folder, PROCESS_LOCK), known)
@@ -76,7 +75,7 @@ export const pidOfPriest = (folder: string, known: number | null = null): number
 export const pidOfGod = (dir: string): number | null => lockHolder(join(dir, GOD_LOCK))
 
 /**
- * Tries to take the lock: there is no other way to see whether it is held.
+ * Tests a lock by trying to take it, as there is no other way.
  * @throws ParliamentError USAGE when the folder cannot be read
  */
 function isHeld(disk: Locks, folder: string, file: string): boolean {
@@ -105,8 +104,8 @@ export function withFolder<T>(folder: string, use: () => T): T {
 }
 
 /**
- * Checks that those of these folders that exist can be read and written.
- * @throws ParliamentError USAGE, naming the first that cannot, or that is no folder
+ * Checks that each of `folders` that exists is readable and writable.
+ * @throws ParliamentError USAGE, naming the first that is not, or that is not a folder
  */
 export function requireWritable(folders: readonly string[]): void {
   const { R_OK, W_OK, X_OK } = constants

@@ -7,16 +7,13 @@ import { fileJson, isAddress, nameValue, ParliamentError } from '@paxon/wire'
 /** One priest in `island.json`. */
 export interface IslandPriest {
   readonly name: Name
-  /** The address for citizens; null until the priest has drawn a free port. */
+  /** The address for citizens; null until the priest has picked a free port. */
   readonly url: string | null
-  /** Null while it is not known to run. Valid only while the lock of that priest's ledger is held. */
+  /** Null unless the priest is known to be running. Valid only while its ledger's lock is held. */
   readonly pid: number | null
 }
 
-/**
- * `DIR/island.json`: what a god needs to take over an island that it did not start, and where citizens on this machine
- * find it.
- */
+/** The contents of `DIR/island.json`, which lets a new god take over running priests, and local clients find them. */
 export interface IslandRecord {
   /** The parliament's id; null until one is founded. */
   readonly parliament: string | null
@@ -25,20 +22,23 @@ export interface IslandRecord {
   /** God's pid; null while none runs. */
   readonly pid: number | null
   readonly priests: readonly IslandPriest[]
-  /** The last decree that changed the roll or the wanted names, which `priests` follows; left out before the first. */
+  /**
+   * The decree number of the latest membership change (made or requested) that `priests` reflects. Omitted before the
+   * first.
+   */
   readonly rollAt?: number
 }
 
 /** The address on which god and the priests of an island listen: they are reached from this machine only. */
 export const ISLAND_HOST = '127.0.0.1'
-/** God's port unless another is asked for; the priests have the ports after it. */
+/** God's default port. The priests use the ports after it. */
 export const ISLAND_PORT = 4_700
-/** How many priests a new island has unless told otherwise. */
+/** The default number of priests in a new island. */
 export const ISLAND_SIZE = 3
 const PORT_MAX = 65_535
 
 export const ISLAND_FILE = 'island.json'
-/** The name of the folder in which `restore` and `refound` write an island, or the end of its name. */
+/** The name, or name suffix, of the temporary folder in which `restore` and `refound` write an island. */
 export const UNFINISHED = '.unfinished'
 
 /**
@@ -69,7 +69,7 @@ export function readIsland(dir: string): IslandRecord | null {
   }
 }
 
-/** No reader ever finds half of the file, not even after a power cut. @throws ParliamentError USAGE */
+/** Replaces `island.json` atomically, even across a power failure. @throws ParliamentError USAGE */
 export function writeIsland(dir: string, record: IslandRecord): void {
   const path = join(dir, ISLAND_FILE)
   try {
@@ -84,16 +84,17 @@ export const islandText = (record: IslandRecord): string => `${JSON.stringify(re
 
 export const removeIsland = (dir: string): void => rmSync(join(dir, ISLAND_FILE), { force: true })
 
-/** What the caller asked for; null where nothing was said. */
+/** The caller's settings; null where unspecified. */
 export interface IslandRequest {
   readonly size: number | null
-  /** God's port, with the priests on the ports after it; 0 draws free ones. */
+  /** God's port, with the priests on the ports after it; 0 picks free ones. */
   readonly port: number | null
 }
 
 /**
- * The island of a folder, or a new one where there is none.
- * @throws ParliamentError USAGE when the file cannot be read, the island is unfinished or has another size, or there are no such ports
+ * Returns the island record in `dir`, or a new one if there is none.
+ * @throws ParliamentError USAGE if the file cannot be read, the island is unfinished or has another size, or the ports
+ * are out of range
  */
 export function islandIn(
   dir: string,
@@ -119,7 +120,7 @@ export function islandIn(
 const newIsland = ({ size, port }: IslandRequest): IslandRecord =>
   islandOf(ISLAND_NAMES.slice(0, size ?? ISLAND_SIZE), port ?? ISLAND_PORT)
 
-/** An island that was written and never started. Its priests have no ports, so it gets them as a new one does. */
+/** Returns the record of a restored island that has never run. Its priests get their ports at the first start. */
 export const unstartedIsland = (names: readonly Name[]): IslandRecord => ({
   ...islandOf(names, 0),
   god: islandOf(names, ISLAND_PORT).god,
@@ -142,8 +143,8 @@ function islandOf(names: readonly Name[], port: number): IslandRecord {
 }
 
 /**
- * The island with god on another port, and the priests on those after it.
- * @throws ParliamentError USAGE, as for a new island
+ * Returns `record` with god on `port`, and the priests on the following ports.
+ * @throws ParliamentError USAGE if the ports are out of range
  */
 export function withPort(port: number, record: IslandRecord): IslandRecord {
   const names = record.priests.map(({ name }) => name)
@@ -153,13 +154,12 @@ export function withPort(port: number, record: IslandRecord): IslandRecord {
 }
 
 /**
- * The port on which the owner of this address has to listen. It is taken from the text, since `URL` drops the scheme's
- * own port. The result is 0, any free port, where the address does not tell: behind `wss` is a proxy with a port of its
- * own.
+ * Returns the port to listen on for `url`, or 0 (any free port) if it does not say, as with `wss`, whose port is a
+ * proxy's. Avoids `URL`, which drops default ports.
  */
 export const portOf = (url: string): number => Number(/^ws:\/\/[^/]+:(\d+)\/?$/.exec(url)?.[1] ?? 0)
 
-/** @throws RangeError which ends a sentence that begins with the file */
+/** @throws RangeError whose message completes a sentence about the file, such as "has no priests" */
 function parse(json: unknown): IslandRecord {
   const { parliament, god, pid, priests, rollAt } = fieldsOf(json)
   if (!isTextOrNull(parliament)) throw wrongField('parliament', parliament)

@@ -40,15 +40,15 @@ import {
   USAGE_EXIT,
 } from './priest-process.js'
 
-/** How long a killed process may take to end. */
+/** How long a killed process may take to exit. */
 const KILL_MS = 2_000
-/** How long a priest may take to tell its address. One that hangs must not keep the others from being used. */
+/** How long to wait for a priest to report its address, so that a hung one does not block the others. */
 const ADDRESS_MS = 30_000
 /** How often locks are checked while priests start or leave. */
 const POLL_MS = 10
 /**
- * A priest releases its lock a little before its process ends, so the process is waited for too. Not for longer: a
- * process whose parent does not collect its exit code never disappears.
+ * How long to wait for a process to exit after it releases its lock. Kept short, because a zombie whose parent does not
+ * reap it never disappears.
  */
 const EXIT_MS = 300
 
@@ -60,13 +60,15 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
   /** The folder with the chamber page, which god's port then serves; no page unless given. */
   readonly site?: string | undefined
   /**
-   * @internal Lets other machines reach the priests, which listen on `0.0.0.0` or `::` and tell citizens the host
+   * @internal Lets other machines reach the priests, which listen on `0.0.0.0` or `::` and give clients the host
    * `advertise`. Without a secret anybody can then connect. God and `island.json` stay on loopback.
    */
   readonly exposure?: { readonly listen: string; readonly advertise: string } | undefined
-  /** How priests are started. Null for an island that only ends: running priests are adopted, and none is started. */
+  /**
+   * How priests are started. Null when only shutting an island down: running priests are adopted, and none is started.
+   */
   readonly launch: {
-    /** The program that has the command `priest`. */
+    /** The script that provides the `priest` command. */
     readonly program: string
     /** More flags for each priest. */
     readonly flags: readonly string[]
@@ -81,39 +83,39 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
    * `launch.flags` names.
    */
   readonly secret?: string | undefined
-  /** That many random bytes, as hex digits. */
+  /** Returns this many random bytes, as hex digits. */
   readonly randomHex: (bytes: number) => string
   readonly logger: Logger
-  /** As god has it. The priests get theirs with the flags of `launch`. */
+  /** God's `roundTripMs`. The priests get theirs through `launch.flags`. */
   readonly roundTripMs?: number | undefined
 }
 
 /**
- * A parliament on one machine, in one folder: god, and a process for each priest. This is what `parliament up` runs.
- * Only one god can have a folder; a lock of the operating system sees to it, so a killed god leaves the folder free.
+ * A parliament on one machine, in one folder: god, and a process for each priest. This is what `parliament up` runs. An
+ * operating system lock allows only one god per folder, and is released if god is killed.
  */
 export class Island {
-  /** Resolves when the island has ended: the priests that had to leave have left, and god is closed. */
+  /** Resolves once the priests being stopped have exited and god is closed. */
   readonly done: Promise<void>
   private readonly options: IslandOptions
   private readonly dir: string
   private readonly unlock: () => void
   private priests: readonly PriestProcess[]
   private readonly god: God
-  /** Whoever knows it may change priests from the chamber page. */
+  /** The token required to change priests from the chamber page. */
   private readonly token: string
   private current: IslandRecord
-  /** The parliament that the ledgers belonged to at the start; null: none. */
+  /** The id of the parliament in the ledgers at startup, or null. */
   private parliament: string | null = null
   /** The JSON that was written last. */
   private saved = ''
-  /** The last write failed, and the log says so already. */
+  /** Whether the last write of `island.json` failed and was logged. */
   private isUnwritten = false
   /** Whether the folder had an `island.json`. */
   private readonly isOld: boolean
-  /** Whether god listens, or has. */
+  /** Whether god has ever started listening. */
   private entered = false
-  /** Ends when the processes are those of the last roll; null until the priests of `island.json` were started. */
+  /** Resolves when the processes match the latest roll. Null until the priests in `island.json` have been started. */
   private following: Promise<void> | null = null
   private ending: Promise<void> | null = null
   private readonly founded: Promise<Founding | ParliamentError>
@@ -128,7 +130,7 @@ export class Island {
   constructor(options: IslandOptions) {
     this.options = options
     this.dir = resolve(options.dir)
-    // Checked once before the lock, since locking creates a file: a refused call must change nothing.
+    // Validate before locking, since locking creates a file and a refused call must change nothing.
     const { record } = islandIn(this.dir, options)
     if (options.launch !== null) requireWritable(record.priests.map(({ name }) => join(this.dir, name)))
     this.unlock = lockIsland(options.disk, this.dir)
@@ -168,7 +170,8 @@ export class Island {
       listener: {
         onMet: ({ name, pid, address }) => {
           this.priest(name)?.connected(pid)
-          // A priest that has a name for other machines has the same port on loopback, where no lookup can fail.
+          // For a priest exposed to other machines, record its loopback address, which has the same port and needs no
+          // DNS lookup.
           const url =
             address.peer === `ws://${ISLAND_HOST}:${portOf(address.citizens)}` ? address.peer : address.citizens
           this.update(name, isUrl(url) ? { url, pid } : { pid })
@@ -177,7 +180,7 @@ export class Island {
         },
         onLost: (name) => this.priest(name)?.disconnected(),
         onFounded: (founding) => {
-          // Another parliament in the same folder counts its decrees anew.
+          // A new parliament in the same folder restarts decree numbering, so drop the old `rollAt`.
           const { rollAt, ...rest } = this.current
           if (rollAt !== undefined && rest.parliament !== founding.parliament) this.current = rest
           this.write({ parliament: founding.parliament })
@@ -191,14 +194,14 @@ export class Island {
   }
 
   /**
-   * Resolves, with the error to show, once so many priests have stopped by themselves that the others are no majority.
-   * A parliament is then possible only after a person has restarted some of them.
+   * Resolves with the error to show once so many priests have halted themselves that no majority remains. An operator
+   * must then restart some of them.
    */
   get withoutMajority(): Promise<ParliamentError> {
     return this.stopped.tooMany
   }
 
-  /** The address of the chamber page, with what it needs to change priests; null where there is no page. */
+  /** The URL of the chamber page, including the token for changing priests. Null if there is no page. */
   get chamber(): string | null {
     return this.options.site === undefined ? null : `${this.origin}/#token=${this.token}`
   }
@@ -209,17 +212,17 @@ export class Island {
     return exposure && `ws://${exposure.advertise}:${portOf(this.current.priests[0]?.url ?? '')}`
   }
 
-  /** @internal What a logger prints. Its fields have secrets and keys. */
+  /** @internal Keeps loggers from printing this object's fields, which hold secrets and keys. */
   toJSON(): object {
     return { dir: this.dir }
   }
 
-  /** @internal The same for `console.log`. */
+  /** @internal Like `toJSON`, for `console.log`. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
     return this.toJSON()
   }
 
-  /** As {@link God.setSecrets}. The priests read their files themselves. */
+  /** See {@link God.setSecrets}. Affects only god: the priests read their own secret files. */
   setSecrets(secrets: GodSecrets): void {
     this.god.setSecrets(secrets)
   }
@@ -230,10 +233,10 @@ export class Island {
   }
 
   /**
-   * Opens god's port, adopts the priests that run already, starts the others, and waits until a parliament is founded
-   * or found, and the addresses of the priests are known.
-   * @throws ParliamentError USAGE when there can be none. The priests that were started here have then ended; adopted
-   * ones still run.
+   * Opens god's port, adopts running priests, starts the others, and waits until a parliament is founded or discovered
+   * and the priests' addresses are known.
+   * @throws ParliamentError USAGE if that is impossible. Priests started here are then stopped; adopted ones keep
+   * running.
    */
   async raise(): Promise<Founding> {
     try {
@@ -262,8 +265,8 @@ export class Island {
   }
 
   /**
-   * Ends the priests of an island that has no god: adopts those that run, waits until they have connected to god's
-   * port, and tells all to leave. Where another program has that port they are ended by signals.
+   * Stops the priests of an island whose god is gone: adopts them, waits for them to reconnect, and tells them to exit.
+   * Uses signals if another program has god's port.
    * @param reconnectMs how long priests may take to connect
    * @throws ParliamentError UNREACHABLE, as for {@link leave}
    */
@@ -279,21 +282,21 @@ export class Island {
   }
 
   /**
-   * Ends all priests, adopted ones too, within 3 s; then god closes.
-   * @throws ParliamentError UNREACHABLE, naming the priests that have not ended
+   * Stops all priests, including adopted ones, within 3 s, then closes god.
+   * @throws ParliamentError UNREACHABLE, naming the priests that have not exited
    */
   leave(): Promise<void> {
     this.ending ??= this.leaveNow()
     return this.ending
   }
 
-  /** Ends what was started here, where there can be no parliament. Adopted priests still run. */
+  /** Stops god and the priests started here, after a failed start. Adopted priests keep running. */
   giveUp(): Promise<void> {
     this.ending ??= this.giveUpNow()
     return this.ending
   }
 
-  /** Kills all priests at once, without waiting for those that are leaving. */
+  /** Kills all priests immediately, without waiting for a graceful shutdown. */
   kill(): void {
     this.options.logger.info({ event: 'all killed' }, 'killing the priests that still run')
     for (const priest of this.priests) {
@@ -307,14 +310,14 @@ export class Island {
     this.following &&= this.following.then(() => this.matchRoll()).catch(failed)
   }
 
-  /** Starts a process for each wanted name, and ends those that the roll does not need. Their folders stay. */
+  /** Starts a process for each current or requested member of the roll, and stops the others. Their folders stay. */
   private async matchRoll(): Promise<void> {
     const { roll } = this.god
-    // The first priest that connects may have been away during the last changes.
+    // Ignore an outdated roll: the first priest to connect may have missed the latest changes.
     if (roll === null || roll.changedAt === 0 || roll.changedAt < (this.current.rollAt ?? 0)) return
     const needed = new Set([...roll.seats.map(({ name }) => name), ...roll.wanted])
     for (const name of needed) {
-      // Somebody has started it by hand, over another folder.
+      // Skip a priest that was started by hand in another folder.
       const runsElsewhere = this.god.connected.includes(name) && !this.runs(name)
       if (this.priest(name) === undefined && !runsElsewhere) await this.addPriest(name)
     }
@@ -322,7 +325,10 @@ export class Island {
     if (roll.isSettled) await this.removePriests(this.priests.filter(({ name }) => !needed.has(name)))
   }
 
-  /** It gets the first port after god's that no priest of the island has, or any if another program has that one. */
+  /**
+   * Starts a new priest on the first port after god's that the island does not use, or on any free port if that one is
+   * taken.
+   */
   private async addPriest(name: Name): Promise<void> {
     const { network, clock } = this.options
     const taken = this.current.priests.map(({ url }) => portOf(url ?? ''))
@@ -358,7 +364,7 @@ export class Island {
     this.write({ priests: this.current.priests.filter(({ name }) => this.priest(name) !== undefined) })
   }
 
-  /** Opens god's port, unless the island was told to leave before. */
+  /** Opens god's port, unless the island is already shutting down. */
   private async enter(): Promise<void> {
     if (this.ending !== null) return
     await this.god.enter(portOf(this.current.god))
@@ -367,7 +373,7 @@ export class Island {
   }
 
   /**
-   * Looks where the priests last listened, so this comes before other ports are chosen.
+   * Probes the priests' previous addresses, so it must run before `choosePorts`.
    * @throws ParliamentError USAGE
    */
   private async requireNoCopyRunning(parliament: string): Promise<void> {
@@ -376,7 +382,7 @@ export class Island {
     await requireNoCopyRunning({ dir: this.dir, parliament, urls, isRunningHere }, this.options)
   }
 
-  /** It is not refused, since a person may have started it so by hand. */
+  /** Warns that an adopted priest is reachable from other machines. Not an error, since it may be intentional. */
   private warnOfExposure(priest: Name, url: string): void {
     this.options.logger.warn(
       { event: 'priest exposed', priest, url },
@@ -384,7 +390,10 @@ export class Island {
     )
   }
 
-  /** A priest that runs already listens where it was told to at its own start. @throws ParliamentError USAGE */
+  /**
+   * Refuses `exposure` if a priest is already running, since its listen address cannot change. @throws ParliamentError
+   * USAGE
+   */
   private requireNoAdoptionIfExposed(): void {
     const running = this.options.exposure && this.current.priests.find(({ name }) => this.runs(name))
     if (running === undefined) return
@@ -395,9 +404,8 @@ export class Island {
   }
 
   /**
-   * An island keeps its ports; with `--port 0` it replaces only those that another program uses. Another `--port` is
-   * possible only while no priest runs, since a running one looks for god on the old port. A restored island has no
-   * ports yet.
+   * An island keeps its ports; `--port 0` replaces only those taken by another program. Changing `--port` requires that
+   * no priest is running, since it would look for god on the old port. A restored island has no ports yet.
    * @throws ParliamentError USAGE
    */
   private async choosePorts(): Promise<void> {
@@ -419,7 +427,7 @@ export class Island {
       )
   }
 
-  /** The same island, with a free port drawn wherever another program has the old one. */
+  /** Returns `record` with each port that another program has taken cleared, so that a free one is picked. */
   private async withoutTakenPorts(record: IslandRecord): Promise<IslandRecord> {
     const { network, clock } = this.options
     const isFree = async (url: string) =>
@@ -434,15 +442,15 @@ export class Island {
   }
 
   /**
-   * Waits until each priest that runs has told its address. One that draws a free port does so when it connects to god,
-   * and a parliament that exists already may answer before that.
+   * Waits until each running priest's address is known. A priest that picks a free port reports it on connecting to
+   * god, which may be after an existing parliament is discovered.
    */
   private async awaitAddresses(): Promise<void> {
     const isKnown = ({ name, url }: IslandPriest) => url !== null || this.priest(name)?.isAlive !== true
     await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
   }
 
-  /** Checks the ports of the priests that are to be started, before any is. @throws ParliamentError USAGE */
+  /** Checks that all needed ports are free before any priest is started. @throws ParliamentError USAGE */
   private async requireFreePorts(): Promise<void> {
     const { network, clock } = this.options
     for (const { name, url } of this.current.priests) {
@@ -450,13 +458,13 @@ export class Island {
       try {
         await requireFreePort(name, { network, host: ISLAND_HOST, port: portOf(url) }, clock)
       } catch (error) {
-        // The port was taken by the priest itself, if a person has just started it; by now it has its lock.
+        // The priest itself may hold the port, if it was just started by hand. It would hold its lock by now.
         if (!this.runs(name)) throw error
       }
     }
   }
 
-  /** Checks the priests that run already. @throws ParliamentError USAGE */
+  /** Checks that running priests have god's secret. @throws ParliamentError USAGE */
   private async requireSameSecrets(): Promise<void> {
     const running = this.current.priests.filter(({ name }) => this.runs(name))
     await Promise.all(
@@ -472,7 +480,7 @@ export class Island {
   private async leaveNow(): Promise<void> {
     const { logger, clock } = this.options
     try {
-      // A priest may run that `raise` has not come to adopt yet.
+      // There may be running priests that `raise` has not adopted yet.
       this.adoptRunning()
     } catch (error) {
       logger.warn({ event: 'not looked at' }, String(error))
@@ -484,7 +492,7 @@ export class Island {
     }
     this.god.tellAllToLeave()
     await this.awaitEnd(this.priests)
-    // In the next turn of the event loop, so that a command line that waits for this still gets its answer.
+    // Close in the next event loop iteration, so that a waiting `down` command still gets its answer.
     clock.after(0, () => this.end(this.close()))
     const left = this.priests.filter((priest) => priest.isAlive).map((priest) => priest.name)
     if (left.length === 0) return
@@ -492,7 +500,10 @@ export class Island {
     throw new ParliamentError('UNREACHABLE', why)
   }
 
-  /** A new island without a parliament leaves no `island.json`, or the ports that it drew would be kept for nothing. */
+  /**
+   * If a new island founded no parliament, also removes `island.json`, so that the next attempt is not tied to its
+   * ports.
+   */
   private async giveUpNow(): Promise<void> {
     for (const priest of this.priests) priest.stopRestarting()
     const ours = this.priests.filter((priest) => !priest.isAdopted)
@@ -503,11 +514,11 @@ export class Island {
     this.end(Promise.resolve())
   }
 
-  /** Waits until these have ended, and kills those that take too long. */
+  /** Waits until `priests` have exited, and kills those that take too long. */
   private async awaitEnd(priests: readonly PriestProcess[]): Promise<void> {
     const { clock } = this.options
     const pids = priests.flatMap((priest) => priest.pid ?? [])
-    // `filter`, not `every`: each priest must be checked.
+    // `filter`, not `every`: `checkEnded` has side effects and must run for each priest.
     const haveEnded = () => priests.filter((priest) => !priest.checkEnded()).length === 0
     if (!(await waitUntil(clock, stretch(KILL_AFTER_MS, this.options.roundTripMs), POLL_MS, haveEnded))) {
       for (const priest of priests) priest.signal('SIGKILL')
@@ -522,7 +533,7 @@ export class Island {
     this.unlock()
   }
 
-  /** What browsers call god's port. The priests that are started here let pages from there in. */
+  /** The chamber page's origin, which priests started here accept connections from. */
   private get origin(): string {
     return `http://${ISLAND_HOST}:${portOf(this.current.god)}`
   }
@@ -573,8 +584,8 @@ export class Island {
       },
       onStopped: () => this.stopped.add(name),
       onExit: (code) => {
-        // With wrong options another start would fail too. And a founding needs every priest, so it fails if one has
-        // stopped by itself.
+        // A usage error would recur on restart, so fail startup. Also fail if a priest halts before the founding, which
+        // needs every priest.
         const why = `${name} could not be started: ${lastLogMessage(folder) ?? `see ${logFileIn(folder)}`}`
         const isOver =
           code === USAGE_EXIT || (isStoppedExit(code) && isUnfounded(this.options.disk, this.dir, this.current))
@@ -590,7 +601,7 @@ export class Island {
     return [launch.program, ...this.argumentsOf(name), '--log-file', logFileIn(join(this.dir, name))]
   }
 
-  /** What follows `parliament` on a command line that starts this priest. */
+  /** Returns the `parliament` CLI arguments that start this priest. */
   private argumentsOf(name: Name): string[] {
     const { url } = this.entry(name)
     const listen = this.listenFlags(url === null ? 0 : portOf(url))
@@ -627,7 +638,7 @@ export class Island {
     this.write({ priests })
   }
 
-  /** Where the file cannot be written, as on a full disk, god goes on. The next change writes all. */
+  /** Updates `island.json`. A failed write, as on a full disk, is only logged; the next one rewrites the whole file. */
   private write(change: Partial<IslandRecord>): void {
     this.current = { ...this.current, ...change }
     try {
@@ -648,12 +659,9 @@ export class Island {
   }
 }
 
-/**
- * The priests of an island that have stopped by themselves. They stay stopped until a person starts them with
- * `--resume`.
- */
+/** Tracks the priests that halted themselves after a fatal error. They stay down until started with `--resume`. */
 class StoppedPriests {
-  /** Resolves once the others are no majority, so that there can be no parliament. */
+  /** Resolves once the remaining priests are not a majority. */
   readonly tooMany: Promise<ParliamentError>
   private readonly dir: string
   private readonly names: () => readonly Name[]
@@ -663,7 +671,7 @@ class StoppedPriests {
 
   /**
    * @param names all priests of the island
-   * @param argumentsOf what follows `parliament` on a command line that starts a priest by hand
+   * @param argumentsOf the CLI arguments that start a priest by hand
    */
   constructor(dir: string, names: () => readonly Name[], argumentsOf: (name: Name) => readonly string[]) {
     this.dir = dir
@@ -677,7 +685,7 @@ class StoppedPriests {
   add(name: Name): void {
     this.stopped.add(name)
     if (2 * this.stopped.size < this.names().length) return
-    // Also those that were started at the same time and are about to end because of their STOPPED.json.
+    // Include priests that are still starting but will exit because of their STOPPED.json.
     const all = this.names().filter((each) => this.stopped.has(each) || hasStoppedFile(join(this.dir, each)))
     const start = commandLine(this.argumentsOf(name).map(shellWord).join(' '), [], { resume: true })
     this.settle(
@@ -688,7 +696,6 @@ class StoppedPriests {
     )
   }
 
-  /** A person has started it again. */
   remove(name: Name): void {
     this.stopped.delete(name)
   }

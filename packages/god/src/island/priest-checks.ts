@@ -10,10 +10,10 @@ import { type Access, askPatiently, askPriest } from '../ask-priest.js'
 import { hasPriest, pidOfPriest } from './folders.js'
 import type { IslandRecord } from './island-file.js'
 
-/** How long a priest of this island is asked for its secret. One that hangs is adopted all the same. */
+/** Timeout for checking a running priest's secret. A hung priest is adopted anyway. */
 const leftMs = () => 1_000
 /**
- * How long a busy priest of this machine may take to say who it is. After that, its port counts as another program's.
+ * How long a busy local priest may take to identify itself. After that, its port is assumed to be another program's.
  */
 const COPY_ANSWER_MS = 5_000
 
@@ -40,7 +40,7 @@ export function requireOneParliament(disk: Disk, dir: string, { parliament, prie
   )
 }
 
-/** Whether no parliament was ever founded there: the founding then needs every priest, not a majority. */
+/** Reports whether no parliament was ever founded in `dir`. A founding needs every priest, not just a majority. */
 export const isUnfounded = (disk: Disk, dir: string, { parliament, priests }: IslandRecord): boolean =>
   parliament === null && priests.every(({ name }) => parliamentIn(disk, join(dir, name)) === null)
 
@@ -49,16 +49,15 @@ export interface Starting {
   readonly dir: string
   /** The parliament that their ledgers belong to. */
   readonly parliament: string
-  /** Where they listened when they last ran; their ledgers tell their peers to look there. */
+  /** The priests' previous addresses, which their ledgers record for reaching peers. */
   readonly urls: readonly string[]
-  /** Whether a priest runs over its folder in `dir`. */
+  /** Whether a priest is running in its folder under `dir`. */
   readonly isRunningHere: (name: Name) => boolean
 }
 
 /**
- * Checks that the same priests do not run from another folder, as when `dir` is a copy of it. Two processes with one
- * identity, each with votes that the other does not know, would break the parliament: in the end no ledger could be
- * trusted.
+ * Checks that the same priests are not running from another folder, as when `dir` is a copy. Two processes with one
+ * identity would each cast votes unknown to the other, and eventually no ledger could be trusted.
  * @throws ParliamentError USAGE, naming the addresses of the others
  */
 export async function requireNoCopyRunning({ dir, urls, ...ours }: Starting, access: Access): Promise<void> {
@@ -81,7 +80,7 @@ async function runsElsewhere(
 }
 
 /**
- * Checks that a running priest has the secret that god has. Otherwise both would wait for each other without end.
+ * Checks that a running priest has god's secret. Otherwise they would wait for each other forever.
  * @throws ParliamentError USAGE when the secrets differ, or only one side has one
  */
 export async function requireSameSecret(name: Name, url: string, access: Access): Promise<void> {
@@ -94,9 +93,8 @@ export async function requireSameSecret(name: Name, url: string, access: Access)
 }
 
 /**
- * Why a priest that connects is not one of this island, judged by its parliament.
- * @param parliament that of the island's ledgers; null while they have none
- * @returns null when it may be one
+ * Returns a reason to reject a connecting priest that belongs to another parliament, or else null.
+ * @param parliament the id in the island's ledgers; null while they have none
  */
 export function parliamentObjection({ name, founding }: GodHello, parliament: string | null): string | null {
   if (parliament === null || founding === null || founding.parliament === parliament) return null
@@ -104,10 +102,8 @@ export function parliamentObjection({ name, founding }: GodHello, parliament: st
 }
 
 /**
- * Why a priest that connects is not one of those that run over the folders of `dir`. A priest that lost its god
- * reconnects to whoever has that god's port now. It may even belong to the same parliament, if one folder is a copy of
- * the other.
- * @returns null when it is one
+ * Returns a reason to reject a connecting priest that is not running in `dir`, or else null. A priest that lost its god
+ * reconnects to whoever holds that port, and may even have the same parliament id if one folder is a copy of the other.
  */
 export function folderObjection({ name, pid }: GodHello, disk: Disk, dir: string): string | null {
   const folder = join(dir, name)

@@ -6,19 +6,19 @@ import type { Name } from '@paxon/synod'
 import type { Logger } from 'pino'
 import { lockForProcess, withFolder } from './folders.js'
 
-/** The pause before a dead priest is started again. It doubles after each short life, up to RESTART_MAX_MS. */
+/** The initial restart delay. It doubles after each short run, up to RESTART_MAX_MS. */
 export const RESTART_FIRST_MS = 100
-/** The longest pause. A life that was shorter than this counts as short. */
+/** The longest restart delay. A run shorter than this counts as short. */
 export const RESTART_MAX_MS = 5_000
-/** In a priest's folder. The priest rotates it; whatever else its process prints goes there too. */
+/** The log in a priest's folder, which the priest rotates. It also receives stdout and stderr. */
 const LOG_FILE = 'log.jsonl'
 /** How often the lock of an adopted priest is checked while that priest is not connected to god. */
 const LOCK_CHECK_MS = 100
 /** Exit codes of a broken invariant (70) and a failed ledger (74). Another start could do more damage. */
 const STOPPED_EXITS: readonly (number | null)[] = [70, 74]
-/** Whether a priest with this exit code has stopped for good, until a person starts it with `--resume`. */
+/** Reports whether this exit code means that the priest stays down until started with `--resume`. */
 export const isStoppedExit = (code: number | null): boolean => STOPPED_EXITS.includes(code)
-/** The exit code of wrong use, such as a port that is taken, or another law than the parliament's. */
+/** The exit code for usage errors, such as a taken port or the wrong law. */
 export const USAGE_EXIT = 2
 /**
  * After this many starts in a row that end with exit code 2, the priest is not started again. One is not enough, since
@@ -30,21 +30,21 @@ export interface PriestProcessOptions {
   readonly name: Name
   /** DIR/NAME. */
   readonly folder: string
-  /** The arguments for node; asked for at each start. */
+  /** Returns the arguments for node. Called at each start. */
   readonly command: () => readonly string[]
   /** Whether a process holds a lock of this priest's folder. */
   readonly isLocked: () => boolean
-  /** The pid of that process, which may be `known`; null where it is not proved. */
+  /** Returns the pid of the lock holder, or null if it cannot be verified. `known` is a candidate. */
   readonly lockedBy: (known: number | null) => number | null
   /** Whether a priest that dies is started again. */
   readonly restarts: boolean
   readonly clock: Clock
   readonly logger: Logger
-  /** The pid has changed. It is null when the priest has ended, and while the pid of an adopted one is unknown. */
+  /** Called when the pid changes: null after an exit, or while an adopted priest's pid is unknown. */
   readonly onPid: (pid: number | null) => void
-  /** A priest that was started here has ended. The code is null after a signal. */
+  /** Called when a priest started here exits. `code` is null after a signal. */
   readonly onExit: (code: number | null) => void
-  /** The priest has stopped by itself and is not started again. Called after onExit. */
+  /** Called after `onExit` if the priest halted itself and will not be restarted. */
   readonly onStopped: () => void
 }
 
@@ -61,21 +61,21 @@ type State =
   | { readonly state: 'pausing'; readonly cancel: () => void }
 
 /**
- * Keeps one priest of the island running, as a process of its own. It has its own process group, so that a signal to
- * god's group, such as Ctrl-C, does not reach it.
+ * Supervises one priest's process. The process has its own process group, so that signals to god's group, such as
+ * Ctrl-C, do not reach it.
  */
 export class PriestProcess {
   private readonly options: PriestProcessOptions
   private state: State = { state: 'none' }
   private restarts: boolean
-  /** The priest is meant to end, so its end is no warning. */
+  /** Whether the priest is being shut down, so that its exit needs no warning. */
   private isLeaving = false
-  /** Somebody has killed it, and wants it to stay ended until it is brought back. */
+  /** Whether `kill` was called. The priest then stays down until `bringBack`. */
   private isKilled = false
   private isFrozen = false
-  /** Short lives in a row, however they ended. */
+  /** Consecutive short runs, whatever their exit code. */
   private shortLives = 0
-  /** Short lives in a row that ended with USAGE_EXIT. */
+  /** Consecutive short runs that exited with USAGE_EXIT. */
   private usageExits = 0
   /** The pid of the process that is connected to god under this name; null when there is none. */
   private connectedPid: number | null = null
@@ -89,7 +89,7 @@ export class PriestProcess {
     return this.options.name
   }
 
-  /** Null when it does not run, or is adopted and its pid is unknown. */
+  /** Null if the priest is not running, or is adopted and its pid is unknown. */
   get pid(): number | null {
     if (this.state.state === 'child') return this.state.child.pid ?? null
     return this.state.state === 'adopted' ? this.state.pid : null
@@ -111,8 +111,8 @@ export class PriestProcess {
   }
 
   /**
-   * Takes over a priest that runs already.
-   * @param recordedPid the pid in `island.json`, used where the lock names none
+   * Takes over a priest that is already running.
+   * @param recordedPid the pid in `island.json`, used if the lock names none
    */
   adopt(recordedPid: number | null): void {
     const pid = this.options.lockedBy(recordedPid) ?? recordedPid
@@ -123,7 +123,7 @@ export class PriestProcess {
   }
 
   /**
-   * Starts the priest, or adopts it if it runs already. Does nothing once it is adopted or meant to end.
+   * Starts the priest, or adopts it if it is running. Does nothing if it is already adopted or being shut down.
    * @param recordedPid as for adopt()
    * @throws ParliamentError USAGE when its folder cannot be used
    */
@@ -144,7 +144,7 @@ export class PriestProcess {
   }
 
   /**
-   * A priest of this name has connected to god. One that was started by hand is adopted, and restarted from then on.
+   * Records that a priest of this name connected to god. One started by hand is adopted, and supervised from then on.
    */
   connected(pid: number): void {
     this.connectedPid = pid
@@ -155,40 +155,39 @@ export class PriestProcess {
     this.options.onPid(pid)
   }
 
-  /** The connection to god has ended. */
+  /** Records that the priest disconnected from god. */
   disconnected(): void {
     this.connectedPid = null
     if (this.state.state === 'adopted') this.become({ ...this.state, stopChecking: this.checkLockLater() })
   }
 
-  /** From now on the priest is not started again once it has ended. */
   stopRestarting(): void {
-    // A frozen process would not hear that it is to leave.
+    // Resume a frozen process, or it could not handle the request to exit.
     if (this.isFrozen) this.signal('SIGCONT')
     this.isLeaving = true
     this.restarts = false
     if (this.state.state === 'pausing') this.become({ state: 'none' })
   }
 
-  /** Kills the priest, which then stays ended until {@link bringBack}. */
+  /** Kills the priest, which stays down until {@link bringBack}. */
   kill(): void {
     this.isKilled = true
     if (this.state.state === 'pausing') this.become({ state: 'none' })
     this.signal('SIGKILL')
   }
 
-  /** Ends what freezing and {@link kill} have done. */
+  /** Undoes a freeze (SIGSTOP) or {@link kill}. */
   bringBack(): void {
     this.isKilled = false
-    // Also if an earlier god has frozen it.
+    // Unconditional, since an earlier god may have frozen the process.
     this.signal('SIGCONT')
     if (this.state.state === 'pausing') this.become({ state: 'none' })
     if (this.state.state === 'none') this.startAgain()
   }
 
   /**
-   * Sends a signal if the priest runs. An adopted one gets it only while it is proved to hold its lock: otherwise the
-   * pid may belong to another process.
+   * Signals the priest if it is running. An adopted priest must verifiably hold its lock, since otherwise its pid may
+   * have been reused.
    */
   signal(signal: 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
     this.isFrozen = signal === 'SIGSTOP'
@@ -203,15 +202,15 @@ export class PriestProcess {
     }
   }
 
-  /** Checks an adopted priest by its lock. @returns whether the priest has ended */
+  /** Reports whether the priest has exited. For an adopted priest, this checks its lock. */
   checkEnded(): boolean {
     if (this.state.state === 'adopted' && !this.isLocked()) this.ended(null, this.state.since)
     return !this.isAlive
   }
 
   /**
-   * False also where the folder cannot be read, as on a failed disk: no priest can write a ledger there. Only `start`
-   * must know for certain, and asks the option itself.
+   * Like `options.isLocked`, but false if the folder is unreadable, as on a failed disk, where no priest can write a
+   * ledger. `start` needs certainty, and calls the option directly.
    */
   private isLocked(): boolean {
     try {
@@ -234,7 +233,7 @@ export class PriestProcess {
     if (this.isLeaving || this.isKilled) logger.info(fields, 'ended')
     else logger.warn(fields, 'ended although nobody told it to')
     onPid(null)
-    // Our process found the lock taken: a person has just started this priest.
+    // The child found the lock taken: someone has just started this priest by hand.
     if (wasChild && code === USAGE_EXIT && this.isLocked()) return this.adopt(this.connectedPid)
     if (wasChild) onExit(code)
     const hasStopped = isStoppedExit(code) || hasStoppedFile(folder)
@@ -255,8 +254,8 @@ export class PriestProcess {
   }
 
   /**
-   * No caller could handle an error here. A folder that is gone for a while is tried again, like a process that ends at
-   * once.
+   * Restarts the priest. No caller could handle an error, so a failure such as a missing folder counts as an immediate
+   * exit and is retried.
    */
   private startAgain(): void {
     try {
@@ -280,7 +279,7 @@ export class PriestProcess {
   }
 }
 
-/** Starts the process, and leaves the descriptor of the lock to it. Node does not pass it on to further processes. */
+/** Spawns the process and hands it the lock's descriptor. Node does not pass that on to grandchildren. */
 function spawnPriest(folder: string, command: () => readonly string[], lock: number): ChildProcess {
   const descriptors = [lock]
   try {
@@ -292,10 +291,10 @@ function spawnPriest(folder: string, command: () => readonly string[], lock: num
   }
 }
 
-/** Whether a priest has left a STOPPED.json, which says that it must not simply be started again. */
+/** Reports whether a priest has left a STOPPED.json, which forbids an automatic restart. */
 export const hasStoppedFile = (folder: string): boolean => existsSync(join(folder, 'STOPPED.json'))
 
-/** Whether a process with this pid exists, whatever it is. */
+/** Reports whether any process has this pid. */
 export function isProcessRunning(pid: number): boolean {
   try {
     return process.kill(pid, 0)
@@ -304,11 +303,10 @@ export function isProcessRunning(pid: number): boolean {
   }
 }
 
-/** The log of the priest that lives in this folder. */
 export const logFileIn = (folder: string): string => join(folder, LOG_FILE)
 
 /**
- * The last message in the log of a priest that did not start: the reason in a JSON line, else the line without the
+ * Returns the last log message of a priest that failed to start: the `msg` of a JSON line, or else the line without the
  * program's name.
  */
 export function lastLogMessage(folder: string): string | null {
@@ -332,6 +330,6 @@ function linesOf(path: string): string[] {
   }
 }
 
-/** Settings of god's own command must not reach the priests: each gets all of its settings as flags. */
+/** Strips `PARLIAMENT_*` variables, which are meant for god. Priests get all settings as flags. */
 const childEnv = (): NodeJS.ProcessEnv =>
   Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PARLIAMENT_')))
