@@ -3,41 +3,44 @@ import type { Bearer, CallerRecord } from '@paxon/priest'
 import { DoorFull } from './error-statuses.js'
 import { ALL_BODIES, type HttpLimits, SHORT_BODY_BYTES } from './limits.js'
 
-/** A connection, as the door knows it. */
+/** The state of one HTTP connection. */
 export interface Caller {
   readonly connection: HttpConnection
-  /** Of its last request that was let in. A proxy sends those of many programs over one connection. */
+  /**
+   * The identity of the last admitted request. It can change, since a proxy sends many programs' requests over one
+   * connection.
+   */
   admitted: { readonly bearer: Bearer; readonly release: () => void } | null
-  /** Where its requests are counted, from the first one that was let in; and the user agent that this is for. */
+  /** The connection's client statistics, null until a request is admitted, and the user agent that they are for. */
   record: CallerRecord | null
   agent?: string | undefined
-  /** The request that has no answer yet. One that closes the connection stays here. */
+  /** The unanswered request. Stays set if its answer closes the connection. */
   request: { callerGone(): void } | null
-  /** Bytes of its answer that are made and not written yet. They count as unread. */
+  /** Response bytes that are produced but not written yet. They count as unread. */
   heldBytes: number
-  /** Of its last answer. The next one is expected to be like it. */
+  /** The size of the last response, used to estimate the next. */
   answerBytes: number
 }
 
-/** The connections of the door, and the memory that their bodies and answers take together. */
+/** Tracks the HTTP connections, and bounds the total memory of their request bodies and responses. */
 export class Callers {
   private readonly limits: HttpLimits
   private readonly known = new WeakMap<HttpConnection, Caller>()
-  /** Those that were let in, the oldest first. */
+  /** The admitted connections, oldest first. */
   private readonly kept = new Set<Caller>()
-  /** What each connection had not read after the last write to it, which is no less than it is now. */
+  /** Each connection's unread bytes after the last write to it, an upper bound on the current value. */
   private readonly unread = new Map<Caller, number>()
   private unreadBytes = 0
   private bodiesBytes = 0
   private readonly limited: { readonly bytes: number }
 
-  /** @param limited the part of the bodies that waits for the limits of accounts */
+  /** @param limited the body bytes of writes waiting for an account's rate limit */
   constructor(limits: HttpLimits, limited: { readonly bytes: number }) {
     this.limited = limited
     this.limits = limits
   }
 
-  /** How many were let in. */
+  /** The number of admitted connections. */
   get size(): number {
     return this.kept.size
   }
@@ -52,8 +55,9 @@ export class Callers {
   }
 
   /**
-   * The connection is closed when its token is revoked, and with it its stream or its wait for a lock.
-   * An idle connection makes room for a new one, since functions that live for one request leave theirs behind.
+   * Admits a connection under `bearer`. Revoking the token closes it, ending any stream or lock wait.
+   *
+   * At the connection limit, an idle connection is evicted, since serverless functions leave theirs open.
    * @throws ParliamentError OVERLOADED if all are in use
    */
   admit(caller: Caller, bearer: Bearer): void {
@@ -73,9 +77,9 @@ export class Callers {
   }
 
   /**
-   * Counts bytes of a body, or with a negative number gives them back.
-   * @param before how many bytes of this body were counted so far
-   * @returns false if there is no room for them
+   * Reserves memory for body bytes, or releases it if `bytes` is negative.
+   * @param before the bytes of this body reserved so far
+   * @returns false if they do not fit
    */
   takeRoom(bytes: number, before = 0): boolean {
     const { bodiesBytesMax } = this.limits
@@ -85,7 +89,7 @@ export class Callers {
     return true
   }
 
-  /** Called after each write. Where too much is unread, the connections that are behind for longest are closed. */
+  /** Call after each write. If too many bytes are unread in total, closes the connections that have lagged longest. */
   written(caller: Caller): void {
     const { unreadBytesMax } = this.limits
     this.count(caller, unreadBytesOf(caller))

@@ -1,9 +1,12 @@
 import type { Bearer, HttpHost } from '@paxon/priest'
 import type { Caller } from './callers.js'
 
-// Tells the priest's list of clients what the callers of the door do.
+// Feeds HTTP activity into the priest's per-client statistics.
 
-/** Gives a caller its record. A proxy sends the requests of many programs over one connection, so that may change. */
+/**
+ * Assigns `caller` the statistics record for its user agent and token. These can change, since a proxy multiplexes
+ * programs.
+ */
 export function identify(caller: Caller, agent: string | undefined, { entry, secret }: Bearer, host: HttpHost): void {
   const { record } = caller
   if (record !== null && caller.agent === agent && record.entry === entry && record.secret === secret) return
@@ -12,12 +15,15 @@ export function identify(caller: Caller, agent: string | undefined, { entry, sec
   caller.record = host.recordOf(caller.connection.remote, agent, entry, secret)
 }
 
-/** @param bytes of its key and its body */
+/** @param bytes the size of the request's key and body */
 export function countRequest({ record }: Caller, writes: boolean, bytes: number, now: number): void {
   record?.asked(now, writes ? bytes : null)
 }
 
-/** Notes the key, prefix or lock among the arguments of a request. A transaction has its first one in the body. */
+/**
+ * Records the key, prefix or lock name that a request uses. For a transaction, keeps the start of the body, which has
+ * its first key.
+ */
 export function noteKey({ record }: Caller, given: Readonly<Record<string, unknown>>, body: Uint8Array): void {
   const key = given.key ?? given.prefix ?? given.name
   if (typeof key === 'string') record?.touched(key)

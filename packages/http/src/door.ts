@@ -23,20 +23,20 @@ import { Streams } from './watch-and-lock-streams.js'
  */
 export const httpDoor = (host: HttpHost): HttpDoor => new Door(host, HTTP_LIMITS)
 
-/** What a browser asks before it lets a page of another origin send a token. */
+/** Response headers for a CORS preflight, which a browser requires before a cross-origin page may send a token. */
 const PREFLIGHT_HEADERS = Object.entries({
   'access-control-allow-methods': 'GET, HEAD, PUT, DELETE, POST',
   'access-control-allow-headers': 'authorization, content-type, if-match, if-none-match',
   'access-control-max-age': '600',
 }).flat()
 
-/** What the requests with the same rights share. Only an account has `writes`. */
+/** The client shared by all requests with the same rights. `writes` is null except for accounts. */
 interface Client {
   readonly citizen: Citizen
   readonly writes: AccountWrites | null
 }
 
-/** Lets requests in, and gives each to its route, with a citizen that has the rights of its token. */
+/** The HTTP endpoint. Authenticates each request and routes it with a `Citizen` that has its token's rights. */
 export class Door implements HttpDoor {
   readonly prefix = '/v1/'
   readonly maxConnections: number
@@ -46,18 +46,18 @@ export class Door implements HttpDoor {
   private readonly context: RequestContext
   private readonly streams: Streams
   /**
-   * Requests with the same entry of the rights share a client. Otherwise each would open a session, and 10,000 would
-   * evict all others. An account has one for each version, so that no write of an old token is repeated with a new one.
+   * One shared client per rights entry: a session per request would evict all other sessions after 10,000 requests. An
+   * account has one client per version, so that a write made with an old token is never retried with a new one.
    */
   private readonly clients = new Map<string | number | null, Client>()
   private readonly limited: LimitedWrites
-  /** Also those whose callers have gone, while their calls go on. */
+  /** All running requests, including those whose caller has disconnected. */
   private readonly open = new Set<OpenRequest>()
-  /** Those of them that watch, or wait for a lock, each with its program; and how many each program has. */
+  /** The long-lived requests (watches and lock waits) with their client program, and the count per program. */
   private readonly lasting = new Map<OpenRequest, string>()
   private readonly lastingByProgram = new Map<string, number>()
   private turn: Promise<void> | null = null
-  /** Null until the priest leaves. */
+  /** Null until the priest starts shutting down. */
   private onFinished: (() => void) | null = null
 
   constructor(host: HttpHost, usual: HttpLimits) {
@@ -71,10 +71,10 @@ export class Door implements HttpDoor {
     this.host = host
     this.limits = limits
     this.maxConnections = limits.connectionsMax
-    // The headers may have taken as long as the body may.
+    // Covers the whole request, whose headers may take as long as its body.
     this.requestTimeoutMs = 3 * limits.bodyMs
     const answers = Object.fromEntries([200, 304, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
-    // Watches may have most connections, and what they leave is all that other requests can share.
+    // Watches may hold most connections, so rate-limited writes get a fraction of the remainder.
     this.limited = new LimitedWrites(host, () => ({
       count: LIMITED_PART * (limits.connectionsMax - this.lasting.size),
       bytes: limits.bodiesBytesMax,
@@ -130,9 +130,9 @@ export class Door implements HttpDoor {
   private async serve(request: OpenRequest): Promise<void> {
     const { exchange } = request
     const { target } = exchange
-    // Node leaves out the body.
+    // Treat HEAD as GET; Node omits the body.
     const method = request.isHead ? 'GET' : exchange.method
-    // It would be carried out beside the one before, and so perhaps earlier.
+    // Reject HTTP pipelining: this request would run concurrently with the previous one, and might overtake it.
     if (request.isEarly)
       throw new ParliamentError(
         'OVERLOADED',
@@ -194,7 +194,10 @@ export class Door implements HttpDoor {
     else this.lastingByProgram.set(program, left)
   }
 
-  /** The requests that arrive together are called together, so that they share a frame, a batch and a sync. */
+  /**
+   * Waits for the end of the event loop iteration, so that requests arriving together share a frame, a batch and an
+   * fsync.
+   */
   private endOfTurn(): Promise<void> {
     this.turn ??= new Promise((resolve) =>
       this.host.endOfTurn(() => {
@@ -227,7 +230,10 @@ export class Door implements HttpDoor {
     return client
   }
 
-  /** A mistake of the door must not end the priest, whose own state it cannot have touched. */
+  /**
+   * Answers with an error. A bug in the HTTP layer gives a 500 rather than crashing the priest, whose state it cannot
+   * have touched.
+   */
   private refuse(request: OpenRequest, error: unknown): void {
     const { host } = this
     if (error instanceof HttpError && (error.status === 401 || error.status === 403))

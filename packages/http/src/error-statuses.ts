@@ -20,7 +20,7 @@ export const ERROR_STATUSES = {
 } as const
 export type ErrorStatus = keyof typeof ERROR_STATUSES
 
-/** Errors for which another attempt is of no use. */
+/** HTTP statuses for the errors that a retry would not fix. */
 const STATUS_OF_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
   BAD_REQUEST: 400,
   WRONG_SECRET: 401,
@@ -32,10 +32,10 @@ const STATUS_OF_CODE: Partial<Record<ErrorCode, ErrorStatus>> = {
   REFUSED_BY_LAW: 422,
 }
 
-/** An error for which HTTP has a status of its own. */
+/** An error with an explicit HTTP status. */
 export class HttpError extends ParliamentError {
   readonly status: ErrorStatus
-  /** Names and values in turn. */
+  /** Alternating header names and values. */
   readonly headers: readonly string[]
 
   constructor(status: ErrorStatus, code: ErrorCode, message: string, headers: readonly string[] = []) {
@@ -45,7 +45,7 @@ export class HttpError extends ParliamentError {
   }
 }
 
-/** The door itself has no room. The priest counts this with what it refuses for load. */
+/** The HTTP endpoint itself is at capacity. The priest counts this among its overload rejections. */
 export class DoorFull extends ParliamentError {
   constructor(message: string) {
     super('OVERLOADED', message)
@@ -53,8 +53,8 @@ export class DoorFull extends ParliamentError {
 }
 
 /**
- * Names and values in turn.
- * @param aheadMs how long the limit of the account needs for the writes that wait
+ * Returns an error's response headers, as alternating names and values.
+ * @param aheadMs how long the account's queued writes will take at its rate limit
  */
 export function headersOf(error: ParliamentError, aheadMs: () => number): readonly string[] {
   if (error instanceof HttpError) return error.headers
@@ -62,13 +62,16 @@ export function headersOf(error: ParliamentError, aheadMs: () => number): readon
   return ['retry-after', String(Math.max(1, Math.ceil(aheadMs() / 1_000)))]
 }
 
-/** The outcome comes before the code: proxies and clients repeat a request after a 503 without reading its body. */
+/**
+ * Returns an error's HTTP status. An unknown outcome is 504 whatever the code, because proxies and clients retry a 503
+ * without reading its body.
+ */
 export function statusOf(error: ParliamentError): ErrorStatus {
   if (error instanceof HttpError) return error.status
   return error.outcome === 'unknown' ? 504 : (STATUS_OF_CODE[error.code] ?? 503)
 }
 
-/** As the command line prints it with `--json`. */
+/** Formats an error as the CLI does with `--json`. */
 export const errorJson = ({ code, message, outcome, reason }: ParliamentError) => ({
   error: { code, message, outcome, ...(reason && { reason }) },
 })

@@ -6,7 +6,7 @@ import { type HttpLimits, RESERVED_READINGS } from './limits.js'
 import type { OpenRequest } from './open-request.js'
 import type { Relays } from './relays.js'
 
-/** The lines of an answer. */
+/** The lines of a streamed response. */
 interface Lines {
   readonly kind: 'change' | 'entry'
   readonly items: AsyncIterable<object>
@@ -15,14 +15,14 @@ interface Lines {
 }
 
 /**
- * Serves `history` and `past`. This priest is asked first, so that it checks the caller's rights, and the others if
- * they reach further back.
+ * Serves `/v1/history` and `/v1/past`. Asks the local priest first, so that it checks the caller's rights, and then its
+ * peers if their history goes further back.
  */
 export class Readings {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
   private readonly relays: Relays
-  /** The program of each reading that is under way. */
+  /** The client program of each read in flight. */
   private readonly programs: Record<'historiesMax' | 'pastsMax', string[]> = { historiesMax: [], pastsMax: [] }
 
   constructor(host: HttpHost, limits: HttpLimits, relays: Relays) {
@@ -59,7 +59,10 @@ export class Readings {
     return this.counted('pastsMax', request, () => this.write(request, own, 0, linesAt))
   }
 
-  /** A past needs none of this: its reading has begun here, which it does only once the law has its decree. */
+  /**
+   * Yields each change from a peer once the local priest has applied its decree; see `Relays.reach`. `past` does not
+   * need this: it asks a peer only after the local read fails, and that read begins only once the decree is applied.
+   */
   private async *reached(changes: KeyHistory, caller: Citizen): AsyncGenerator<object, undefined> {
     for await (const change of changes) {
       await this.relays.reach(change.decree, caller)
@@ -84,8 +87,8 @@ export class Readings {
   }
 
   /**
-   * The status is sent with the first line, so that a reading that is refused has that of its error.
-   * @param elsewhere makes the same reading at the other priests, if this one lacks changes after the decree `after`
+   * Streams `lines`. The HTTP status is sent only with the first line, so that a refused read gets its error's status.
+   * @param elsewhere repeats the read at the peers, if this priest lacks changes after decree `after`
    */
   private async write(
     request: OpenRequest,
@@ -101,7 +104,7 @@ export class Readings {
     }
     try {
       for await (const item of lines.items) {
-        // The first item has shown the status.
+        // For HEAD, the first item suffices to determine the status.
         if (request.isHead) break
         if (!write({ kind: lines.kind, ...item })) await request.drained()
       }

@@ -2,13 +2,13 @@ import { isUtf8 } from 'node:buffer'
 import { countJsonFields } from '@paxon/law'
 import { badRequest, encodingOf, nameValue, quoted, showInvisible } from '@paxon/wire'
 import * as z from 'zod'
-// To take it from `z.core` would keep all of zod in a bundle, with all its languages.
+// Imported directly: going through `z.core` would pull all of zod, with its locales, into a bundle.
 import { toDotPath } from 'zod/v4/core'
 import { JSON_DEPTH_MAX, JSON_VALUES_MAX } from './limits.js'
 
-// From the bytes of a request to checked arguments. Each function throws a ParliamentError BAD_REQUEST.
+// Parses and validates request arguments. Invalid input throws ParliamentError BAD_REQUEST.
 
-/** Decodes a part of a URL once. Older versions of Node let unescaped UTF-8 through, as characters of Latin-1. */
+/** Percent-decodes a URL component once. Also handles unescaped UTF-8, which older Node versions pass on as Latin-1. */
 export function unescaped(what: string, text: string): string {
   try {
     return decodeURIComponent(text.replace(/[\x80-\xff]/g, (byte) => `%${byte.charCodeAt(0).toString(16)}`))
@@ -17,7 +17,7 @@ export function unescaped(what: string, text: string): string {
   }
 }
 
-/** The arguments in a query. Its texts become numbers where the schema has numbers. */
+/** Parses a query string, converting values to numbers where the schema expects them. */
 export function queryFields(query: string, { shape }: z.ZodObject): Record<string, unknown> {
   const fields = new Map<string, unknown>()
   for (const pair of query.split('&')) {
@@ -36,23 +36,23 @@ export function queryFields(query: string, { shape }: z.ZodObject): Record<strin
 const takesNumbers = (schema: unknown): boolean =>
   schema instanceof z.ZodNumber || (schema instanceof z.ZodUnion && schema.options.some(takesNumbers))
 
-/** The text of a body, with every character that it has: also a byte order mark belongs to a value. */
+/** Decodes a body as UTF-8, keeping any byte order mark as part of the value. */
 export function bodyText(body: Buffer): string {
   if (isUtf8(body)) return body.toString()
   const cause = encodingOf(body) === 'utf-8' ? 'not UTF-8' : 'UTF-16'
   throw badRequest(`The body is ${cause}: send text as UTF-8, and other bytes as base64.`)
 }
 
-/** An empty body stands for no arguments. */
+/** Parses a JSON body. An empty body means no arguments. */
 export function bodyJson(body: Buffer): unknown {
   const text = bodyText(body).replace(/^\uFEFF/, '')
   if (text === '') return {}
-  // This comes before the text is parsed, since a million brackets would take the parser a hundred MB.
+  // Check depth and size before parsing, since a million brackets would cost the parser a hundred MB.
   const written = countJsonFields(body, JSON_DEPTH_MAX, JSON_VALUES_MAX, text)
   if (written === 'too deep') throw badRequest(`The body is nested more than ${JSON_DEPTH_MAX} deep.`)
   if (written === 'too many values') throw badRequest(`The body has more than ${JSON_VALUES_MAX} values.`)
   const json = parsed(text)
-  // The parser keeps the last of two fields with one name, and the first may be a condition.
+  // Reject duplicate fields: `JSON.parse` keeps only the last, which could silently drop a condition.
   if (fieldsIn(json) < written) throw badRequest('The body has a field twice in one object.')
   return json
 }
@@ -70,7 +70,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** @param what names all arguments together: `The body` */
+/** @param what the name of the input in error messages, such as `The body` */
 export function checked<Schema extends z.ZodType>(what: string, schema: Schema, given: unknown): z.output<Schema> {
   const result = schema.safeParse(given)
   if (result.success) return result.data
@@ -79,7 +79,7 @@ export function checked<Schema extends z.ZodType>(what: string, schema: Schema, 
 
 type Issues = readonly z.core.$ZodIssue[]
 
-/** Tells one issue. An unknown field comes first, since it is often the misspelling of one that is missing. */
+/** Describes one validation issue. Prefers an unknown field, which is often a misspelling of a missing one. */
 function objection(what: string, all: unknown, issues: Issues, within: readonly PropertyKey[]): string {
   const issue = issues.find(({ code }) => code === 'unrecognized_keys') ?? issues[0]
   const path = [...within, ...(issue?.path ?? [])]
@@ -104,7 +104,10 @@ function objection(what: string, all: unknown, issues: Issues, within: readonly 
   }
 }
 
-/** How far a value is from one kind of step or condition. The kind that knows most of its fields was meant. */
+/**
+ * Scores a mismatch with one alternative of a union. The alternative that knows most of the given fields is assumed to
+ * be meant.
+ */
 const weightOf = (issues: Issues): number =>
   issues.reduce((sum, issue) => sum + (issue.code === 'unrecognized_keys' ? 10 * issue.keys.length : 1), 0)
 

@@ -7,27 +7,27 @@ type AccountLimit = ReturnType<typeof Citizen.handed>['limit']
 
 const NO_LIMITS: WriteLimits = { rate: null, bandwidth: null }
 
-/** What a route tells of a call that counts towards the limit. */
+/** Describes a call that counts towards an account's rate limit. */
 export interface WriteCall {
   /**
-   * Only a `write` is refused for the line ahead of it. A `release` is sent also when its caller has left. A `read` at
-   * level `decree` is repeated by itself, and so is ahead of nothing.
+   * Only a `write` is rejected because the queue is too long. A `release` is sent even if its caller has disconnected.
+   * A `read` at level `decree` is retried on its own, and so delays no queued write.
    */
   readonly kind: 'write' | 'lock' | 'release' | 'read'
-  /** Has its keys and values. */
+  /** The arguments, whose strings count towards the bandwidth limit. */
   readonly texts?: object
   readonly deadlineMs: number | undefined
 }
 
-/** What a request tells of one of its writes. */
+/** A write's link to its HTTP request. */
 export interface Writer {
   readonly call: WriteCall
   readonly program: string
-  /** Of its body. */
+  /** The size of the request body. */
   readonly bytes: number
   readonly deadlineAt: number
   readonly isGone: () => boolean
-  /** Ends what else the request waits for. */
+  /** Aborts the request's other waits. */
   readonly stop: (why: ParliamentError) => void
 }
 
@@ -36,9 +36,9 @@ export class AccountWrite {
   readonly writer: Writer
   readonly account: string
   private readonly limit: AccountLimit
-  /** The refusal that has held it up, which may be that of a write ahead of it; null if none has. */
+  /** The rate limit rejection that delayed this write, possibly that of an earlier write; null if none has. */
   heldBy: ParliamentError | null = null
-  /** While it waits for room in the share of its program, small writes overtake it. */
+  /** Whether the write is waiting in `Shares` as a large request, where small writes overtake it. */
   awaitsShare = false
   readonly deadlineAt: number
   readonly isRelease: boolean
@@ -59,7 +59,7 @@ export class AccountWrite {
     return this.textBytes
   }
 
-  /** For the calls of the citizen. A try that is under way when it aborts still gets its answer. */
+  /** The abort signal for the write's `Citizen` calls. An attempt in flight at the abort still gets its answer. */
   get signal(): AbortSignal {
     return this.withdrawal.signal
   }
@@ -73,16 +73,19 @@ export class AccountWrite {
   }
 }
 
-/** The open writes of one version of an account, which share a citizen and so wait in one line. */
+/** The pending writes of one version of an account, which share a `Citizen` and therefore one queue. */
 export class AccountWrites {
   readonly name: string
   readonly limit: AccountLimit
   private readonly limited: LimitedWrites
-  /** Those that no refusal has held up yet. */
+  /** The writes that the rate limit has not delayed. */
   private readonly unhindered = new Set<AccountWrite>()
-  /** Those that a refusal has held up, the oldest first. */
+  /** The writes that the rate limit has delayed, oldest first. */
   private readonly line = new Set<AccountWrite>()
-  /** The latest deadline of a write whose caller has left the line. Until then, others are expected to leave too. */
+  /**
+   * The latest deadline of a queued write whose caller disconnected. Until then, other callers are expected to
+   * disconnect too.
+   */
   private callersLeaveUntil = Number.NEGATIVE_INFINITY
   private readonly bearer: Bearer
 
@@ -97,15 +100,15 @@ export class AccountWrites {
   }
 
   /**
-   * @throws ParliamentError OVERLOADED at once, if the limit holds writes up and there is no room or no time for this
-   * one
+   * Runs a write. @throws ParliamentError OVERLOADED immediately, if the account is being throttled and the queue is
+   * full or too slow for the deadline
    */
   async run<T>(write: AccountWrite, work: () => Promise<T>): Promise<T> {
     const { refusal } = this.limit
     if (refusal === null) this.unhindered.add(write)
     else this.hold(write, refusal)
     try {
-      // A release that frees something passes the limit, so it is tried once in any case.
+      // Always attempt a release once, since one that frees something is exempt from the limit.
       if (!write.isRelease) write.signal.throwIfAborted()
       return await work()
     } finally {
@@ -122,9 +125,8 @@ export class AccountWrites {
   }
 
   /**
-   * How long the limit needs for the writes that wait ahead of this one, if it came now. A write costs nothing if its
-   * caller leaves. So those of other programs do not count, which may have shorter timeouts, and none count while
-   * callers are leaving.
+   * Estimates how long this write would wait behind the queue if it arrived now. Abandoned writes cost nothing, so this
+   * ignores other programs' writes, which may have shorter timeouts, and returns 0 while callers are disconnecting.
    */
   aheadMs({ writer, awaitsShare }: AccountWrite): number {
     const now = this.limited.clock.now()
@@ -148,20 +150,20 @@ export class AccountWrites {
   }
 }
 
-/** The writes that wait at the door for the limits of their accounts, each with its body and its connection. */
+/** Bounds the connections and body bytes held by writes that wait for their account's rate limit. */
 export class LimitedWrites {
   readonly clock: HttpHost['clock']
   private readonly host: Pick<HttpHost, 'onRefused'>
   private readonly room: LimitedRoom<AccountWrite>
 
-  /** @param size the connections and the bytes of bodies that they may hold together */
+  /** @param size returns the limits for all waiting writes together */
   constructor(host: Pick<HttpHost, 'clock' | 'onRefused'>, size: () => RoomSize) {
     this.clock = host.clock
     this.host = host
     this.room = new LimitedRoom(size)
   }
 
-  /** Of their bodies. */
+  /** The total body size of the waiting writes. */
   get bytes(): number {
     return this.room.bytes
   }

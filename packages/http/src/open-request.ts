@@ -11,7 +11,7 @@ export const JSON_TYPE = 'application/json'
 export const TEXT_TYPE = 'text/plain; charset=utf-8'
 export const LINES_TYPE = 'application/x-ndjson'
 
-/** Values are what users have written. No browser may take one for a page or a script, and no cache may keep one. */
+/** Stored values are untrusted, so browsers must not treat a response as a page or script. Caches must not keep it. */
 const USUAL_HEADERS = Object.entries({
   'cache-control': 'no-store',
   'x-content-type-options': 'nosniff',
@@ -19,7 +19,7 @@ const USUAL_HEADERS = Object.entries({
   'cross-origin-resource-policy': 'same-origin',
 }).flat()
 
-/** A longer text is written as bytes, which wait outside of the heap, and are counted as what they are. */
+/** Longer strings are written as buffers, which wait off the heap and are counted in bytes. */
 const TEXT_CHARS_MAX = 16_384
 const NO_BODY = Buffer.alloc(0)
 
@@ -28,9 +28,9 @@ export interface RequestContext {
   readonly callers: Callers
   readonly shares: Shares
   readonly bodyMs: number
-  /** Of a call that names none. */
+  /** The default deadline of a call. */
   readonly deadlineMs: number
-  /** By their status. */
+  /** Response counts by HTTP status. */
   readonly answers: Record<number, number>
 }
 
@@ -38,22 +38,22 @@ export interface RequestContext {
 export class OpenRequest {
   readonly exchange: HttpExchange
   readonly caller: Caller
-  /** It was sent before the answer to the request before it. */
+  /** Whether the request was pipelined: sent before the previous one on its connection was answered. */
   readonly isEarly: boolean
-  /** Those of its account, once it is let in; null for other tokens, which have no limit. */
+  /** The write queue of the request's account, once admitted. Null for other tokens, which have no rate limit. */
   writes: AccountWrites | null = null
   private write: AccountWrite | null = null
   private readonly context: RequestContext
   private isBodyUnread: boolean
   private bodyBytes = 0
-  /** Of its answer so far. Lines count with their characters. */
+  /** The response size so far. Streamed lines are counted in characters. */
   private writtenBytes = 0
   private stopping: AbortController | null = null
   private isGone = false
   private isStream = false
-  /** The beginning of a line whose end is not known yet. */
+  /** The start of an unfinished response line. */
   private held: Buffer[] = []
-  /** Ends the reading of the body, with its timer. */
+  /** Stops reading the body and cancels its timer. */
   private stopReading: (why: ParliamentError) => void = () => {}
 
   constructor(exchange: HttpExchange, context: RequestContext) {
@@ -65,7 +65,7 @@ export class OpenRequest {
     this.isBodyUnread = this.announcedBytes > 0 || exchange.header('transfer-encoding') !== undefined
   }
 
-  /** Whether the limit of its account has made it wait. */
+  /** Whether the account's rate limit has delayed this request. */
   get wasHeld(): boolean {
     return Boolean(this.write?.heldBy)
   }
@@ -74,7 +74,7 @@ export class OpenRequest {
     return this.exchange.method === 'HEAD'
   }
 
-  /** A program may have many connections. This is what they have in common. */
+  /** Identifies the client program across its connections, by host, rights entry and user agent. */
   get program(): string {
     const { connection, admitted } = this.caller
     const host = connection.remote.replace(/:\d+$/, '')
@@ -82,8 +82,8 @@ export class OpenRequest {
   }
 
   /**
-   * Makes a call that counts towards the limit of an account.
-   * @param work gets a signal that ends the call if the limit holds it up, and it cannot wait or its caller has left
+   * Runs a call that counts towards an account's rate limit.
+   * @param work gets a signal that aborts if the call is throttled and either cannot wait or has lost its caller
    */
   asWrite<T>(call: WriteCall, work: (signal: AbortSignal | undefined) => Promise<T>): Promise<T> {
     if (this.writes === null) return work(undefined)
@@ -99,8 +99,9 @@ export class OpenRequest {
   }
 
   /**
-   * Makes a call and writes its answer. A large one first waits for room in the share of its program.
-   * @param work gets these options, with the deadline that is left
+   * Runs `work`, which makes a call and writes its response. A large call first waits for its program's quota in
+   * `Shares`.
+   * @param work gets `options` with the remaining deadline
    */
   inTurn<Options extends object | undefined, T>(
     kind: 'page' | 'call',
@@ -111,7 +112,7 @@ export class OpenRequest {
     if (bytes !== 'page' && bytes <= LARGE_BYTES) return work(options)
     const { deadlineMs, atLeast }: { deadlineMs?: number; atLeast?: number } = options ?? {}
     const { write } = this
-    // The writes of an account may wait for its limit, so they have a share apart from its reads.
+    // An account's writes may wait for its rate limit, so they get a separate quota from its reads.
     const program = write === null ? this.program : `${this.program} writes`
     const step = { program, bytes, deadlineMs, atLeast, heldBy: () => write?.heldBy ?? null } as const
     return this.context.shares.run(
@@ -123,14 +124,14 @@ export class OpenRequest {
     )
   }
 
-  /** Aborts when the caller has gone or the priest leaves. It is made on demand, since few requests wait for long. */
+  /** Aborts when the caller disconnects or the priest shuts down. Created lazily, since few requests wait long. */
   get signal(): AbortSignal {
     this.stopping ??= new AbortController()
     if (this.isGone) this.stopping.abort(callerGoneError())
     return this.stopping.signal
   }
 
-  /** Ends the request if it waits for a lock or is a stream. */
+  /** Aborts `signal`, which ends a lock wait or a stream. */
   stop(why: ParliamentError): void {
     this.stopping ??= new AbortController()
     this.stopping.abort(why)
@@ -149,7 +150,10 @@ export class OpenRequest {
     if (this.write !== null) this.writes?.callerGone(this.write)
   }
 
-  /** Its bytes count among those of all bodies until {@link release}. @throws ParliamentError, also in its promise */
+  /**
+   * Reads the body, which counts towards the memory limit until {@link release}. @throws ParliamentError, synchronously
+   * or by rejecting
+   */
   body(bytesMax: number): Promise<Buffer> | Buffer {
     if (!this.isBodyUnread) return NO_BODY
     const tooLarge = () => new ParliamentError('TOO_LARGE', `The body may have ${bytesMax} bytes, and has more.`)
@@ -158,7 +162,7 @@ export class OpenRequest {
       throw new HttpError(415, 'BAD_REQUEST', 'The body has a Content-Encoding: send it as it is.')
     const { clock, callers, bodyMs } = this.context
     return new Promise((resolve, reject) => {
-      // One buffer that doubles: a list of parts would take a hundred times the size of a body that comes byte by byte.
+      // Use one doubling buffer: a list of chunks would take a hundred times the size of a body sent byte by byte.
       let body: Buffer | null = NO_BODY
       const cancelTimer = clock.after(bodyMs, () =>
         this.stopReading(new HttpError(408, 'BAD_REQUEST', `The body has not arrived in ${bodyMs} ms.`)),
@@ -187,7 +191,7 @@ export class OpenRequest {
     })
   }
 
-  /** The call has ended, and nothing refers to the body any more. */
+  /** Releases the body's memory reservation once the call has ended. */
   release(): void {
     this.context.callers.takeRoom(-this.bodyBytes)
     this.bodyBytes = 0
@@ -198,7 +202,10 @@ export class OpenRequest {
     this.answer(200, JSON_TYPE, lineOf(value), headers)
   }
 
-  /** A call that was aborted is answered with the reason. A stream that has begun gets the error as its last line. */
+  /**
+   * Answers with an error, or with the abort reason if the call was aborted. A stream that has begun gets the error as
+   * its last line.
+   */
   refuse(given: ParliamentError): void {
     const error: ParliamentError = given.code === 'ABORTED' ? (this.stopping?.signal.reason ?? given) : given
     if (!this.isGone) this.caller.record?.refused(error.code, causeOf(error).message)
@@ -207,7 +214,7 @@ export class OpenRequest {
     this.answer(statusOf(error), JSON_TYPE, lineOf(errorJson(error)), headersOf(error, aheadMs))
   }
 
-  /** @param headers names and values in turn */
+  /** Sends a complete response. @param headers alternating names and values */
   answer(status: number, type: string, text: string, headers: readonly string[] = []): void {
     if (this.isGone) return
     const { exchange, caller } = this
@@ -225,13 +232,13 @@ export class OpenRequest {
   }
 
   /**
-   * Begins an answer of lines.
-   * @param closes its connection ends with it. The `fetch` of Node then takes an answer that breaks off for a whole
-   * one.
+   * Begins a streamed response of JSON lines.
+   * @param closes whether the connection closes afterwards. Node's `fetch` then mistakes a truncated response for a
+   * complete one.
    */
   beginStream(closes: boolean): void {
     this.isStream = true
-    // nginx would gather the lines otherwise.
+    // Without this header nginx would buffer the lines.
     this.begin(200, LINES_TYPE, ['x-accel-buffering', 'no'], closes)
     this.exchange.write('')
   }
@@ -252,7 +259,7 @@ export class OpenRequest {
   }
 
   /**
-   * Writes the lines that this text completes. The rest is held back, since an error has to begin a line of its own.
+   * Writes the lines that `text` completes, and holds back the rest, since an error must start on its own line.
    * @returns as {@link writeLine}
    */
   writeText(text: string): boolean {
@@ -275,7 +282,7 @@ export class OpenRequest {
     return this.held.splice(0)
   }
 
-  /** Node hands what was written to the kernel at the end of the present call. */
+  /** Counts unread bytes on the next tick, after Node has handed the writes to the kernel. */
   private countSoon(): void {
     process.nextTick(() => this.context.callers.written(this.caller))
   }
@@ -294,7 +301,7 @@ export class OpenRequest {
     })
   }
 
-  /** Of its body, and of the answer that is expected. */
+  /** The body size plus the expected response size. */
   private get callBytes(): number {
     return this.bodyBytes + this.caller.answerBytes
   }
@@ -333,7 +340,10 @@ export class OpenRequest {
   }
 }
 
-/** The priest knows a limit by the text of its own refusal, which the errors of the door only quote. */
+/**
+ * Unwraps a rate limit error: the priest's statistics recognize a limit by its original message, which the wrappers
+ * only quote.
+ */
 const causeOf = (error: ParliamentError): Error =>
   error.reason === 'account-limit' && error.cause instanceof ParliamentError ? causeOf(error.cause) : error
 

@@ -15,9 +15,9 @@ const CONDITIONS = ['If-Match', 'If-None-Match'].map((name) => ({
 }))
 
 const CONVERSION: z.core.ToJSONSchemaParams = {
-  // A result may then have more fields than it names: later releases add some.
+  // In input mode, result schemas allow extra fields, which later releases may add.
   io: 'input',
-  // Generators take 32 bits otherwise, and after a restore versions and tokens have more than 50.
+  // Code generators default to 32-bit integers, but after a restore, versions and tokens exceed 50 bits.
   override: ({ jsonSchema }) => {
     if (jsonSchema.type === 'integer') jsonSchema.format = 'int64'
   },
@@ -25,7 +25,7 @@ const CONVERSION: z.core.ToJSONSchemaParams = {
 
 let text: string | null = null
 
-/** The description of all routes in OpenAPI 3.1, made from the schemas that check their requests. */
+/** Returns the OpenAPI 3.1 document, generated from the routes' validation schemas. */
 export function openApiText(): string {
   text ??= `${JSON.stringify(description())}\n`
   return text
@@ -91,5 +91,5 @@ function jsonSchemaOf(schema: z.ZodType): object {
 
 const referenceTo = (name: string): string => `#/components/schemas/${name}`
 
-/** Leaves out what only a document of its own may have. */
+/** Strips the fields that only a standalone JSON Schema may have. */
 const embedded = ({ $schema: _, $id: __, ...json }: z.core.JSONSchema.BaseSchema): object => json

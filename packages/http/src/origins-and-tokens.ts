@@ -4,12 +4,12 @@ import type { HttpHost } from '@paxon/priest'
 import { ParliamentError, quoted } from '@paxon/wire'
 import { HttpError } from './error-statuses.js'
 
-// Who may come in. All of this is decided by the headers, before the body is read.
+// Access checks. They use only the headers, and run before the body is read.
 
 /**
- * Any web page can post to its visitor's machine. It can also read the answers, if it points a name of its own at
- * 127.0.0.1: then a GET has no `Origin`, and only `Host` gives it away. Where there is a secret, the page lacks the
- * token.
+ * Rejects requests from untrusted web pages. Any page can POST to its visitor's machine. With DNS rebinding to
+ * 127.0.0.1 it can also read responses, and its GETs have no `Origin`, so `Host` is checked too. With a secret that is
+ * unnecessary, since the page lacks the token.
  * @throws HttpError 403
  */
 export function refuseForeignPages(exchange: HttpExchange, host: HttpHost): void {
@@ -25,20 +25,20 @@ export function refuseForeignPages(exchange: HttpExchange, host: HttpHost): void
   throw new HttpError(403, 'FORBIDDEN', `Without a secret the priest does not answer as ${quoted(name)}: ${advice}.`)
 }
 
-/** Without the port, the brackets of IPv6 and the dot at the end. */
+/** Strips the port, IPv6 brackets and a trailing dot. */
 const hostNameIn = (authority: string): string =>
   authority
     .replace(/\.?(?::\d*)?$/, '')
     .replace(/^\[(.*)\]$/, '$1')
     .toLowerCase()
 
-/** Other kinds of `Authorization` are meant for a proxy. */
+/** Returns the bearer token. Other `Authorization` schemes are ignored, as meant for a proxy. */
 export const tokenIn = (exchange: HttpExchange): string | undefined =>
   /^bearer +([^ ].*)$/i.exec(exchange.header('authorization') ?? '')?.[1]
 
 /**
- * Waits until the priest knows a token that it did not, as that of a new account.
- * @throws HttpError 401, which never shows the token; ParliamentError BEHIND if the priest cannot catch up
+ * Waits for the priest to catch up, in case an unknown token belongs to a new account.
+ * @throws HttpError 401, which never includes the token; ParliamentError BEHIND if the priest cannot catch up
  */
 export async function awaitBearer(token: string | undefined, host: HttpHost): Promise<void> {
   const mayBeNew = token !== undefined && host.hasSecret

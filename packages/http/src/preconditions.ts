@@ -15,20 +15,23 @@ export interface Precondition {
   readonly noneMatch: Tags
 }
 
-/** A write is tried again when its key had another version than was expected, which the condition allows too. */
+/**
+ * The limit on attempts of a conditional write, which is retried if the key has an unexpected version that still
+ * satisfies the condition.
+ */
 const ATTEMPTS_MAX = 8
 const TAG = /(?:W\/)?"[^"]*"/g
 
 const NEVER_HONOURED = ['content-range', 'if', 'if-unmodified-since']
-/** These only spare a reader some bytes, so the whole answer is right too. */
+/** Reads can safely ignore these headers, which only save bytes. */
 const ONLY_FOR_READS = ['if-modified-since', 'if-range', 'range']
 
 export const etagOf = (version: Version): string[] => (version === null ? [] : ['etag', `"${version}"`])
 
 /**
- * @param hasKey only the routes with a key in their path can honour a condition
- * @returns null for a request without one
- * @throws ParliamentError BAD_REQUEST for a header that would otherwise be dropped
+ * Parses a request's conditional headers. Returns null if there are none.
+ * @param hasKey whether the route has a key in its path; only those support conditions
+ * @throws ParliamentError BAD_REQUEST for a header that would otherwise be silently ignored
  */
 export function preconditionOf(exchange: HttpExchange, hasKey: boolean): Precondition | null {
   const isSent = (name: string) => exchange.header(name) !== undefined
@@ -37,7 +40,7 @@ export function preconditionOf(exchange: HttpExchange, hasKey: boolean): Precond
   const dropped = NEVER_HONOURED.find(isSent) ?? (isRead ? undefined : ONLY_FOR_READS.find(isSent))
   if (dropped?.endsWith('range'))
     throw badRequest(`The header ${dropped} cannot be honoured: a value is written as a whole.`)
-  // The standard lets If-Match replace a date.
+  // RFC 9110 says to ignore If-Unmodified-Since when If-Match is present.
   if (dropped !== undefined && !(dropped === 'if-unmodified-since' && isSent('if-match')))
     throw badRequest(`The header ${dropped} cannot be honoured: use If-Match with the ETag of a key.`)
   if (!isConditional) return null
@@ -46,7 +49,7 @@ export function preconditionOf(exchange: HttpExchange, hasKey: boolean): Precond
   return { match: tagsIn(exchange, 'if-match'), noneMatch: tagsIn(exchange, 'if-none-match') }
 }
 
-/** A tag that is no version matches nothing. Neither does a weak one in `If-Match`. */
+/** Parses a header's entity tags. Tags that are not versions match nothing, nor do weak tags in `If-Match`. */
 function tagsIn(exchange: HttpExchange, name: 'if-match' | 'if-none-match'): Tags {
   const text = exchange.header(name) ?? null
   if (text === null || text === '*') return text
@@ -65,14 +68,14 @@ const names = (tags: Tags, version: Version): boolean =>
 const holds = ({ match, noneMatch }: Precondition, version: Version): boolean =>
   (match === null || names(match, version)) && !names(noneMatch, version)
 
-/** For a read of a key that exists. @returns whether the reader has this version already @throws HttpError 412 */
+/** Reports whether a read of an existing key should get 304 Not Modified. @throws HttpError 412 */
 export function isUnmodified({ match, noneMatch }: Precondition, version: number): boolean {
   if (match !== null && !names(match, version)) throw failed(version)
   return names(noneMatch, version)
 }
 
 /**
- * Carries out a step in a decree that also checks the condition.
+ * Runs `step` in a transaction that checks the condition atomically.
  * @throws HttpError 412
  */
 export async function writeIf<const Step extends TransactStep>(
@@ -84,7 +87,8 @@ export async function writeIf<const Step extends TransactStep>(
 ) {
   const is = (version: Version) => [version === null ? { key, is: null } : { key, version }]
   const get = [{ get: key }] as const
-  // Where all versions but one will do, no other writer can make this one try again.
+  // If the condition excludes just one version, a single transaction can test it, and concurrent writers cause no
+  // retries.
   const excluded = onlyExcluded(condition)
   if (excluded !== undefined) {
     const done = await citizen.transact({ if: is(excluded), then: [], else: [step] }, options)

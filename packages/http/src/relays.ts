@@ -5,13 +5,13 @@ import type { HttpHost } from '@paxon/priest'
 export type Peers = NonNullable<ReturnType<HttpHost['peersFor']>>
 
 /**
- * Clients of the other priests, for what this one no longer has, since a caller may know no other address. They have
- * all rights, so use one only for a request that this priest has accepted from the caller, and pass on
- * only what {@link Relays.reach} allows.
+ * Clients of the other priests, which fetch history that this priest has discarded, since the caller may know no other
+ * address. They have all rights, so use them only for a request that this priest has authorized, and forward only what
+ * {@link Relays.reach} allows.
  */
 export class Relays {
   private readonly host: HttpHost
-  /** By the addresses of the priests. Requests share them. */
+  /** Shared clients, keyed by the peers' addresses. */
   private readonly open = new Map<string, { readonly citizen: Citizen; users: number }>()
 
   constructor(host: HttpHost) {
@@ -19,8 +19,8 @@ export class Relays {
   }
 
   /**
-   * Waits until this priest's law has a decree that a relay tells of. The caller's account may have ended before that
-   * decree, and then its connection and its citizen are closed here first.
+   * Waits until this priest has applied `decree`, before data from it is forwarded. If the caller's account was revoked
+   * before that decree, this closes its connection first, so nothing leaks.
    */
   async reach(decree: number, caller: Citizen, signal?: AbortSignal): Promise<void> {
     if (decree > this.host.applied()) await caller.inquire(EMPTY_QUESTION, { atLeast: decree, signal })

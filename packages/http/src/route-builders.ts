@@ -12,16 +12,16 @@ import type { Streams } from './watch-and-lock-streams.js'
 
 export const KEY_PATH = '/v1/keys/{key}'
 
-/** What a route takes and gives, and how it is served. The OpenAPI description is made of the same. */
+/** A route's input and output schemas, and its handler. The OpenAPI document is generated from these. */
 export interface Route {
   readonly method: 'GET' | 'PUT' | 'DELETE' | 'POST'
   readonly path: string
   /** The name of the call in generated clients. */
   readonly id: string
   readonly summary: string
-  /** Whether it becomes a decree, and so counts as a write of its client and towards the limit of its account. */
+  /** Whether the call becomes a decree, and so counts as a write in statistics and towards the account's rate limit. */
   readonly writes: boolean
-  /** In the body of a POST, and otherwise in the query. */
+  /** The arguments: in the body for a POST, otherwise in the query. */
   readonly takes: z.ZodObject
   /** The type of the body, if it has one. */
   readonly bodyType: typeof JSON_TYPE | typeof TEXT_TYPE | null
@@ -31,13 +31,13 @@ export interface Route {
   serve(call: RouteCall): Promise<void>
 }
 
-/** A request that was let in. */
+/** An authenticated request, as passed to a route. */
 export interface RouteCall {
   readonly citizen: Citizen
   readonly request: OpenRequest
   readonly streams: Streams
   readonly condition: Precondition | null
-  /** As they were sent. */
+  /** Key, query and body are still undecoded. */
   readonly key: string
   readonly query: string
   readonly body: Buffer
@@ -50,8 +50,8 @@ export const bodyBytesMax = ({ bodyType }: Route): number =>
   bodyType === null ? 0 : bodyType === JSON_TYPE ? JSON_BYTES_MAX : VALUE_BYTES_MAX
 
 /**
- * `POST /v1/ID`, with arguments and result as JSON.
- * @param kind how it counts in the share of its program; null if it waits for none
+ * Builds the route `POST /v1/ID`, with JSON arguments and result.
+ * @param kind how the call counts towards its program's quota in `Shares`; null to bypass it
  */
 export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>(
   id: string,
@@ -77,8 +77,8 @@ export function post<Takes extends z.ZodObject, Gives extends z.ZodType<object>>
 }
 
 /**
- * A route with its arguments in the URL, which answers by itself. The body of a PUT is a value. Without a query `run`
- * gets no options, for which the library has a faster way.
+ * Builds a route whose arguments are in the URL, and whose `run` writes the response. A PUT's body is the value.
+ * Without a query, `run` gets no options, which takes the client library's fast path.
  */
 export function byUrl<Takes extends z.ZodObject>(
   route: Omit<Route, 'serve' | 'bodyType' | 'writes'> & { readonly takes: Takes },
@@ -105,7 +105,7 @@ export function byUrl<Takes extends z.ZodObject>(
 
 const KINDS: Readonly<Record<string, WriteCall['kind']>> = { lease: 'lock', unlock: 'lock', end: 'release' }
 
-/** Makes a call, and adds a signal to its options if it counts towards the limit of an account. */
+/** Runs `call`, adding an abort signal to its options if it counts towards an account's rate limit. */
 function withinLimit<Options extends Record<string, unknown> | undefined>(
   { id, writes }: Pick<Route, 'id' | 'writes'>,
   request: OpenRequest,
@@ -113,7 +113,7 @@ function withinLimit<Options extends Record<string, unknown> | undefined>(
   options: Options,
   call: (options: Options) => Promise<void>,
 ): Promise<void> {
-  // A lock tells its writes itself, since it also waits for other holders.
+  // `lock` registers its individual writes itself, since it also waits for other holders.
   const counts = (writes && id !== 'lock') || options?.level === 'decree'
   if (!counts || request.writes === null) return call(options)
   const kind = KINDS[id] ?? (writes ? 'write' : 'read')

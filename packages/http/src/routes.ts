@@ -12,7 +12,7 @@ const { key, value, decree, version, lease, token, ofCall, ofRead, ofWrite } = s
 const written = z.object({ decree, version })
 const deleted = z.object({ decree, deleted: z.boolean() })
 
-/** The headers with which `GET /v1/keys/KEY` tells the other fields of the result of `get`. */
+/** The response headers in which `GET /v1/keys/KEY` returns the result's fields other than the value. */
 export const GET_HEADERS = {
   decree: 'paxon-decree',
   version: 'paxon-version',
@@ -21,21 +21,27 @@ export const GET_HEADERS = {
 } as const
 const GET_FIELDS = Object.entries(GET_HEADERS)
 
-/** The library would ignore the time to live, with a warning that only the priest's process sees. */
+/**
+ * Rejects `lease` together with `ttlMs`. The client library would ignore `ttlMs`, with a warning that the HTTP caller
+ * never sees.
+ */
 function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | undefined }>(given: T): T {
   if (given.lease === undefined || given.ttlMs === undefined) return given
   throw badRequest('Both lease and ttlMs are given: a key ends either with a lease or after a time.')
 }
 
 /**
- * A read with `atLeast` may wait for its whole deadline. It ends with its request, since all callers share a citizen,
- * and a thousand reads that nobody waits for would hold up their reads. Other reads are spared the cost of a signal.
+ * Ties a read with `atLeast`, which may wait for its whole deadline, to the request's lifetime. Callers share a
+ * `Citizen`, so abandoned reads would block the others. Other reads skip the cost of a signal.
  */
 function whileOpen<T extends { atLeast?: number | undefined } | undefined>(request: OpenRequest, options: T): T {
   return options?.atLeast === undefined ? options : { ...options, signal: request.signal }
 }
 
-/** The steps that the types of `transact` name. It also carries out later ones, which have a method of their own. */
+/**
+ * The steps that the types of `transact` accept. At run time it also accepts newer steps, which have their own client
+ * method.
+ */
 type TypedStep<Step = z.output<typeof s.step>> = Step extends unknown
   ? StepResult<Step> extends never
     ? never
@@ -389,14 +395,14 @@ const OF_LOCKS: readonly Route[] = [
   ),
 ]
 
-/** All calls of the door. docs/reference/HTTP.md lists them. */
+/** All routes, documented in docs/reference/HTTP.md. */
 export const ROUTES: readonly Route[] = [...OF_KEYS, ...OF_LOCKS]
 
 const KEYS = KEY_PATH.replace('{key}', '')
 const BY_PATH = new Map(ROUTES.map(({ path }) => [path, ROUTES.filter((route) => route.path === path)]))
 
 /**
- * @returns the route, and the key in its path. That is never tidied, so `a//b` and `a/../b` are keys.
+ * Returns the route, and the key in its path. The path is not normalized, so `a//b` and `a/../b` are valid keys.
  * @throws HttpError 404, 405
  */
 export function routeOf(method: string, path: string): { readonly route: Route; readonly key: string } {

@@ -3,8 +3,8 @@ import { ERROR_CODES, LEVELS } from '@paxon/wire'
 import * as z from 'zod'
 
 /**
- * What several routes take and give. The schemas of requests check types and refuse unknown fields; sizes and
- * combinations are checked by the library. Those of results only describe, and the compiler holds the routes to them.
+ * Schemas shared by several routes. Request schemas check types and reject unknown fields; the client library checks
+ * sizes and combinations. Result schemas are only for documentation and compile-time checks.
  */
 
 /** The names of types in generated clients, which programs import, so none may change. */
@@ -96,14 +96,14 @@ export const failure = z
         code: z.enum(Object.keys(ERROR_CODES)),
         message: z.string(),
         outcome: z.enum(['none', 'unknown']),
-        // No enum, since a generated client must bear the reasons of later releases.
+        // Not an enum, since generated clients must tolerate reasons added by later releases.
         reason: z.string().optional(),
       })
       .register(NAMES, { id: 'ErrorDetails' }),
   })
   .register(NAMES, { id: 'ErrorAnswer' })
 
-/** The last line of a stream that could not go on. */
+/** The last line of a stream that failed. */
 const errorLine = z.object({ kind: z.literal('error'), ...failure.shape }).register(NAMES, { id: 'ErrorLine' })
 
 export const lockLine = z

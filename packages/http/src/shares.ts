@@ -3,47 +3,49 @@ import { ParliamentError } from '@paxon/wire'
 import { DoorFull } from './error-statuses.js'
 import { FIRST_PAGE_BYTES, type HttpLimits, SHARE_BYTES } from './limits.js'
 
-/** A step of a request that may take many bytes. */
+/** A potentially large call made for a request. */
 export interface LargeStep {
   readonly program: string
-  /** Of its body and of the answer that is expected; `page` for a page of a list. */
+  /** The body size plus the expected response size; `page` for a list page. */
   readonly bytes: number | 'page'
   readonly deadlineMs: number | undefined
   readonly atLeast: number | undefined
-  /** It is asked for only if the step has to wait. */
+  /** Called only if the step has to wait. */
   readonly signal: () => AbortSignal
   /** How many bytes of the answer were written so far. */
   readonly writtenBytes: () => number
-  /** The refusal, if the limit of its account has held up the writes ahead of it. */
+  /** Returns the rejection, if the account's rate limit has delayed the writes ahead of this one. */
   readonly heldBy?: () => ParliamentError | null
 }
 
-/** What one program has under way. It is kept only while there is something. */
+/** One client program's large steps, running or waiting. Deleted when there are none. */
 interface Share {
   steps: number
   bytes: number
-  /** What its last page counts. */
+  /** The weighted size of the last list page, which is charged for the next. */
   pageBytes: number
-  /** Each lets a step begin. */
+  /** Callbacks that each start a waiting step. */
   readonly waiting: Set<() => void>
 }
 
-/** A step that has less time left than this, or than half of its deadline, is refused instead of begun, ms. */
+/**
+ * A waiting step is rejected once its remaining time drops to this many ms, or to half its deadline if that is less.
+ */
 const ATTEMPT_MS = 1_000
 /**
- * A page counts so many times its bytes. The door reads and writes each entry on the priest's thread, and with several
- * large pages under way, each turn that another request passes through would have one of them.
+ * A list page is charged this multiple of its size. Each entry is parsed and serialized on the priest's thread, so
+ * several large pages in flight would slow every event loop iteration that other requests need.
  */
 const PAGE_WEIGHT = 4
 /**
- * After a page that fills its program's share, the next step waits for this time, ms. The small requests that have
- * arrived during that page are answered meanwhile, and would otherwise wait for the next one too.
+ * The pause in ms after a page that fills its program's quota. It lets small requests that arrived meanwhile finish,
+ * instead of waiting for the next page too.
  */
 const PAGE_PAUSE_MS = 3
 
 /**
- * Bounds what each program has under way. All callers with the same rights share one citizen, whose calls the priest
- * serves in their order. So the large requests of a program wait here, and those of others find that line short.
+ * Limits the bytes of large requests in flight per client program. Callers with the same rights share one `Citizen`,
+ * whose calls are served in order, so queueing large requests here keeps that shared queue short.
  */
 export class Shares {
   private readonly host: Pick<HttpHost, 'clock' | 'applied'>
@@ -56,11 +58,12 @@ export class Shares {
   }
 
   /**
-   * @param work gets the deadline that is left
+   * Runs `work` once the program's quota allows.
+   * @param work gets the remaining deadline
    * @throws ParliamentError OVERLOADED if its turn does not come in time
    */
   async run<T>(step: LargeStep, work: (deadlineMs: number | undefined) => Promise<T>): Promise<T> {
-    // It may wait for its decree until its deadline, and costs nothing meanwhile.
+    // A read of a future decree bypasses the quota: it may wait until its deadline, and costs nothing meanwhile.
     if ((step.atLeast ?? 0) > this.host.applied()) return work(step.deadlineMs)
     const { program } = step
     const share = this.byProgram.get(program) ?? { steps: 0, bytes: 0, pageBytes: FIRST_PAGE_BYTES, waiting: new Set() }
@@ -77,7 +80,7 @@ export class Shares {
       else deadlineMs = await this.turnOf(step, share, begin)
       const before = step.writtenBytes()
       const result = await work(deadlineMs)
-      // Nothing is written to a caller that has gone.
+      // Keep the old estimate if nothing was written because the caller disconnected.
       if (step.bytes === 'page') share.pageBytes = PAGE_WEIGHT * (step.writtenBytes() - before) || share.pageBytes
       return result
     } finally {
@@ -97,7 +100,7 @@ export class Shares {
     }
   }
 
-  /** @returns the deadline that is left */
+  /** Waits for quota, and returns the remaining deadline. */
   private turnOf(step: LargeStep, { waiting }: Share, begin: () => void): Promise<number> {
     const { clock } = this.host
     const { deadlineMs = this.limits.turnMs } = step

@@ -1,16 +1,16 @@
 import type { AccountRights } from '@paxon/law'
 
-// Estimates how long the limit of an account needs for the writes in a line.
+// Estimates how long an account's queued writes will take under its rate limit.
 
-/** For each second; null for no limit. */
+/** Limits per second; null for no limit. */
 export type WriteLimits = Pick<AccountRights, 'rate' | 'bandwidth'>
 
-/** The president's bucket holds the writes of this time, so they may pass that much sooner, ms. */
+/** The president's token bucket holds this many ms of writes, so writes may pass that much earlier. */
 const BUCKET_MS = 1_000
 /**
- * The bytes of a write delay only those whose deadline is at most this much later than its own, ms. It may expire
- * while a debt is paid that the door does not know of, and then costs nothing. Without any margin, no write of a flood
- * would count, since each has a later deadline than those ahead.
+ * A queued write's bytes delay only writes whose deadline is at most this many ms later than its own. It may expire,
+ * costing nothing, while the account repays a bandwidth debt unknown here. Without a margin, no write in a flood would
+ * count, since each has a later deadline than those ahead.
  */
 const SAME_DEADLINE_MS = 100
 
@@ -20,8 +20,9 @@ export interface WaitingWrite {
 }
 
 /**
- * When the turn of a write behind these comes, ms of the clock. A write that expires before its own turn costs nothing.
- * @param ahead the oldest first
+ * Returns the clock time at which a write queued behind `ahead` would run. Writes that expire before their turn cost
+ * nothing.
+ * @param ahead oldest first
  */
 export function turnAt(ahead: readonly WaitingWrite[], limits: WriteLimits, now: number): number {
   let [byRate, byBytes] = [now, now]
@@ -40,8 +41,8 @@ export const isTooLate = (turn: number, { deadlineAt }: WaitingWrite): boolean =
 const msOfOne = (perSecond: number | null): number => (perSecond === null ? 0 : 1_000 / perSecond)
 
 /**
- * The least that the president charges for these arguments. The size of a body would often be too much, since Python
- * writes six bytes for each character outside of ASCII.
+ * Returns a lower bound on the bytes that the president charges for these arguments. The body size would often
+ * overestimate, since Python escapes each non-ASCII character as six bytes.
  */
 export function textBytesIn(given: unknown): number {
   if (typeof given === 'string') return Buffer.byteLength(given)

@@ -7,21 +7,21 @@ import type { HttpLimits } from './limits.js'
 import type { OpenRequest } from './open-request.js'
 import { type Peers, Relays } from './relays.js'
 
-/** How often the door looks whether its priest hears a president, while it has streams, ms. */
+/** How often to check for contact with a president while watches are open, in ms. */
 const LOOK_MS = 100
-/** A reader is behind if it has not taken what was written within this time, ms. */
+/** A reader counts as stalled if the written data has not drained within this many ms. */
 const STALL_MS = 50
 
 type Events = AsyncIterableIterator<WatchEvent, undefined>
 
-/** Why a watch of the door has ended, and where the next one goes on. */
+/** Why an internal watch stopped, and the position (`place`) at which the next one resumes. */
 type Stop = { readonly place: WatchOptions['after'] } & (
   | { readonly why: 'paused' | 'caught up' | 'gap' }
   | { readonly why: 'long state'; readonly parliament: string | null }
   | { readonly why: 'lacking'; readonly peers: Peers }
 )
 
-/** The watches of the door. Each is written only as fast as it is read. */
+/** Serves `/v1/watch`. Each stream is written only as fast as it is read. */
 export class Streams {
   readonly readings: Readings
   private readonly host: HttpHost
@@ -41,12 +41,12 @@ export class Streams {
     return this.open.size
   }
 
-  /** @throws ParliamentError why the stream has not begun, or has ended */
+  /** Streams one watch. @throws ParliamentError with the reason that the stream did not begin, or ended */
   async serve(request: OpenRequest, citizen: Citizen, what: Watched, given: WatchOptions): Promise<void> {
     const { signal } = request
     const options = { ...given, [RELAYED]: true }
     const watch = (after: WatchOptions['after']) => citizen.watch(what, { ...options, after, signal })
-    // This checks the arguments. Nothing is watched before the first event is asked for.
+    // This only validates the arguments; the watch starts when its first event is requested.
     let events = watch(options.after)
     await tryOut(citizen, what, options)
     signal.throwIfAborted()
@@ -82,9 +82,9 @@ export class Streams {
   }
 
   /**
-   * Writes the changes that only other priests have, since the reader may know no other address. This priest has
-   * accepted the same watch, so the reader has the right to it.
-   * @returns where this priest goes on; undefined for the state
+   * Streams the changes that only other priests still have, since the reader may know no other address. This priest has
+   * already authorized the same watch.
+   * @returns the position at which to resume locally; undefined to resend the full state
    */
   private catchUpAt(peers: Peers, request: OpenRequest, caller: Citizen, what: Watched, options: WatchOptions) {
     const { signal } = request
@@ -104,7 +104,7 @@ export class Streams {
     })
   }
 
-  /** Writes events until their watch ends, or until one is a reason to stop. */
+  /** Writes events until the watch ends, or `stopAt` returns a reason to stop. */
   private async writeEvents(
     request: OpenRequest,
     events: Pick<Events, 'next'> & { return?(): Promise<unknown> },
@@ -112,7 +112,7 @@ export class Streams {
     stopAt: (event: WatchEvent, place: WatchOptions['after']) => Stop | null,
   ): Promise<Stop> {
     let place = after
-    // No variable here has an event: a thousand streams would each keep their last one until the next.
+    // Keep events out of this function's variables, or a thousand idle streams would each retain their last one.
     const write = ({ done, value: event }: IteratorResult<WatchEvent, undefined>) =>
       done
         ? ({ why: 'paused', place } as const)
@@ -125,14 +125,18 @@ export class Streams {
       }
       place = written.cursor
       if (written.hasRoom) continue
-      // The library gathers some changes for a watch that is not read, and a thousand such watches would fill the heap.
+      // End the watch if the reader stalls; `serve` resumes it later. The library buffers changes for each unread
+      // watch, and a thousand would fill the heap.
       const cancelStall = this.host.clock.after(STALL_MS, () => void events.return?.())
       await request.drained()
       cancelStall()
     }
   }
 
-  /** A reader would take the silence of a priest that is cut off for no change. */
+  /**
+   * Periodically checks for contact with a president, and ends all watches without it. Readers would otherwise take an
+   * isolated priest's silence to mean no changes.
+   */
   private look(inTouchAt: number): void {
     const { host } = this
     const { outOfTouchMs } = this.limits
@@ -153,8 +157,8 @@ const stopElsewhere = ({ kind, cursor }: WatchEvent): Stop | null =>
 type LockPages = ReturnType<ReturnType<typeof Citizen.handed>['lockPages']>
 
 /**
- * Answers with a line for each lock. The first page is read before the status is sent, since it may fail. No variable
- * has a page while the reader is waited for: what it has not read is bytes outside of the heap, which are counted.
+ * Streams one line per lock. The first page is read before the status is sent, since it may fail. While waiting for the
+ * reader, no page is retained, only off-heap bytes that count towards `unreadBytesMax`.
  */
 export async function writeLocks(
   request: OpenRequest,
@@ -189,9 +193,9 @@ export async function writeLocks(
 }
 
 /**
- * Writes a long state from the pages of a list, for which no changes are gathered meanwhile. A watch that was ended in
- * the middle of its state would have to begin again, and slow readers might never get to the end.
- * @returns the cursor of the state; undefined if the priest has not kept it for long enough
+ * Streams a large initial state from list pages, so that no changes are buffered meanwhile. A watch interrupted
+ * mid-state must start over, so slow readers might never finish.
+ * @returns the state's cursor; undefined if the priest discarded the state too soon
  */
 async function writeState(
   request: OpenRequest,
@@ -208,7 +212,7 @@ async function writeState(
       page(1).catch(() => {})
     })
   let stopKeeping = keepState()
-  // As in `writeLocks`, no variable has a page while the reader is waited for.
+  // As in `writeLocks`, no page is retained while waiting for the reader.
   const write = ({ decree, entries, next }: Page) => {
     const cursor = cursorOf(parliament, next === null ? decree : null)
     const event: WatchEvent = {
@@ -237,7 +241,8 @@ async function writeState(
 }
 
 /**
- * Reads once what is to be watched, since the status has to be sent before the first event, which may take seconds.
+ * Reads the watched key or prefix once to surface errors, since the HTTP status must be sent before the first event,
+ * which may take seconds.
  * @throws ParliamentError what the watch would fail with
  */
 async function tryOut(citizen: Citizen, what: Watched, { after = 0, deadlineMs }: WatchOptions): Promise<void> {
