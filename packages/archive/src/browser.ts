@@ -1,6 +1,6 @@
 /**
- * The package in browsers, which the condition `browser` of package.json names: the lines of a messagebook. Nothing
- * here may import anything of Node's.
+ * The entry point for browsers (condition `browser` in package.json): parsing and printing of messagebook lines. Must
+ * not import Node modules.
  */
 export { bookDecreeText as text, lineProse } from './messagebook/print-book.js'
 export {

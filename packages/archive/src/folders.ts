@@ -24,14 +24,14 @@ export function openArchive(disk: Disk, folder: string): LedgerReading {
   throw new ParliamentError('USAGE', `there is no ledger in ${folder}: ${hint}`)
 }
 
-/** Who has a seat as of the last decree that a ledger holds as passed. */
+/** The membership as of a ledger's last passed decree. */
 export interface LedgerRoll extends Membership {
   readonly decree: number
 }
 
 /**
- * Reads the last snapshot of a ledger and the decrees after it.
- * @returns null where the ledger has no founding, or was cut and has no snapshot that can be read
+ * Computes the membership from a ledger's last snapshot and the decrees after it.
+ * @returns null if the ledger has no founding, or was truncated and has no readable snapshot
  */
 export function rollIn(disk: Disk, folder: string, reading: LedgerReading): LedgerRoll | null {
   const decrees = look(folder, null, () => decreesInLedger(disk, resolve(folder), reading))
@@ -52,9 +52,7 @@ export function openBook(disk: Disk, folder: string): BookReading {
   throw new ParliamentError('USAGE', `there is no messagebook in ${folder}: ${hint}`)
 }
 
-/**
- * Somebody may have named the folder of an island instead of a priest's. Folders in it that cannot be read are skipped.
- */
+/** Suggests a priest's subfolder, in case the user named the island's folder instead. Skips unreadable subfolders. */
 function hintWithin(disk: Disk, folder: string, isIn: (priest: string) => boolean): string | null {
   const path = resolve(folder)
   const names = look(folder, [], () => disk.list(path)) ?? []
@@ -68,7 +66,10 @@ function hintWithin(disk: Disk, folder: string, isIn: (priest: string) => boolea
   return inside === undefined ? null : `there is one in ${join(folder, inside)}`
 }
 
-/** The user has to choose among the backups of a folder, since the newest may be from after a mistake. */
+/**
+ * Suggests naming one backup in the folder. The user must choose, since the newest may already contain the mistake to
+ * be undone.
+ */
 function hintAtBackup(disk: Disk, folder: string): string | null {
   const name = look(folder, null, () => disk.list(resolve(folder)))?.find((each) => each.endsWith('.backup'))
   return name === undefined
@@ -77,8 +78,8 @@ function hintAtBackup(disk: Disk, folder: string): string | null {
 }
 
 /**
- * Looks into a folder. Where the path leads to a file instead, there is nothing either.
- * @throws ParliamentError USAGE where the system does not let us read it
+ * Runs `read`, returning `nothing` if the path is a file rather than a folder.
+ * @throws ParliamentError USAGE for other file system errors
  */
 export function look<T, N>(folder: string, nothing: N, read: () => T): T | N {
   try {
@@ -91,13 +92,13 @@ export function look<T, N>(folder: string, nothing: N, read: () => T): T | N {
   }
 }
 
-/** A folder of an island whose ledger belongs to another priest than its name says: somebody copied it there. */
+/** A priest's folder that holds a copy of another priest's ledger. */
 export interface LedgerCopy {
   readonly folder: Name
   readonly of: Name
 }
 
-/** The priests of an island that have a ledger in the folder of their name. */
+/** Lists the priests of an island whose folder holds their own ledger. */
 export const ledgersIn = (disk: Disk, dir: string): Name[] =>
   ledgerFoldersIn(disk, dir).filter((name) => copiedFrom(disk, dir, name) === null)
 
@@ -107,7 +108,9 @@ export const copiesIn = (disk: Disk, dir: string): LedgerCopy[] =>
     return of === null ? [] : [{ folder, of }]
   })
 
-/** Whose ledger was copied into a folder; null where it is the folder's own, or where that cannot be told. */
+/**
+ * Returns the priest whose ledger was copied into `folder`; null if it is the folder's own, or its owner is unknown.
+ */
 export function copiedFrom(disk: Disk, dir: string, folder: Name): Name | null {
   const owner = ownerIn(disk, `${dir}/${folder}`)
   return owner === folder ? null : owner
@@ -133,6 +136,6 @@ export const refusedLedgersIn = (disk: Disk, dir: string): UnreadFile[] =>
     }
   })
 
-/** The folders of an island that have the name of a priest. @throws ParliamentError USAGE where it cannot be read */
+/** Lists the subfolders of `dir` that are valid priest names. @throws ParliamentError USAGE if `dir` cannot be read */
 export const priestFoldersIn = (disk: Disk, dir: string): Name[] =>
   (look(dir, null, () => disk.list(dir)) ?? []).filter(isName)

@@ -1,6 +1,25 @@
 /**
- * Reads the ledgers and messagebooks of priests, which may be running. `audit/` checks ledgers, `trace/` replays
- * messagebooks against the protocol, `ledger/` and `messagebook/` print them, and `history/` tells what keys were.
+ * Package archive reads what priests (replicas) have written to disk, to show what happened and to check that Paxos was
+ * followed. It reads two kinds of file: the ledger (on-disk log of promises, votes and decrees), and the optional
+ * messagebook (a log of the protocol messages sent and received). It takes no lock and writes nothing, so the priests
+ * may be running. Both kinds can be larger than memory, and are streamed.
+ *
+ * Most functions take a `Disk` and a folder:
+ *
+ * - `audit` checks all ledgers of a parliament against each other, and returns an `AuditReport` to print with
+ *   `auditProse` or `auditJson`. With `trace` it also runs `replay`, which checks every messagebook line against the
+ *   protocol's steps.
+ * - `openArchive` and `openBook` open one priest's ledger or messagebook, to print with `ledgerLines` or `bookProse`.
+ *   `figure` draws the ballots for one decree number.
+ * - `PastStore` replays a ledger to reconstruct earlier states of the key-value store.
+ *
+ * audit/ checks ledgers, trace/ checks messagebooks, ledger/ and messagebook/ parse or print them, and history/ has
+ * `PastStore`.
+ *
+ * Read audit/audit.ts first, then audit/conditions.ts (B1 to B3) and trace/steps.ts. See also:
+ *
+ * - docs/internals/AUDIT.md: what each check proves
+ * - docs/internals/LEDGER.md and docs/internals/MESSAGEBOOK.md: the file formats
  */
 export { type AuditOptions, audit } from './audit/audit.js'
 export { figure } from './audit/figure.js'

@@ -1,6 +1,6 @@
 /**
- * A map that forgets its older entries. They are in two generations, of which the older one is dropped as a whole: a
- * Map whose first keys are deleted again and again walks over the holes that they leave.
+ * A map that evicts old entries a whole generation at a time. Repeatedly deleting the first key of a single `Map` would
+ * be slow, because iteration walks over the holes left behind.
  */
 export class RecentMap<K, V> {
   private newer = new Map<K, V>()
@@ -19,7 +19,7 @@ export class RecentMap<K, V> {
     this.newer.set(key, value)
   }
 
-  /** Begins a new generation, and drops the older of the two that there were. */
+  /** Starts a new generation and drops the oldest. */
   beginGeneration(): void {
     this.older = this.newer
     this.newer = new Map()

@@ -1,14 +1,14 @@
 import { withoutControls } from '@paxon/law'
 
-/** RFC 4180: a field with a comma, a quote or a line break stands in quotes, and its quotes are doubled. */
+/** Quotes a CSV field as in RFC 4180, if it contains a comma, a quote or a line break. */
 export const csvField = (field: string): string => (/[",\r\n]/.test(field) ? `"${field.replaceAll('"', '""')}"` : field)
 
-/** Of a longer text no more characters than this are shown. */
+/** Longer strings are cut to this many characters for display. */
 const SHOWN_MAX = 120
 
 /**
- * The text of a decree as people are shown it: on one line, and cut where it is long. Any client chooses what is in it.
- * JSON and CSV have all of it.
+ * Makes a decree's text safe to display: one line, without control characters, and shortened. Any client can choose its
+ * contents. JSON and CSV output keep the full text.
  */
 export function onOneLine(text: string): string {
   const shown = withoutControls(text.slice(0, SHOWN_MAX))

@@ -31,25 +31,25 @@ import { RollTally, seatOf } from './roll-tally.js'
 import { decreeKey } from './votes.js'
 
 export interface AuditOptions {
-  /** Also replay the messagebooks. */
+  /** Also replay the messagebooks (each priest's log of protocol messages). */
   readonly trace?: boolean | undefined
   /** @deprecated It has no effect: the votes for a number are read when it is checked. */
   readonly atOnce?: number | undefined
 }
 
 /**
- * Audits the ledgers of an island, whose priests may be running. Takes no lock and writes nothing.
+ * Checks the ledgers of a parliament against the safety conditions of Paxos. Takes no lock and writes nothing.
  *
- * The ledgers of running priests are read one after another, while all of them grow. So the audit first notes how far
- * each one reaches. What is written later is never held against a priest whose ledger was read before that.
- * @param dir the folder of the island
- * @returns null where there is nothing to check
- * @throws ParliamentError USAGE where nothing can be read
+ * The priests may be running, so their ledgers grow while they are read in turn. The audit first records how far each
+ * ledger reaches, and does not blame a priest for lacking something that was written after its ledger was read.
+ * @param dir the folder of the island, with a subfolder for each priest
+ * @returns null if there is nothing to check
+ * @throws ParliamentError USAGE if nothing can be read
  */
 export function audit(disk: Disk, dir: string, { trace = false }: AuditOptions = {}): AuditReport | null {
   const findings = new Findings()
-  // What a book has as sent was durable before. The books are opened first, so that the ledgers, read later, hold it
-  // all.
+  // Open the messagebooks (message logs) first. What they record as sent was already durable, so the ledgers, read
+  // later, contain it.
   const books = openBooks(disk, dir)
   let replayed: Replayed | null = null
   const names = ledgersIn(disk, dir)
@@ -166,7 +166,7 @@ interface Input {
   /** The decrees up to this number had passed when the audit began. */
   readonly knownTo: number
   readonly findings: Findings
-  /** The numbers that the invariant is checked for. */
+  /** The decree numbers sampled for the invariant check. */
   readonly numbers: ReadonlySet<number>
   readonly believed: ReadonlyMap<Name, BelievedPriest>
   readonly books: BookRecord | null
@@ -181,7 +181,7 @@ interface Checked {
   readonly unknownHolders: number
 }
 
-/** Goes through all ledgers side by side, number by number. */
+/** Runs the checks for each decree number, reading all ledgers in lockstep. */
 function checkAll({
   disk,
   dir,
@@ -196,7 +196,7 @@ function checkAll({
 }: Input): Checked {
   const { priests, votes, contested } = ledgers
   const law = founding.law.name
-  // A ballot is for many numbers, and its lost promise is reported once.
+  // A ballot covers many decree numbers, so report each lost promise only once.
   const forgotten = new Set<string>()
   const tally = new RollTally()
   let unknownHolders = 0
@@ -215,7 +215,8 @@ function checkAll({
     const evidence = () => evidenceFor(disk, dir, priests, number, law)
     const roll = number < from ? null : (decrees?.rollFor(number) ?? null)
     if (roll === null || decrees === null) {
-      // Nobody knows the roll that decided on it: the decrees before it were cut, or one of them is in no ledger.
+      // The roll for this number is unknown, because earlier decrees were truncated or are missing. Votes cannot be
+      // counted, so just compare the ledgers.
       const [one, ...others] = held.filter((each) => each?.passed === true)
       if (one != null && others.some((other) => other !== null && !sameDecree(other.decree, one.decree)))
         findings.add('agreement', number, TWO_DECREES, evidence)
@@ -223,7 +224,7 @@ function checkAll({
         checkLost(number, held, evidence)
         if (number <= knownTo) unknownHolders += 1
       }
-      // A restored parliament begins with a number so high that nobody can count up to it.
+      // Skip to the next number that a ledger holds: a restored parliament starts far too high to count up to.
       else number = Math.min(from, ...columns.map((column) => column.nextAfter(number))) - 1
       continue
     }
@@ -239,7 +240,7 @@ function checkAll({
       if (!numbers.has(number)) return
       const hadPassedBefore = number <= knownTo
       for (const { invariant, text } of checkInvariant({ ...of, held, believed, books, law, hadPassedBefore })) {
-        // I1 says no more than the checks above, where these have found something.
+        // A breach of invariant I1 would only repeat a violation found above.
         const isKnown = invariant === 'I1' && findings.count > before
         if (!isKnown) findings.add('invariant', number, `${invariant}: ${text}`, evidence)
       }
@@ -258,7 +259,7 @@ function checkAll({
     const problemsOf = ({ decree }: HeldDecree) => checkHolders(decreeKey(decree), held, of)
     const isAgreed = passed.every((other) => sameDecree(other.decree, one.decree))
     if (!isAgreed) findings.add('agreement', number, TWO_DECREES, evidence)
-    // Where ledgers disagree, the decree that a majority voted for is taken, whichever ledger comes first.
+    // If ledgers disagree, prefer the decree that a majority voted for, regardless of ledger order.
     const chosen = (isAgreed ? null : passed.find((other) => problemsOf(other).length === 0)) ?? one
     if (number <= knownTo) {
       const problems = problemsOf(chosen)
@@ -275,14 +276,14 @@ function checkAll({
 
 const TWO_DECREES = 'two decrees have passed under one number'
 
-/** Whether a running priest has cut the decree from its ledger since the audit began. */
+/** Reports whether a running priest has truncated decree `number` from its ledger since the audit began. */
 const isCutSince = (disk: Disk, dir: string, priests: readonly AuditedPriest[], number: number): boolean =>
   priests.some(
     ({ name, reading }) =>
       reading.keptFrom <= number && (openReading(disk, `${dir}/${name}`)?.keptFrom ?? reading.keptFrom) > number,
   )
 
-/** The decrees of one ledger, taken in the order of their numbers. */
+/** A cursor over one ledger's decrees, in number order. */
 class Column {
   private readonly decrees: Iterator<HeldDecree>
   private next: HeldDecree | null
@@ -297,7 +298,7 @@ class Column {
     return this.next?.number === number ? this.next : null
   }
 
-  /** The next number that the ledger holds; infinity where there is none. */
+  /** Returns the next higher number that the ledger holds, or infinity. */
   nextAfter(number: number): number {
     this.take(number + 1)
     return this.next?.number ?? Number.POSITIVE_INFINITY
@@ -309,7 +310,7 @@ class Column {
   }
 }
 
-/** Who holds what under a number, and where it stands, with a sentence for each record. Reads all ledgers. */
+/** Describes each ledger record about decree `number`, with its file position. Rereads all ledgers. */
 function evidenceFor(
   disk: Disk,
   dir: string,
@@ -340,7 +341,7 @@ function evidenceFor(
       records.push({ text: `${name} ${how} ${onOneLine(decreeText(decree, law))} ${place}`, quorumOf: null })
     }
     const reading = readLedger(disk, `${dir}/${name}`, { begin, missing: () => {}, see })
-    // A priest notes the quorums of all its ballots. Only those matter in which it voted for this number.
+    // Keep only the quorum records of ballots in which the priest voted for this number.
     const kept = records.filter(({ quorumOf }) => quorumOf === null || voted.has(quorumOf)).map(({ text }) => text)
     const passedTo = reading?.durableState.passedTo ?? 0
     const knows = number <= passedTo ? 'knows it as passed' : 'does not know it as passed'

@@ -14,10 +14,10 @@ import {
 import { type AuditedPriest, tellsOf } from './ledgers.js'
 import { keyBytes, type VotedBallot } from './votes.js'
 
-/** What is known about one decree number. */
+/** What the ledgers record about one decree number. */
 export interface NumberOnRecord {
   readonly number: number
-  /** Those who decide on it. */
+  /** The members entitled to vote on this number. */
   readonly roll: readonly RollSeat[]
   readonly priests: readonly AuditedPriest[]
   readonly ballots: readonly VotedBallot[]
@@ -29,13 +29,13 @@ export interface Problem {
 }
 
 /**
- * Checks B1, B2 and B3 (section 2.1 of the paper) for one decree number, over all ballots on record, and what follows
- * from them (theorem 1): once a majority has voted in a ballot, every later one has its decree.
+ * Checks B1, B2 and B3 (section 2.1 of the paper) over all recorded ballots for one decree number, and their
+ * consequence (theorem 1): once a majority has voted in a ballot, every later ballot has the same decree.
  */
 export function checkBallots(of: NumberOnRecord): Problem[] {
   const { ballots, roll } = of
   const problems = ballots.flatMap((ballot) => checkQuorum(ballot, of))
-  // Most numbers have one ballot, of which only the quorum can be wrong.
+  // Most numbers have a single ballot, for which only the quorum needs checking.
   if (ballots.length < 2) return problems
   const known = ballots.map((ballot) => onRecord(ballot, of))
   for (const breach of breaches(known)) {
@@ -57,8 +57,8 @@ export function checkBallots(of: NumberOnRecord): Problem[] {
 }
 
 /**
- * Whether the ledgers that are here prove a breach. B2 and B3 need the quorums. B3 also needs the ledgers of the whole
- * later quorum: a missing one may have the latest vote.
+ * Reports whether the available ledgers prove a breach. B2 and B3 need the recorded quorums. B3 also needs every ledger
+ * of the later quorum, since a missing one may hold the latest vote.
  */
 function isCertain(
   { condition }: Breach,
@@ -84,13 +84,13 @@ const isIn = (quorum: VotedBallot['quorum'], seat: RollSeat): boolean =>
   quorum?.some(({ name, incarnation }) => seat.name === name && seat.incarnation === incarnation) === true
 
 /**
- * Whether the ledger with this seat is here, and has all votes for the number. A ledger that took its place does not
- * count: it holds what it learnt.
+ * Reports whether this seat's ledger is available and has all its votes for the number. A replacement ledger does not
+ * count, since it only learnt the decrees.
  */
 const isHere = ({ name, birth }: RollSeat, { priests, number }: NumberOnRecord): boolean =>
   priests.some((priest) => priest.name === name && priest.birth === birth && tellsOf(priest, number))
 
-/** A quorum is a majority of the roll, so that any two have a priest in common. */
+/** Checks that a ballot's quorum is a majority of the roll, so that any two quorums intersect. */
 function checkQuorum({ ballot, quorum }: VotedBallot, { roll }: NumberOnRecord): Problem[] {
   if (quorum === null) return []
   const seats = roll.filter((seat) => isIn(quorum, seat))
@@ -102,12 +102,12 @@ function checkQuorum({ ballot, quorum }: VotedBallot, { roll }: NumberOnRecord):
 const namesOf = (quorum: readonly Legislator[]): string => quorum.map(legislatorText).join(', ')
 
 /**
- * Checks that all members of a quorum have the ballot's promise in their ledgers (step 2 of section 2.3). Left out are
- * ledgers that say of themselves that they may have lost promises, and promises that may have been cut.
+ * Checks that each member of a ballot's quorum has the promise in its ledger (step 2 of section 2.3). Skips ledgers
+ * marked as possibly having lost promises, and promises that may have been truncated.
  */
 export function forgottenPromises({ ballots, roll, priests }: NumberOnRecord): string[] {
   return ballots.flatMap(({ ballot, quorum, wasBegunBefore }) => {
-    // A later quorum may rest on promises made since a ledger was read.
+    // A quorum recorded during the audit may rely on promises made after a ledger was read.
     if (!wasBegunBefore) return []
     const text = ballotText(ballot)
     const forgetful = priests.filter(
@@ -123,8 +123,8 @@ export function forgottenPromises({ ballots, roll, priests }: NumberOnRecord): s
 }
 
 /**
- * Whether a ledger lacks a decree that it had: damage took it, or the ledger says that all up to there has passed. It
- * may also lie in a page that cannot be read.
+ * Reports whether a ledger has lost a decree: the number is in a damaged range, or is marked as passed but absent.
+ * False if a segment file is unreadable, since the decree may be there.
  */
 export function hasLost({ isWhole, reading: { durableState, refused } }: AuditedPriest, number: number): boolean {
   if (refused.length > 0) return false
@@ -133,7 +133,7 @@ export function hasLost({ isWhole, reading: { durableState, refused } }: Audited
   return isWhole && number <= passedTo && !entries.has(number)
 }
 
-/** As the conditions of `synod` take it. Only the seats of the roll count as voters. */
+/** Converts a ballot to the form that synod's condition checks take. Only members of the roll count as voters. */
 function onRecord({ ballot, decree, quorum, voters }: VotedBallot, of: NumberOnRecord): BallotOnRecord {
   return {
     ballot,
@@ -143,7 +143,7 @@ function onRecord({ ballot, decree, quorum, voters }: VotedBallot, of: NumberOnR
   }
 }
 
-/** The seats of the roll that voted. @param voters their places among the priests */
+/** Returns the seats of the roll that voted. @param voters indexes into `priests` */
 export const votersOf = (
   voters: readonly number[],
   { roll, priests }: Pick<NumberOnRecord, 'roll' | 'priests'>,
@@ -156,9 +156,9 @@ export const seatText = ({ name, incarnation }: RollSeat): string =>
   incarnation === 1 ? name : `${name}.${incarnation}`
 
 /**
- * Checks that a majority voted for a passed decree in one ballot, and that a majority holds it. Seats whose ledger is
- * not here, or is damaged, may have done both.
- * @param decree its key
+ * Checks that a majority voted for a passed decree in one ballot, and that a majority holds it. Seats with a missing or
+ * damaged ledger get the benefit of the doubt.
+ * @param decree the `decreeKey`
  * @param held what each ledger holds for the number, in the order of the priests
  */
 export function checkHolders(decree: string, held: readonly (HeldDecree | null)[], of: NumberOnRecord): Problem[] {
@@ -182,11 +182,11 @@ export function checkHolders(decree: string, held: readonly (HeldDecree | null)[
   return problems
 }
 
-/** Whether the ledgers that are here show the votes of a majority of the roll in one ballot. @param decree its key */
+/** Reports whether the available ledgers prove that a majority voted for `decree` (a `decreeKey`) in one ballot. */
 export const isKnownVoted = (decree: string, of: NumberOnRecord): boolean =>
   of.ballots.some((ballot) => ballot.decree === decree && 2 * votersOf(ballot.voters, of).length > of.roll.length)
 
-/** Whether the ledgers that are here show that a majority of the roll holds a passed decree. */
+/** Reports whether the available ledgers prove that a majority holds a passed decree. */
 export function isKnownHeld(
   decree: Decree,
   held: readonly (HeldDecree | null)[],

@@ -8,7 +8,7 @@ import { PassedDecrees } from './passed-decrees.js'
 export interface AuditStart {
   /** The first decree that is checked against the roll and the votes. */
   readonly from: number
-  /** Null where no snapshot can be read, so that nobody knows the roll. */
+  /** Null if no snapshot can be read, which leaves the roll unknown. */
   readonly decrees: PassedDecrees | null
 }
 
@@ -17,9 +17,8 @@ interface FoundSnapshot extends SnapshotInfo {
 }
 
 /**
- * Ledgers that were cut have decrees from different numbers on. Who decides on a decree, and which sessions there are,
- * follows from all decrees before it. So the audit begins after the first agreed snapshot from which the ledgers
- * together have all that passed.
+ * Finds where the audit of truncated ledgers can begin. The roll and the sessions at a decree depend on all earlier
+ * decrees, so it begins after the oldest agreed snapshot from which the ledgers together hold every passed decree.
  * @param knownTo the last decree that is known to have passed
  */
 export function startOf(
@@ -41,14 +40,14 @@ export function startOf(
     const decrees = bytes && decreesAfter(bytes, founding, findings)
     if (decrees?.last === info.number) return { from: info.number + 1, decrees }
   }
-  // Without a snapshot nobody knows the roll. What the ledgers hold as passed is still compared.
+  // Without a snapshot the roll is unknown, but the ledgers' passed decrees can still be compared.
   return { from: Number.POSITIVE_INFINITY, decrees: null }
 }
 
 /**
- * The decrees that one ledger holds as passed up to a number, which say who is on the roll. It begins with the last
- * snapshot before that number, or else with the first after it.
- * @returns null where the ledger has no founding, or was cut and has no snapshot that can be read
+ * Replays one ledger's passed decrees up to `upTo`, to determine the roll. Starts from the last snapshot up to that
+ * number. A truncated ledger that has none starts from the first snapshot after it.
+ * @returns null if the ledger has no founding, or was truncated and has no readable snapshot
  */
 export function decreesInLedger(
   disk: Disk,
@@ -92,21 +91,21 @@ function decreesAfter(snapshot: Uint8Array, founding: Founding, findings: Findin
   }
 }
 
-/** From which number on each decree up to the last one is in some ledger, unless damage took it. */
+/** Returns the lowest number from which the ledgers together hold every decree up to `knownTo`, ignoring damage. */
 function firstHeldByAny(priests: readonly AuditedPriest[], knownTo: number): number {
   let from = knownTo + 1
   const cut = priests.map(({ reading }) => ({ from: reading.keptFrom, to: reading.durableState.passedTo }))
-  // Where no ledger was cut, a decree that none of them holds is lost.
+  // If no ledger was truncated, start at 1, so that a decree in none of them counts as lost.
   if (cut.every((kept) => kept.from === 1)) return 1
   for (const kept of cut.sort((a, b) => b.to - a.to)) if (kept.to >= from - 1) from = Math.min(from, kept.from)
   return from
 }
 
 /**
- * Reads the snapshots, which stand for the decrees that were cut: without them a priest cannot start by itself, and a
- * parliament without any is lost. A ledger that is missing here may have one.
+ * Verifies the snapshots that replace truncated decrees. A priest without one cannot start by itself, and a parliament
+ * without any is lost. That loss is reported only if no ledger is missing, since a missing one may have a snapshot.
  * @param knownTo the last decree that is known to have passed
- * @returns what is wrong with those of each priest, by its name
+ * @returns the snapshot problems by priest name
  */
 export function damagedSnapshots(
   disk: Disk,
@@ -117,7 +116,7 @@ export function damagedSnapshots(
   findings: Findings,
 ): ReadonlyMap<string, readonly string[]> {
   const cutTo = firstHeldByAny(priests, knownTo) - 1
-  // Without a snapshot no later roll is known. Any priest that a ledger remembers may have a seat.
+  // Without a snapshot only the founding roll is known, so any peer that a ledger records may be a member.
   const founders = founding?.roll ?? []
   const births = new Set([...founders, ...priests].map(({ birth }) => birth))
   const areAllHere =
@@ -140,7 +139,7 @@ export function damagedSnapshots(
   return new Map(damage)
 }
 
-/** Snapshots that a majority has agreed on are the same in all ledgers. */
+/** Checks that majority-agreed snapshots of the same decree are identical in all ledgers. */
 export function compareSnapshots(priests: readonly AuditedPriest[], findings: Findings): void {
   const known = new Map<number, FoundSnapshot>()
   for (const { name, reading } of priests) {

@@ -25,16 +25,16 @@ interface Row {
   readonly voters: Set<string>
 }
 
-/** A decree that ledgers hold as passed under the number. Where there are two, the ledgers disagree. */
+/** A decree that some ledgers hold as passed. Two of these for one number mean that the ledgers disagree. */
 interface Passed {
   readonly decree: Decree
   readonly holders: Name[]
 }
 
 /**
- * Draws the ballots for one decree number, as the ledgers have them, like Figure 1 of the paper. A ballot has succeeded
- * if a majority of the roll has voted in it.
- * @throws ParliamentError USAGE where no ledger has a ballot for it
+ * Renders the recorded ballots for one decree number like Figure 1 of the paper. A ballot has succeeded if a majority
+ * of the roll has voted in it.
+ * @throws ParliamentError USAGE if no ledger has a ballot for the number
  */
 export function figure(disk: Disk, dir: string, number: number): string[] {
   const rows: Row[] = []
@@ -95,7 +95,7 @@ function notesOn(ballots: readonly BallotOnRecord[]): string[] {
   return [...outside, ...unknown]
 }
 
-/** Voters are named by their seats, where they have one. */
+/** Converts a row for rendering, labelling voters by seat (name and incarnation) if they have one. */
 function onRecord({ ballot, decree, quorum, voters }: Row, roll: readonly RollSeat[]): BallotOnRecord {
   const seatOf = (voter: string) => roll.find(({ name }) => name === voter)
   const named = [...voters].map((voter) => {
@@ -105,7 +105,7 @@ function onRecord({ ballot, decree, quorum, voters }: Row, roll: readonly RollSe
   return { ballot, decree, quorum: quorum && new Set(quorum.map(legislatorText)), voters: new Set(named) }
 }
 
-/** Adds the votes for one number from one ledger, with the quorums that its priest noted for its own ballots. */
+/** Collects one ledger's votes for a decree number, and the quorums that its priest recorded for its own ballots. */
 class BallotReader implements RecordReader {
   private readonly name: string
   private readonly number: number
@@ -122,7 +122,7 @@ class BallotReader implements RecordReader {
     this.begun = null
   }
 
-  /** A missing record may have noted another quorum. */
+  /** The missing records may have changed the quorum. */
   missing(): void {
     this.begun = null
   }

@@ -1,4 +1,4 @@
-/** What an audit looks for. The names stand in its report. */
+/** The checks of an audit, as named in its report. */
 export const CHECKS = [
   'founding',
   'ledger',
@@ -17,15 +17,15 @@ export type Check = (typeof CHECKS)[number]
 
 export interface Violation {
   readonly check: Check
-  /** The decree number that it is about; null where it is about none. */
+  /** The decree number concerned, or null. */
   readonly decree: number | null
-  /** One sentence. */
+  /** A one-sentence description. */
   readonly text: string
-  /** Who holds what, and where it stands, with a sentence for each. */
+  /** Sentences that say which priest holds what, and at which file position. */
   readonly evidence: readonly string[]
 }
 
-/** Evidence is gathered for this many violations, since it takes another reading of all ledgers. */
+/** Evidence is gathered for only this many violations, since each rereads all ledgers. */
 const WITH_EVIDENCE_MAX = 10
 /** More violations are only counted, except for the first of each check. */
 const LISTED_MAX = 100
@@ -45,18 +45,18 @@ export class Findings {
   }
 }
 
-/** A file or folder that the system does not let us read. */
+/** A file or folder that could not be read. */
 export interface UnreadFile {
-  /** Its path in the folder of the island. */
+  /** The path relative to the island's folder. */
   readonly file: string
   /** The error of the file system. */
   readonly why: string
 }
 
-/** The lines of a messagebook that are not complete, or have fields that this version does not know. */
+/** The lines of a messagebook that are incomplete, or have fields that this version does not know. */
 export interface UnreadLines {
   readonly file: string
   readonly count: number
-  /** The place of the first of them in the file, counted from 1. */
+  /** The first such line's number, counted from 1. */
   readonly first: number
 }

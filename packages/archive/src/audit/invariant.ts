@@ -28,15 +28,12 @@ import { type NumberOnRecord, seatText, votersOf } from './conditions.js'
 import { type AuditedPriest, hadSeat, tellsOf } from './ledgers.js'
 import { type ContestedNumbers, decreeKey, isWholeKey, keyBytes, type VotedBallot } from './votes.js'
 
-/**
- * The invariant is checked for this many numbers at most, which takes a fraction of the time that reading the ledgers
- * does.
- */
+/** The invariant is checked for at most this many decree numbers, which costs a fraction of reading the ledgers. */
 const CHECKED_MAX = 500
 
 /**
- * The numbers that the invariant is checked for: all, where there are few. Otherwise those with more than one ballot,
- * up to half of the limit, and others at even distances.
+ * Picks the decree numbers for the invariant check: all, if there are few. Otherwise those with several ballots, up to
+ * half of the limit, plus an evenly spaced sample.
  */
 export function numbersToCheck(contested: ContestedNumbers, from = 1): ReadonlySet<number> {
   const { last } = contested
@@ -48,9 +45,9 @@ export function numbersToCheck(contested: ContestedNumbers, from = 1): ReadonlyS
   return numbers
 }
 
-/** A priest whose ledger can be believed: what it does not hold, it never held. */
+/** A priest whose ledger is trustworthy: it has lost no records. */
 export interface BelievedPriest {
-  /** Its name on record. */
+  /** The priest's name in the invariant checks, from `keyOf`. */
   readonly key: string
   readonly birth: string
 }
@@ -65,22 +62,22 @@ export function believedPriests(priests: readonly AuditedPriest[]): Map<Name, Be
   return believed
 }
 
-/** What is known about one decree number, with the messagebooks. */
+/** What the ledgers and messagebooks record about one decree number. */
 export interface InvariantOnRecord extends NumberOnRecord {
   /** What each ledger holds for the number, in the order of the priests. */
   readonly held: readonly (HeldDecree | null)[]
   readonly believed: ReadonlyMap<Name, BelievedPriest>
-  /** Null without messagebooks: then no messages are known, and nothing that a priest held in memory alone. */
+  /** Null without messagebooks, in which case messages and in-memory state are unknown. */
   readonly books: BookRecord | null
   readonly law: string
-  /** The decree had passed before the first ledger was read, so that all votes for it are there. */
+  /** Whether the decree passed before the first ledger was read, so that the ledgers contain its votes. */
   readonly hadPassedBefore: boolean
 }
 
 /**
- * Checks the invariant of the paper's appendix for one number, I1 to I5 and I7, as far as ledgers and messagebooks
- * tell. I6 follows from B1 to B3, which checkBallots checks. Seats whose ledgers are not here, or cannot be believed,
- * may have voted; what these priests sent is not checked.
+ * Checks I1 to I5 and I7 of the paper's appendix for one decree number, as far as ledgers and messagebooks allow. I6
+ * follows from B1 to B3, which `checkBallots` covers. Seats with a missing or untrustworthy ledger may have voted, and
+ * their messages are not checked.
  */
 export function checkInvariant(of: InvariantOnRecord): BrokenInvariant[] {
   const form = of.books?.form ?? null
@@ -88,17 +85,17 @@ export function checkInvariant(of: InvariantOnRecord): BrokenInvariant[] {
   const comparable = comparableDecrees(of, books === null ? null : form)
   if (comparable === null) return []
   const synod = synodOf(of, books?.asOf(of.number) ?? null, comparable)
-  // If the missing ledgers alone are a majority, they may have passed anything.
+  // Skip I1 if the missing ledgers alone form a majority, which could have passed anything.
   const i1 = of.hadPassedBefore && !synod.isMajority(new Set()) ? breachesOfI1(synod) : []
-  // While priests are running, a ballot may be tried after its author's ledger was read. Ledgers that are read later
-  // have votes in it.
+  // A running priest may start a ballot after its ledger was read, while ledgers read later have votes in it. Exclude
+  // such ballots from I2.
   const late = of.ballots.filter(({ wasVotedBefore }) => !wasVotedBefore)
   const old = synod.ballots.filter(({ ballot }) => !late.some((one) => sameBallot(one.ballot, ballot)))
   const i2 = breachesOfI2({ ...synod, ballots: old })
   return [...i1, ...i2, ...[breachesOfI3, breachesOfI4, breachesOfI5, breachesOfI7].flatMap((one) => one(synod))]
 }
 
-/** Gives the bytes by which a decree is compared. @param key its decreeKey */
+/** Maps a `decreeKey` to the bytes by which the decree is compared. */
 type Comparable = (key: string) => Decree
 
 function synodOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparable: Comparable): SynodOnRecord {
@@ -121,20 +118,23 @@ function synodOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparable:
 }
 
 /**
- * Leaves out the messages of priests whose ledgers have lost something since they were first read, or were cut there:
- * they cannot be checked.
+ * Returns the recorded messages, except those from priests whose ledgers have since lost records or were truncated past
+ * this number, which cannot be checked.
  */
 function messagesIn(books: SynodOnRecord | null, of: InvariantOnRecord): readonly MessageOnRecord[] {
   const lost = of.priests.filter((priest) => of.believed.has(priest.name) && !tellsOf(priest, of.number)).map(keyOf)
   if (books === null || lost.length === 0) return books?.messages ?? []
   return books.messages.filter((message) => {
-    // The sender of a Success is not on record.
+    // A Success does not record its sender, so it may be from such a priest.
     if (message.type === 'Success') return false
     return !lost.includes('by' in message ? message.by : legislatorText(message.ballot.by))
   })
 }
 
-/** The ledger could be believed when it was first read, nothing has been missing since, and it was not cut there. */
+/**
+ * Reports whether the ledger was trustworthy when first read, has lost nothing since, and was not truncated past this
+ * number.
+ */
 const isBelieved = (priest: AuditedPriest, { believed, number }: InvariantOnRecord): boolean =>
   believed.has(priest.name) && tellsOf(priest, number)
 
@@ -162,7 +162,7 @@ function priestOf(
   }
 }
 
-/** The ballots that ledgers have votes in, with those that only messagebooks tell of. */
+/** Merges the ballots that ledgers have votes in with those found only in messagebooks. */
 function ballotsOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparable: Comparable): BallotOnRecord[] {
   const inBooks = [...(books?.ballots ?? [])]
   const voted = of.ballots.map((one): BallotOnRecord => {
@@ -180,13 +180,16 @@ function ballotsOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparabl
 const mayBeSameQuorum = (a: ReadonlySet<string> | null, b: ReadonlySet<string> | null): boolean =>
   a === null || b === null || (a.size === b.size && [...a].every((one) => b.has(one)))
 
-/** The seats of the roll that voted, and other ledgers with a vote, which count for no majority. */
+/** Returns a ballot's voters: seats of the roll, plus other ledgers, which do not count towards a majority. */
 function votersIn({ voters }: VotedBallot, of: InvariantOnRecord): Set<string> {
   const others = of.priests.filter((_, place) => voters.includes(place)).map(keyOf)
   return new Set([...votersOf(voters, of).map(seatText), ...others])
 }
 
-/** A ledger that never had a seat has a key of its own: its incarnation may be that of another ledger. */
+/**
+ * Returns a unique name for a ledger. One that never had a seat is named by its birth (storage id), since its
+ * incarnation may equal another ledger's.
+ */
 function keyOf(priest: AuditedPriest): string {
   const { name, birth, reading } = priest
   if (!hadSeat(priest)) return `${name} of birth ${birth}`
@@ -195,9 +198,9 @@ function keyOf(priest: AuditedPriest): string {
 }
 
 /**
- * How the decrees of ledgers are compared with those of messagebooks.
- * @param form how the books have them; null without books
- * @returns null where a decree is known by its digest alone, and the books have it whole
+ * Returns a function that converts ledger decrees to the form used in the messagebooks, for comparison.
+ * @param form how the messagebooks record decrees; null without messagebooks
+ * @returns null if there are messagebooks, and a decree that was voted for is known only by its hash
  */
 function comparableDecrees(of: InvariantOnRecord, form: 'whole' | 'digest' | null): Comparable | null {
   if (form === null) return keyBytes
@@ -217,18 +220,18 @@ function wholeInBook(bytes: Decree, law: string): BookDecree {
 
 const UTF8 = new TextEncoder()
 
-/** A decree as a messagebook has it, as bytes to compare. */
+/** Serializes a messagebook's decree for comparison. */
 const bookBytes = (decree: BookDecree): Decree => UTF8.encode(JSON.stringify(decree))
 
 /**
- * What messagebooks say about the checked numbers: the messages that were sent and received. A book may also have the
- * time of an earlier ledger of its priest. That is left out, since nobody can look up what the earlier ledger held.
+ * Collects the messages about the checked decree numbers from the messagebooks. Lines written while a priest had an
+ * earlier ledger are skipped, since that ledger's contents are unknown.
  */
 export class BookRecord {
   private readonly chronicle: Chronicle
   private readonly numbers: ReadonlySet<number>
   private readonly believed: ReadonlyMap<Name, BelievedPriest>
-  /** The priests whose current lines are of the ledger that is here. */
+  /** The priests whose messagebook lines currently being read belong to the audited ledger. */
   private readonly current = new Map<Name, BelievedPriest>()
   private readonly seen = { whole: false, digest: false }
 
@@ -242,7 +245,7 @@ export class BookRecord {
     })
   }
 
-  /** How the books have decrees; null where some have them whole and some as digests, which cannot be compared. */
+  /** How the messagebooks record decrees. Null for a mix of whole decrees and digests, which cannot be compared. */
   get form(): 'whole' | 'digest' | null {
     if (this.seen.whole && this.seen.digest) return null
     return this.seen.digest ? 'digest' : 'whole'
@@ -252,7 +255,7 @@ export class BookRecord {
     return this.chronicle.asOf(number)
   }
 
-  /** Takes the next line of a priest's book. */
+  /** Processes the next line of a priest's messagebook. */
   add(name: Name, line: BookLine): void {
     if (line.type === 'Entered') {
       const priest = this.believed.get(name)
@@ -268,14 +271,14 @@ export class BookRecord {
     for (const message of this.messagesOf(line)) {
       if (line.dir === 'sent') this.chronicle.sent(priest.key, message)
       if (line.dir === 'received') this.chronicle.received(priest.key, legislatorText(line.from), message)
-      // A president has no BeginBallot to itself, and votes by those that it sends to others.
+      // A president sends no BeginBallot to itself, so treat those it sends to others as received too.
       else if (isToItself || message.type === 'BeginBallot') this.chronicle.received(priest.key, priest.key, message)
     }
   }
 
   /**
-   * A line of the priest's book cannot be read. What it did from there to its next start may rest on that line, and is
-   * left out.
+   * Handles an unreadable messagebook line. Ignores the priest until its next start, since its steps may depend on that
+   * line.
    */
   skip(name: Name): void {
     const priest = this.current.get(name)
@@ -288,7 +291,7 @@ export class BookRecord {
       for (const decree of decrees) this.chronicle.passed(key, from, decree)
   }
 
-  /** The messages of a line about the checked numbers, as the core has them. Each has one decree. */
+  /** Converts a line to synod messages about the checked numbers, splitting decree lists into single decrees. */
   private messagesOf(line: MessageLine): Message[] {
     switch (line.type) {
       case 'NextBallot':
@@ -327,7 +330,7 @@ export class BookRecord {
 
   private runs(decrees: readonly NumberedDecree[]): readonly Run[] {
     const runs: Run[] = []
-    // Most lines have no checked number.
+    // Filter before serializing, since most lines contain no checked number.
     for (const [number, decree] of decrees) {
       if (!this.numbers.has(number)) continue
       this.seen[typeof decree === 'string' ? 'digest' : 'whole'] = true

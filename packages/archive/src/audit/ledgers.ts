@@ -24,20 +24,18 @@ export interface AuditedPriest {
   readonly name: Name
   readonly birth: Birth | null
   readonly reading: LedgerReading
-  /**
-   * All ballots that the ledger has a promise of, as ballotText. A later promise does not make up for one that is gone.
-   */
+  /** Every ballot that the ledger has promised, as `ballotText`. A later promise does not excuse a missing one. */
   readonly promised: ReadonlySet<string>
-  /** Earlier promises than this one may have been cut; null where all are there. */
+  /** Promises below this ballot may have been truncated. Null if none was. */
   readonly promisedFrom: Ballot | null
   /**
-   * Nothing of the ledger is damaged or was lost since it was first read: what it does not hold, it never held, unless
-   * that was cut.
+   * Whether the ledger is undamaged and has lost nothing since it was first read. An absent record was then never
+   * written, or was truncated.
    */
   readonly isWhole: boolean
 }
 
-/** Whether the ledger has all votes that its priest gave for this number. */
+/** Reports whether the ledger still has every vote that its priest cast for `number`. */
 export const tellsOf = ({ isWhole, reading }: AuditedPriest, number: number): boolean =>
   isWhole && number >= reading.votesFrom
 
@@ -52,24 +50,23 @@ export interface LedgerExtent {
 }
 
 interface ReadPriest extends AuditedPriest {
-  /** Something of the ledger may be gone since it was first read. */
+  /** Whether records may have disappeared since the first pass. */
   isLost: boolean
-  /** Reads the ledger once more, for its votes. */
+  /** The second pass over the ledger, which collects its votes. */
   readonly again: LedgerScan
   /** The first and the last batch that had records when the ledger was first read. */
   readonly firstBatch: number
   readonly lastBatch: number
-  /** Each step reads a page; null once all have been read. */
+  /** Each step reads one segment file; null once all have been read. */
   pages: Iterator<void> | null
 }
 
 /**
- * All ledgers of an island. Each is read twice. The first time, it is checked by itself. The second time, all are read
- * side by side, page by page, for the votes for the number that is checked next: those of a long reign do not fit into
- * memory.
+ * All ledgers of an island, each read twice. The first pass checks a ledger by itself. The second reads all ledgers in
+ * lockstep, one segment file at a time, because the votes of a long history do not fit in memory.
  *
- * A priest votes for no number that its ledger knows as passed. So all votes for a number have been read once the
- * ledger says that it has passed. Votes that break this rule are kept from the first time.
+ * A priest never votes for a number that its ledger marks as passed, so that mark means that all its votes for the
+ * number have been read. Votes that break this rule are collected in the first pass.
  */
 export class AuditedLedgers {
   readonly votes = new VoteTable()
@@ -80,7 +77,7 @@ export class AuditedLedgers {
   private readonly dir: string
   private readonly findings: Findings
 
-  /** @param extents of the ledgers that there are, by name */
+  /** @param extents how far each ledger reached when the audit began, by priest name */
   constructor(disk: Disk, dir: string, extents: ReadonlyMap<Name, LedgerExtent>, findings: Findings) {
     this.disk = disk
     this.dir = dir
@@ -88,12 +85,12 @@ export class AuditedLedgers {
     for (const [name, extent] of extents) this.readFirst(name, extent)
   }
 
-  /** Those whose ledgers were still there. */
+  /** The priests whose ledgers still existed when they were read. */
   get priests(): readonly AuditedPriest[] {
     return this.read
   }
 
-  /** Has the votes for this number in the table, and none for those before it. Ask for numbers in order. */
+  /** Loads the votes for `number` into `votes`, and drops earlier ones. Call it with ascending numbers. */
   advanceTo(number: number): void {
     this.votes.forget(number - 1)
     for (const [place, priest] of this.read.entries())
@@ -112,7 +109,7 @@ export class AuditedLedgers {
     const { durableState, findings: damage, me } = reading
     if (reading.doubt !== null)
       findings.add('ledger', null, `the ledger of ${name} cannot be believed: ${reading.doubt}`)
-    // Where the end of a ledger is damaged, it is unknown which batch was the last.
+    // If the end of a ledger is damaged, its last batch is unknown.
     const lastBatch = reading.batch === 0 ? Number.POSITIVE_INFINITY : reading.batch
     const again = new LedgerScan(name, extent, { votes: 'timely', lastBatch })
     const birth = me?.birth ?? null
@@ -146,16 +143,20 @@ export class AuditedLedgers {
       priest.pages = null
     }
     again.addVotesTo(this.votes, place)
-    // The first records of a ledger that was cut are missing each time. If more are, it was cut again since.
+    // A truncated ledger always lacks its first records. If more are missing than in the first pass, it was truncated
+    // again.
     const isCutAgain = again.startsLate && (reading.keptFrom === 1 || again.firstBatch !== firstBatch)
     if (isCutAgain || again.hasGap || (priest.pages === null && again.batch < lastBatch)) priest.isLost = true
   }
 }
 
 interface ScanOptions {
-  /** Which votes are kept: those for numbers that the ledger knew as passed before (late), the others, or all. */
+  /**
+   * Which votes to keep: `late` ones, for numbers that the ledger had already marked as passed; `timely` ones, the
+   * rest; or `all`.
+   */
   readonly votes?: 'late' | 'timely' | 'all'
-  /** Is given all votes. */
+  /** Receives every vote, whatever `votes` says. */
   readonly contested?: ContestedNumbers | null
   /** Later batches are skipped. */
   readonly lastBatch?: number
@@ -170,34 +171,34 @@ interface Vote {
   readonly wasVotedBefore: boolean
 }
 
-/** A record that takes back what one before it said. */
+/** A ledger record that contradicts an earlier one. */
 interface Regression {
   readonly text: string
   readonly place: string
 }
 
 /**
- * Reads one ledger from its first record to its last. Collects its votes, and checks that what the paper has in
- * indelible ink (lastTried, nextBal and prevVote, section 2.3) never goes back.
+ * Scans one ledger, collects its votes, and checks that the paper's durable variables (lastTried, nextBal and prevVote,
+ * section 2.3) never decrease.
  */
 export class LedgerScan implements RecordReader {
   readonly name: string
   promises = 0
-  /** The ballots that it promised, also by voting in them without having been asked before, as ballotText. */
+  /** The promised ballots, as `ballotText`, including those promised implicitly by a vote. */
   promised = new Set<string>()
-  /** The ledger knows all numbers up to here as passed. */
+  /** The highest commit index read so far. */
   settledTo = 0
   /** The first and the last batch with records that were read; 0 where there was none. */
   firstBatch = 0
   batch = 0
   /** The first promise that was read. */
   firstPromise: Ballot | null = null
-  /** Records are missing before the first one. */
+  /** Whether records are missing before the first one read. */
   startsLate = false
-  /** Records are missing after the first one. */
+  /** Whether records are missing after the first one read. */
   hasGap = false
   private lastTried: Ballot | null = null
-  /** Records are missing, which may have tried a later ballot. */
+  /** Whether missing records may have raised `lastTried`. */
   private mayHaveTried = false
   private nextBal: Ballot | null = null
   private passedTo = 0
@@ -308,7 +309,7 @@ export class LedgerScan implements RecordReader {
       findings.add('never back', null, `the ledger of ${this.name} ${text}`, () => [`${this.name}: ${place}`])
   }
 
-  /** @param place of this ledger in the audit */
+  /** @param place this ledger's index among the audited priests */
   addVotesTo(table: VoteTable, place: number): void {
     for (const { number, ballot, decree, quorum, wasBegunBefore, wasVotedBefore } of this.votes) {
       const entry = table.add(place, number, ballot, decree)

@@ -15,7 +15,7 @@ import { decreeKey } from './votes.js'
 
 const NOTHING = new Uint8Array(0)
 
-/** A law without a state, which only notes the last decree that it was given. */
+/** A stub law that only records the number of the last decree applied. */
 class RecordingLaw implements Law {
   readonly name = KeyValueLaw.NAME
   readonly version = 1
@@ -39,31 +39,31 @@ interface Session {
   readonly petitions: Map<number, Petition>
 }
 
-/** A petition that was carried out, and may come again. */
+/** A petition (write request) that was applied, and may be retried. */
 interface Petition {
-  /** The decree that it was carried out as. */
+  /** The decree number at which it was applied. */
   readonly number: number
   readonly body: string
 }
 
 /**
- * The decrees that passed, in order. They say who decides on later ones (section 3.3.6 of the paper), and whether each
- * petition was carried out once, however often the citizen repeated it.
+ * Replays the passed decrees in order, to track the roll for later decrees (section 3.3.6 of the paper) and to check
+ * that each petition was applied only once despite retries.
  */
 export class PassedDecrees {
   private readonly law = new RecordingLaw()
   private readonly executor: LawExecutor
   private readonly alpha: number
   private readonly known: RollInForce[]
-  /** By their last use. */
+  /** The client sessions by id. Those unused for longest are dropped. */
   private readonly sessions = new RecentMap<number, Session>()
   private readonly findings: Findings
-  /** The decrees before were cut, so that sessions may be in use that no decree here has opened. */
+  /** Whether replay starts from a snapshot, so that sessions opened before it may be in use. */
   private readonly mayKnowSessions: boolean
 
   /**
-   * @param snapshot stands for the first decrees where these were cut
-   * @throws RangeError if it is no snapshot of a law
+   * @param snapshot replaces the initial decrees if they were truncated
+   * @throws RangeError if `snapshot` is invalid
    */
   constructor({ roll, alpha, format }: Founding, findings: Findings, snapshot: Uint8Array | null = null) {
     this.executor = new LawExecutor(this.law, { seats: roll, alpha, level: format })
@@ -88,14 +88,14 @@ export class PassedDecrees {
     return this.executor.membership
   }
 
-  /** Whether the ledger with this birth has a seat, or ever had one. */
+  /** Reports whether the ledger with this birth (storage id) has ever had a seat. */
   hadSeat(birth: string): boolean {
     return this.executor.hadSeat(birth)
   }
 
   /**
-   * The roll that decides on this number. Null where it was replaced before the snapshot, or where a decree that is not
-   * here may have changed it.
+   * Returns the roll that votes on `number`. Null if that roll was replaced before the snapshot, or if a decree not
+   * replayed yet may have changed it.
    */
   rollFor(number: number): RollInForce | null {
     return number > this.last + this.alpha ? null : (this.known.findLast(({ from }) => from <= number) ?? null)
@@ -115,7 +115,7 @@ export class PassedDecrees {
 
   private useSession(id: number, session: Session): void {
     this.sessions.set(id, session)
-    // The law keeps this many sessions, and ends the longest unused of more. None that it knows is forgotten here.
+    // The law evicts the least recently used sessions beyond SESSIONS_MAX, so this forgets none that the law still has.
     if (this.sessions.size >= SESSIONS_MAX) this.sessions.beginGeneration()
   }
 
@@ -134,7 +134,7 @@ export class PassedDecrees {
       session = { owner, acked: 0, petitions: new Map() }
       this.useSession(id, session)
     }
-    // For all but its owner a session has ended.
+    // A session used by anyone but its owner is treated as ended.
     if (session === undefined || session.owner !== owner) {
       if (isCarriedOut) find(`was carried out as decree ${number}, though its session had ended`)
       return
@@ -153,12 +153,12 @@ export class PassedDecrees {
   }
 }
 
-/** A citizen never repeats what it has acknowledged. */
+/** Forgets the petitions up to `upTo`: a client never retries what it has acknowledged. */
 function acknowledge(session: Session, upTo: number): void {
   const { acked, petitions } = session
   if (upTo <= acked) return
   session.acked = upTo
-  // A citizen may acknowledge more numbers at once than anybody can count through. Then the petitions are gone through.
+  // The acknowledged range may be huge, so iterate over the petitions if there are fewer.
   if (upTo - acked > petitions.size) {
     for (const seq of petitions.keys()) if (seq <= upTo) petitions.delete(seq)
   } else for (let seq = acked + 1; seq <= upTo; seq++) petitions.delete(seq)

@@ -7,13 +7,13 @@ import { changeProse, type RollReport, rollProse } from './roll-tally.js'
 
 export interface AuditReport {
   readonly priests: readonly PriestReport[]
-  /** Copies of ledgers, which were left out. */
+  /** Folders that hold a copy of another priest's ledger, and were skipped. */
   readonly copies: readonly LedgerCopy[]
-  /** The seats of the latest roll whose ledger is not here. Another ledger of the same name may be. */
+  /** The seats of the latest roll whose ledger is missing, even if another ledger has the same name. */
   readonly missing: readonly RollSeat[]
   /** The roll for the first decree that was checked, and all later ones. Empty where no roll is known. */
   readonly rolls: readonly RollReport[]
-  /** As of the last decree that was checked; null where no roll is known. */
+  /** The membership as of the last checked decree; null if no roll is known. */
   readonly membership: Membership | null
   /** The pages, ledgers and messagebooks that could not be read, and so were not checked. */
   readonly unread: readonly UnreadFile[]
@@ -21,7 +21,7 @@ export interface AuditReport {
   readonly unreadLines: readonly UnreadLines[]
   /** The founding of the first ledger that has one; null where none has. */
   readonly founding: Founding | null
-  /** The decrees from the first to the second number have passed, and were checked. Those before were cut. */
+  /** Decrees `from` to `passedTo` have passed and were checked. Earlier ones were truncated. */
   readonly from: number
   readonly passedTo: number
   readonly checked: {
@@ -31,46 +31,47 @@ export interface AuditReport {
     readonly votes: number
     readonly promises: number
   }
-  /** How much of the messagebooks was replayed, which may be nothing; null where that was not asked for. */
+  /** How many messagebooks and lines were replayed, possibly zero. Null without the option `trace`. */
   readonly replayed: { readonly books: number; readonly lines: number } | null
   /** The number of messagebooks that there are, replayed or not. */
   readonly books: number
-  /** Some messagebooks have decrees whole and some as digests, so that only numbers and ballots were compared. */
+  /** Whether messagebooks mix whole decrees and digests, so that only numbers and ballots were compared. */
   readonly hasBothForms: boolean
   /** For how many decree numbers the invariant was checked. */
   readonly invariantNumbers: number
   /** Whether messagebooks were used to check the invariant, and not only the ledgers. */
   readonly isInvariantByBooks: boolean
-  /** Ballots whose quorum no ledger tells. They are checked by their votes alone. */
+  /** The number of ballots whose quorum no ledger records. They are checked by their votes alone. */
   readonly unknownQuorums: number
   /**
-   * Passed decrees that the ledgers here do not show to be held by a majority, while others are missing, damaged or cut.
+   * The number of passed decrees not proved to be held by a majority, because ledgers are missing, damaged or
+   * truncated.
    */
   readonly unknownHolders: number
   readonly violations: readonly Violation[]
-  /** Also counts the violations that are not listed. */
+  /** The total number of violations, including those not listed. */
   readonly violationCount: number
 }
 
 export interface PriestReport {
   readonly name: string
   readonly birth: string | null
-  /** Whether this ledger has a seat on the latest roll, had one before, or never had one; null where no roll is known. */
+  /** Whether this ledger has a seat on the latest roll, had one before, or never had one; null if no roll is known. */
   readonly seat: 'present' | 'former' | 'none' | null
-  /** The first decree that its ledger still has: 1 if none was cut. */
+  /** The first decree that the ledger still has: 1 if it was never truncated. */
   readonly keptFrom: number
   readonly passedTo: number
   readonly heldTo: number
   readonly findings: readonly string[]
 }
 
-/** Which of the passed decrees a ledger has: the first ones may have been cut, and a restored one begins with none. */
+/** Describes the range of passed decrees in a ledger, which may be truncated, or empty after a restore. */
 export const heldDecreesText = (keptFrom: number, heldTo: number): string => {
   if (keptFrom === 1) return `up to ${heldTo}`
   return keptFrom > heldTo ? 'none of them: its snapshot has them all' : `${keptFrom} to ${heldTo}`
 }
 
-/** A report for people. */
+/** Formats a report as human-readable lines. */
 export function* auditProse(report: AuditReport): Generator<string> {
   const { priests, copies, missing, founding, from, checked, unknownQuorums, violations, violationCount } = report
   if (founding !== null) {
@@ -128,7 +129,7 @@ function* rollsProse({ rolls, membership, priests }: AuditReport): Generator<str
   if (membership !== null) yield* changeProse(membership)
 }
 
-/** Why the ledgers do not show everything. That those of earlier rolls are gone is no fault. */
+/** Explains why the evidence is incomplete. Missing ledgers of earlier rolls are normal. */
 function lackOf({ missing, unread, priests, rolls }: AuditReport): string {
   const isSound = priests.every(({ findings, keptFrom }) => findings.length === 0 && keptFrom === 1)
   return isSound && missing.length + unread.length === 0 && rolls.some((roll) => roll.missing.length > 0)
@@ -136,7 +137,7 @@ function lackOf({ missing, unread, priests, rolls }: AuditReport): string {
     : 'some ledgers are missing, damaged or cut'
 }
 
-/** The checked decrees for which the ledgers here do not have the votes of a majority. */
+/** Counts the checked decrees for which the available ledgers lack a majority of votes. */
 const unknownVotersOf = (rolls: readonly RollReport[]): number =>
   rolls.reduce((sum, { decrees, withMajority }) => sum + decrees - withMajority, 0)
 
@@ -148,7 +149,7 @@ function* unreadProse({ unread, unreadLines }: AuditReport): Generator<string> {
   for (const { file, count, first } of unreadLines) yield `  ${file}: ${count} lines, the first is line ${first}`
 }
 
-/** Whether any line of a messagebook was replayed. Without one, nothing is shown by them. */
+/** Reports whether any messagebook line was replayed. If not, the trace check proves nothing. */
 const hasLines = ({ replayed }: AuditReport): boolean => replayed !== null && replayed.lines > 0
 
 const nothingReplayed = (books: number): string =>
@@ -186,7 +187,7 @@ const MEANINGS: Readonly<Record<Check, (range: string, report: AuditReport) => s
     `every line of the messagebooks that can be read is a step that its author was allowed${hasBothForms ? '; only numbers and ballots were compared, since some books have decrees whole and some as digests' : ''}`,
 }
 
-/** The one line of `--json`. Its fields are a contract with other programs. */
+/** The output of `--json`. Other programs depend on its fields. */
 export const auditJson = ({
   from,
   checked,

@@ -3,15 +3,15 @@ import { seatText } from './conditions.js'
 import type { AuditedPriest } from './ledgers.js'
 import type { PassedDecrees } from './passed-decrees.js'
 
-/** A roll, and what the ledgers show of the decrees that it decided on. */
+/** A roll, and the audit's results for the decrees that it voted on. */
 export interface RollReport extends RollInForce {
-  /** The last decree that it decides on; null for the latest roll. */
+  /** The last decree number that this roll votes on; null for the latest roll. */
   readonly to: number | null
-  /** The seats whose ledger is not here. */
+  /** The seats whose ledger is missing. */
   readonly missing: readonly RollSeat[]
   /** How many of its passed decrees were checked. */
   readonly decrees: number
-  /** For how many of these the ledgers that are here have the votes of a majority of this roll in one ballot. */
+  /** For how many of those `decrees` the available ledgers show a majority's votes in one ballot. */
   readonly withMajority: number
 }
 
@@ -39,7 +39,7 @@ export class RollTally {
   }
 }
 
-/** A ledger that is too damaged to tell its birth is taken for the one with the seat. */
+/** Reports whether a ledger belongs to `seat`. If damage hides its birth (storage id), the name suffices. */
 const isOf = ({ name, birth }: AuditedPriest, seat: RollSeat): boolean =>
   name === seat.name && (birth ?? seat.birth) === seat.birth
 
@@ -50,7 +50,7 @@ export function seatOf(priest: AuditedPriest, decrees: PassedDecrees | null): 'p
   return priest.birth !== null && decrees.hadSeat(priest.birth) ? 'former' : 'none'
 }
 
-/** @param replaced the seats whose priest is here, with a later ledger than the one that had the seat */
+/** Describes a roll in the report. @param replaced the seats whose priest is present with a newer ledger */
 export function rollProse(report: RollReport, replaced: readonly RollSeat[]): string {
   const { from, to, seats, missing, decrees, withMajority } = report
   const roll = `${to === null ? `From decree ${from} on` : `Decrees ${from} to ${to}`}: ${seats.map(seatText).join(', ')}`
@@ -67,7 +67,7 @@ export function rollProse(report: RollReport, replaced: readonly RollSeat[]): st
   return `${roll}. Checked decrees: ${decrees}; ${votes}.${absent}`
 }
 
-/** A sentence about a change of the roll that has not ended; none where there is no such change. */
+/** Yields a sentence about an unfinished membership change, if there is one. */
 export function* changeProse({ seats, wanted, isSettled }: Membership): Generator<string> {
   if (!isSettled) yield 'The last change of the roll is not settled: the priests that it removed may still be needed.'
   else if (wanted.length !== seats.length || seats.some(({ name }) => !wanted.includes(name)))

@@ -7,35 +7,38 @@ export interface VotedBallot {
   readonly ballot: Ballot
   /** The {@link decreeKey} of what was voted for. */
   readonly decree: string
-  /** The priests whose LastVotes it rests on, as its author noted them; null where no ledger tells. */
+  /** The priests whose LastVote replies the president used, as it recorded them; null if no ledger says. */
   quorum: readonly Legislator[] | null
-  /** The ledgers that hold a vote for it, by their place in the audit. With removed priests there may be any number. */
+  /** The indexes of the ledgers with a vote in this ballot. Removed priests count too, so there is no size limit. */
   readonly voters: number[]
-  /** Its author had noted the quorum before the audit began, so that the promises it rests on were there to be read. */
+  /**
+   * Whether the president recorded the quorum before the audit began, so that its promises must be in the ledgers read.
+   */
   wasBegunBefore: boolean
   /**
-   * A ledger had a vote in it before the audit began, so that its author's ledger, read later, has the ballot as tried.
+   * Whether a ledger had a vote in this ballot before the audit began, so that the president's ledger must record it as
+   * tried.
    */
   wasVotedBefore: boolean
 }
 
-/** The votes in all ledgers for the numbers that are yet to be checked, and how many there were for those before. */
+/** The votes from all ledgers for the decree numbers not checked yet, plus running totals. */
 export class VoteTable {
   votes = 0
   ballots = 0
   private readonly byNumber = new Map<number, VotedBallot[]>()
-  /** One object for each ballot, whatever the number of its decrees. */
+  /** Interns ballots, so that all decrees of a ballot share one object. */
   private readonly known = new Map<string, Ballot>()
   private unknownBefore = 0
 
-  /** The number of ballots whose quorum no ledger tells. */
+  /** The number of ballots whose quorum no ledger records. */
   get unknownQuorums(): number {
     let count = this.unknownBefore
     for (const ballots of this.byNumber.values()) for (const { quorum } of ballots) if (quorum === null) count += 1
     return count
   }
 
-  /** To be called once a number has been checked. */
+  /** Drops the votes for a number that has been checked. */
   forget(number: number): void {
     for (const { quorum } of this.ballotsFor(number)) if (quorum === null) this.unknownBefore += 1
     this.byNumber.delete(number)
@@ -45,7 +48,10 @@ export class VoteTable {
     return this.byNumber.get(number) ?? []
   }
 
-  /** Adds a vote of a ledger. Two decrees in one ballot, which break B1, have an entry each. @returns the entry */
+  /**
+   * Adds a ledger's vote and returns its ballot's entry. Two decrees in one ballot, a breach of B1, get separate
+   * entries.
+   */
   add(ledger: number, number: number, ballot: Ballot, decree: string): VotedBallot {
     this.votes += 1
     const ballots = this.byNumber.get(number) ?? []
@@ -70,21 +76,21 @@ export class VoteTable {
   }
 }
 
-/** This many numbers share an array of marks. */
+/** Decree numbers per array in `ContestedNumbers`. */
 const CHUNK_NUMBERS = 65_536
 const CONTESTED = 1
 
 /**
- * The decree numbers with more than one ballot, over all ledgers at once. Takes four bytes a number, outside of the
- * heap. A ballot and its decree are known by 32 bits: two are taken for one in some thousand million cases.
+ * Finds the decree numbers with more than one ballot across all ledgers, using four off-heap bytes per number. Ballot
+ * and decree are reduced to a 32-bit hash, which collides once in a few billion cases.
  */
 export class ContestedNumbers {
   /** The largest number that anybody has voted for. */
   last = 0
-  /** 0: no vote; 1: several ballots; otherwise a mark of the only one. */
+  /** Per decree number: 0 for no vote, 1 for several ballots, otherwise the hash of the only ballot and its decree. */
   private readonly chunks = new Map<number, Uint32Array>()
 
-  /** Adds votes for consecutive numbers. The same votes may come again. */
+  /** Adds votes for consecutive numbers. Duplicates are harmless. */
   add(ballot: Ballot, from: number, decrees: readonly Decree[]): void {
     const seed = crc32(ballotText(ballot))
     for (const [i, decree] of decrees.entries()) this.mark(from + i, Math.max(CONTESTED + 1, crc32(decree, seed)))
@@ -107,16 +113,17 @@ export class ContestedNumbers {
 /** Longer decrees are compared by their SHA-256. */
 const WHOLE_BYTES_MAX = 256
 
-/**
- * A text that is equal for equal decrees only. It is short, since an audit keeps one for each decree that was voted on.
- */
+/** Returns a string that identifies a decree's contents. It is short, since an audit keeps one per decree voted on. */
 export function decreeKey(decree: Decree): string {
   if (decree.length > WHOLE_BYTES_MAX) return `#${createHash('sha256').update(decree).digest('base64')}`
   return Buffer.from(decree.buffer, decree.byteOffset, decree.length).toString('latin1')
 }
 
-/** Whether a key has all bytes of its decree. A decree that looks like a digest is taken for one. */
+/**
+ * Reports whether a `decreeKey` holds the decree's bytes rather than a hash. A decree that looks like a hash counts as
+ * one.
+ */
 export const isWholeKey = (key: string): boolean => !/^#[\w+/]{43}=$/.test(key)
 
-/** Bytes that are equal where keys are. */
+/** Converts a `decreeKey` to bytes, preserving equality. */
 export const keyBytes = (key: string): Decree => Buffer.from(key, 'latin1')

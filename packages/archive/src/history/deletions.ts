@@ -1,7 +1,7 @@
 import { type DecreeOutcome, decodeEnvelope, jsonPartOf, readOperation, startsWith } from '@paxon/law'
 import { textOf, utf8 } from '@paxon/wire'
 
-/** A `deletePrefix` that has taken several decrees, since each deletes only so many keys. */
+/** A `deletePrefix` that spans several decrees, since each deletes a limited number of keys. */
 export interface Deletion {
   readonly prefix: string
   readonly first: number
@@ -11,7 +11,7 @@ export interface Deletion {
 
 const ANSWER_BEGINS = utf8('{"ok":true,"results":[{"deleted":')
 
-/** Follows the deletions that have begun and have keys left. */
+/** Tracks the `deletePrefix` operations that have begun and still have keys left. */
 export class Deletions {
   private readonly bySessionAndPrefix = new Map<string, Deletion>()
 

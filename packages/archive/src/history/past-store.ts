@@ -32,27 +32,27 @@ export interface PastChange extends Cause {
   readonly value: string | null
   /** The time that the key had left after this change, if it has a time to live. */
   readonly ttlMs?: number
-  /** The lease with which the key ends, if it has one. */
+  /** The lease that the key is attached to, if any. */
   readonly lease?: number
-  /** What the change has replaced, if that was written before the history begins. */
+  /** The value that this change replaced, if that was written before the available history begins. */
   readonly previous?: { readonly value: string; readonly version: number }
 }
 
 type OnLoaded = (bytes: number, of: number) => void
 
-/** A step of the reading ends after so many decrees or bytes, which bounds the memory of its changes. */
+/** `advance` yields after this many decrees or bytes, which bounds the memory for collected changes. */
 const STEP_DECREES = 256
 const STEP_BYTES = 256 * 1024
 
 /**
- * The key-value store as it was in the past. It carries out the decrees of a ledger once more, as a priest does at its
- * start, so it holds only one state at a time and can only move forward.
+ * Reconstructs past states of the key-value store by replaying a ledger, as a priest does at startup. It holds one
+ * state at a time, and can only move forward.
  */
 export class PastStore {
   private readonly law = new KeyValueLaw()
   private readonly deletions = new Deletions()
   private readonly executor: LawExecutor
-  /** The folder or file, as messages name it. */
+  /** The folder or file, for error messages. */
   private readonly source: string
   private readonly reading: LedgerReading | null
   /** The first decree whose changes are known. The state before it is known too. */
@@ -61,9 +61,9 @@ export class PastStore {
   to = 0
 
   /**
-   * Begins with the oldest state that a priest's folder has. The priest may be running.
-   * @param isArchive its ledger was behind its snapshots, and will never catch up
-   * @param onLoaded so many bytes of that state are loaded
+   * Opens a priest's folder at the oldest state that it has. The priest may be running.
+   * @param isArchive accept a ledger that is behind its snapshots, since it will never catch up
+   * @param onLoaded progress callback: bytes of that state loaded so far, and in total
    * @throws ParliamentError USAGE or LEDGER_FAILED
    */
   static ofFolder(disk: Disk, folder: string, isArchive = false, onLoaded?: OnLoaded): PastStore {
@@ -76,7 +76,7 @@ export class PastStore {
     if (doubt !== null) throw unusable(folder, `is damaged or in doubt (${doubt})`)
     if (founding === null) throw unusable(folder, 'belongs to no parliament yet')
     requireKeys(folder, founding.law)
-    // Priests with the built-in store record no digests.
+    // Only priests with a custom law record digests.
     if (agreed.digest !== null) throw ownLaw(folder, 'it only has the name of the built-in one')
     if (writtenTo === 0 && !founding.roll.some(({ birth }) => birth === reading.me?.birth))
       throw unusable(folder, 'has no decrees, since its priest has not caught up yet')
@@ -93,7 +93,7 @@ export class PastStore {
     return store.beginningHere()
   }
 
-  /** @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
+  /** Loads the single state in a backup. @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
   static async ofBackup(file: string, head: BackupHead, snapshot: AsyncIterable<Uint8Array>): Promise<PastStore> {
     requireKeys(file, head.law)
     const store = new PastStore(file, { roll: [], alpha: head.alpha, format: head.level }, null)
@@ -107,7 +107,7 @@ export class PastStore {
         failures.push(error)
       }
     }
-    // It reads on after a failure. Damage is the likely cause, and only the end of the backup tells.
+    // Keep reading after a failure: the likely cause is damage, which is only detected at the end of the backup.
     for await (const piece of snapshot) attempt((restoring) => restoring.add(piece))
     attempt((restoring) => restoring.finish())
     if (failures.length > 0) throw store.explained(failures[0])
@@ -143,23 +143,23 @@ export class PastStore {
     return this
   }
 
-  /** Whether the ledger tells of decrees after {@link to}. A client may have been told that they have passed. */
+  /** Whether the ledger mentions decrees after {@link to}, which may have been acknowledged to a client. */
   get hasLater(): boolean {
     return this.reading !== null && lastIn(this.reading) > this.to
   }
 
-  /** The present state is the one after this decree. */
+  /** The last decree applied to the current state. */
   get decree(): number {
     return this.executor.number
   }
 
-  /** The keys of the present state, in the order of a list. */
+  /** Returns the current keys with `prefix`, in the order of `list`. */
   keys(prefix: string): Iterable<StoredKey> {
     return this.law.storedKeys(prefix, this.executor.time)
   }
 
   /**
-   * Moves on to the state after a decree, in short steps. Each step yields what it has changed in the wanted keys.
+   * Replays up to decree `to` in short steps. Each step yields its changes to the keys that `isWanted` selects.
    * @throws ParliamentError LEDGER_FAILED if a decree on the way cannot be read
    */
   *advance(
@@ -212,8 +212,8 @@ export class PastStore {
   }
 
   /**
-   * The first deletion of keys with this prefix that the present state has only a part of. It moves on until it has
-   * seen that deletion go on, since its client may also have given up.
+   * Returns the first `deletePrefix` overlapping `prefix` that is only partly applied in the current state. Advances
+   * the store to confirm that the deletion continues, since its client may have given up.
    */
   splitDeletion(prefix: string): Deletion | undefined {
     const { decree } = this
@@ -235,7 +235,10 @@ export class PastStore {
     return definedOf({ ttlMs: stored?.ttlMs, lease: stored?.lease })
   }
 
-  /** A law that extends the built-in one may have kept its name. Below level 6, only its snapshots show that. */
+  /**
+   * Detects a custom law that extends the built-in one under the same name. Below feature level 6, only its snapshots
+   * reveal it.
+   */
   private compareWithSnapshot(): void {
     const saved = this.reading?.snapshots.find(({ number, agreed }) => agreed && number === this.decree)
     if (saved === undefined) return
@@ -254,12 +257,12 @@ export class PastStore {
   }
 }
 
-/** The last decree that a ledger tells of, whether it has passed or not. */
+/** Returns the highest decree number in a ledger, passed or not. */
 const lastIn = ({ durableState: { passedTo, entries } }: LedgerReading): number =>
   [...entries.within()].reduce((last, { to }) => Math.max(last, to), passedTo)
 
 function oldestSnapshot(disk: Disk, folder: string, { me, keptFrom }: LedgerReading): Uint8Array {
-  // A reading has no snapshots if it may not read them, which must not be taken for damage.
+  // List the snapshots again: a `LedgerReading` omits those it may not read, and that must not be reported as damage.
   const snapshots = look(folder, [], () => snapshotsIn(disk, resolve(folder), me))
   for (const info of snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)) {
     const bytes = readSnapshot(disk, resolve(folder), info)

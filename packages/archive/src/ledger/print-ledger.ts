@@ -15,13 +15,13 @@ import { changeProse } from '../audit/roll-tally.js'
 import type { LedgerRoll } from '../folders.js'
 import { csvField, onOneLine } from '../text.js'
 
-/** `first` is the CSV that the first program wrote. */
+/** The output formats. `first` is CSV. */
 export const LEDGER_FORMATS = ['prose', 'json', 'first'] as const
 export type LedgerFormat = (typeof LEDGER_FORMATS)[number]
 
 /**
- * The lines of a printed ledger, without newlines. The ledger is read as they are taken, and never held as a whole.
- * @param roll see `rollIn`; without it only the roll of the founding is shown
+ * Formats a ledger as lines, without newlines. The ledger is read lazily, never as a whole.
+ * @param roll see `rollIn`; without it only the founding roll is shown
  */
 export function ledgerLines(
   reading: LedgerReading,
@@ -98,7 +98,7 @@ function* json(reading: LedgerReading, roll: LedgerRoll | null): Generator<strin
   }
 }
 
-/** The `ledger.csv` of the first program, with passed decrees only. */
+/** Yields the ledger as CSV, with passed decrees only. */
 function* first(reading: LedgerReading): Generator<string> {
   yield 'ballot,decree'
   for (const held of reading.decrees()) if (held.passed) yield `${held.number},${csvField(text(reading, held))}`
@@ -106,14 +106,14 @@ function* first(reading: LedgerReading): Generator<string> {
 
 const ballot = (of: Ballot | null) => (of === null ? null : ballotJson(of))
 
-/** The decree as JSON. Where the bytes for a law of the user's own are JSON or text, they are there as such too. */
+/** Returns the decree as JSON. A custom law's payload is also included decoded, if it is JSON or text. */
 function readableJson(reading: LedgerReading, held: HeldDecree) {
   const decree = decreeJson(held.decree, lawName(reading))
   const bytes = ownBytesIn(reading, decree)
   return bytes === null ? decree : { ...decree, body: { ...bytes.body, ...ownBytesJson(bytes.bytes) } }
 }
 
-/** The decree as a short text. Where the bytes for a law of the user's own are a text, it is that text. */
+/** Returns the decree as a short string. A custom law's payload is shown decoded, if it is text. */
 function readableText(reading: LedgerReading, held: HeldDecree): string {
   const decree = decreeJson(held.decree, lawName(reading))
   const bytes = ownBytesIn(reading, decree)
@@ -121,7 +121,10 @@ function readableText(reading: LedgerReading, held: HeldDecree): string {
   return `${'op' in bytes.body ? 'inquire ' : ''}${ownBytesText(bytes.bytes)}`
 }
 
-/** Null for the built-in law: `b64` there marks what it cannot read, which must not look like something else. */
+/**
+ * Extracts a custom law's payload. Null for the built-in law, where `b64` marks an unreadable body that must not look
+ * valid.
+ */
 function ownBytesIn(reading: LedgerReading, decree: DecreeJson) {
   if (lawName(reading) === KeyValueLaw.NAME || decree === null || !('body' in decree)) return null
   const { body } = decree
@@ -130,5 +133,5 @@ function ownBytesIn(reading: LedgerReading, decree: DecreeJson) {
 
 const text = (reading: LedgerReading, held: HeldDecree): string => decreeText(held.decree, lawName(reading))
 
-/** Without a founding there are no decrees, so that no law is needed to show them. */
+/** The empty fallback is harmless: a ledger without a founding has no decrees to show. */
 const lawName = (reading: LedgerReading): string => reading.durableState.founding?.law.name ?? ''

@@ -1,7 +1,7 @@
 import { type Disk, readSkippingBadSectors } from '@paxon/ledger'
 import { type BookReading, bookOfTexts } from './read-book.js'
 
-/** The file in a priest's folder. */
+/** The name of the messagebook (log of protocol messages) in a priest's folder. */
 export const BOOK_FILE = 'messagebook.jsonl'
 const CHUNK_BYTES = 1024 * 1024
 const NEWLINE = 0x0a
@@ -15,7 +15,7 @@ export function readBook(disk: Disk, folder: string): BookReading | null {
   const path = `${folder}/${BOOK_FILE}`
   if (!(disk.list(folder) ?? []).includes(BOOK_FILE)) return null
   const size = disk.size(path)
-  // A folder has a size too.
+  // Read one byte to fail early if `path` is a folder, which `size` does not detect.
   disk.read(path, 0, 1)
   const endsAt = (end: number) => end === 0 || disk.read(path, end - 1, 1)[0] === NEWLINE
   const isTorn = () => !endsAt(size) && disk.size(path) <= size
@@ -23,7 +23,7 @@ export function readBook(disk: Disk, folder: string): BookReading | null {
 }
 
 function* textsOf(disk: Disk, path: string, size: number): Generator<string> {
-  /** The beginning of a line. Its parts are joined once, so that a long line is not copied for each chunk. */
+  /** The parts of an unfinished line. They are joined once, so that a long line is not copied for each chunk. */
   const rest: Uint8Array[] = []
   for (let offset = 0; offset < size; offset += CHUNK_BYTES) {
     const chunk = readSkippingBadSectors(disk, path, offset, Math.min(CHUNK_BYTES, size - offset))
@@ -36,6 +36,6 @@ function* textsOf(disk: Disk, path: string, size: number): Generator<string> {
     }
     if (from < bytes.length) rest.push(bytes.subarray(from))
   }
-  // If the file has grown, its priest was just writing this line when the book was opened.
+  // Skip an unterminated last line if the file has grown since: the priest was still writing it.
   if (rest.length > 0 && disk.size(path) <= size) yield Buffer.concat(rest).toString()
 }

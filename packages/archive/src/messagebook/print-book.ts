@@ -12,15 +12,15 @@ import {
   parseLine,
 } from './read-book.js'
 
-/** Is called for each line that cannot be read, with its place in the file, counted from 1. */
+/** Called with the line number, from 1, of each unreadable line. */
 type OnUnread = (place: number) => void
 
-/** A messagebook for people, with a line of prose for each of its lines. */
+/** Formats each line of a messagebook as prose. */
 export function* bookProse(book: BookReading, onUnread?: OnUnread): Generator<string> {
   for (const line of book.lines(onUnread)) yield lineProse(line)
 }
 
-/** The lines that can be parsed, as they stand in the file. */
+/** Yields the parseable lines as they appear in the file. */
 export function* bookJson(book: BookReading, onUnread: OnUnread = () => {}): Generator<string> {
   let place = 0
   for (const text of book.texts()) {
@@ -93,9 +93,7 @@ function successProse(
   return `Success in ${ballotText(ballot)}: passed up to ${upTo}${of.length === 0 ? '' : `, which is ${decrees(of)}`}`
 }
 
-/**
- * The `messagebook.csv` of the first program: received messages, with a line for each decree.
- */
+/** Formats a messagebook as CSV: received messages, one row per decree. */
 export function* bookFirst(book: BookReading, onUnread?: OnUnread): Generator<string> {
   yield 'from,code,ballot,decree'
   const ranks = new Ranks(book)
@@ -118,8 +116,8 @@ const NONE = '-1'
 type FirstRow = readonly [code: number, ballot: Ballot | null, decree: string]
 
 /**
- * The codes of the first program. To a president: 1 LastVote, 2 Voted, 3 refused. From a president: 1 NextBallot,
- * 2 BeginBallot, 3 Success, 4 Failed.
+ * Converts a message to CSV rows. The codes of messages to a president are 1 LastVote, 2 Voted, 3 refused; from a
+ * president, 1 NextBallot, 2 BeginBallot, 3 Success, 4 Failed.
  */
 function firstRows(line: MessageLine, begun: BegunDecrees): FirstRow[] {
   switch (line.type) {
@@ -147,12 +145,13 @@ function firstRows(line: MessageLine, begun: BegunDecrees): FirstRow[] {
 }
 
 /**
- * Ballots as whole numbers, in the same order: round × N + the rank of the author among the N names on the book's rolls.
+ * Maps ballots to integers, preserving order: round × N + the author's rank among the N names on the messagebook's
+ * rolls.
  */
 class Ranks {
   private readonly names: readonly string[]
 
-  /** Goes through the whole book, since N must be the same before and after a change of the roll. */
+  /** Scans the whole messagebook, since N must not change with the roll. */
   constructor(book: BookReading) {
     const names = new Set<string>()
     for (const text of book.texts()) {
@@ -179,28 +178,28 @@ const OLIVE_DIGEST = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b78
 
 export function bookDecreeText(decree: BookDecree): string {
   if (typeof decree === 'string') return decree === OLIVE_DIGEST ? 'olive-day' : decree
-  // A decree of a custom law: at least the kind of its envelope can be shown.
+  // For a custom law's decree, at least the kind in its header can be shown.
   if (decree !== null && 'b64' in decree) return decreeText(bytesOf(decree.b64), '')
   return decreeJsonText(decree)
 }
 
-/** The bytes of a text in base64. Browsers have no `Buffer`. */
+/** Decodes base64 without `Buffer`, which browsers lack. */
 function bytesOf(b64: string): Uint8Array {
   const digits = b64.replaceAll(/[^A-Za-z0-9+/]/g, '')
-  // A single digit at the end has no whole byte.
+  // Drop a lone trailing digit, which encodes no whole byte.
   return Uint8Array.from(atob(digits.slice(0, digits.length % 4 === 1 ? -1 : undefined)), (char) => char.charCodeAt(0))
 }
 
-/** The default α, for a book whose first line is lost. */
+/** The default α (pipeline depth), for a messagebook whose first line is lost. */
 const ALPHA = 4_096
-/** A president has at most α decrees under way, so that hardly any vote comes later than this many times α. */
+/** A president has at most α decrees in flight, so votes rarely lag by more than this many times α decrees. */
 const WINDOWS = 4
 const CHARACTERS_MAX = 64 * 1024 * 1024
 
 /**
- * The texts of the decrees that a president has begun, by ballot and number. A Voted names numbers only, and may come
- * after a later ballot has begun. The last 2 α to 4 α decrees are kept, of 64 Mi characters at most, however long the
- * book is.
+ * Remembers the text of each decree that a president proposed, by ballot and number, because a Voted carries only
+ * numbers and may arrive after a later ballot has begun. Keeps the last 2 α to 4 α decrees, and at most 64 Mi
+ * characters.
  */
 export class BegunDecrees {
   private readonly texts = new RecentMap<string, string>()
@@ -218,8 +217,8 @@ export class BegunDecrees {
   }
 
   /**
-   * @param ballot as text
-   * @param text called once, though there is a line for each peer that is asked
+   * @param ballot as `ballotText`
+   * @param text called only once per decree, although each peer has its own BeginBallot line
    */
   add(ballot: string, number: number, text: () => string): void {
     const key = `${ballot} ${number}`
@@ -233,7 +232,7 @@ export class BegunDecrees {
     this.characters += made.length
   }
 
-  /** @returns undefined where it was begun too long ago, or never */
+  /** @returns undefined if the decree was proposed too long ago, or never */
   textOf(ballot: string, number: number): string | undefined {
     return this.texts.get(`${ballot} ${number}`)
   }

@@ -1,22 +1,21 @@
 import { type DecreeJson, isShowableBody } from '@paxon/law'
 import { type Ballot, type Legislator, parseBallot, parseLegislator } from '@paxon/synod'
 
-/** A messagebook as it was when it was opened. Its priest may be running, and write more. */
+/** A messagebook (a priest's log of protocol messages) as of when it was opened. The priest may still be appending. */
 export interface BookReading {
   readonly path: string
   /**
-   * The lines in order, without those that cannot be parsed. The file is read as they are taken, and never held as a
-   * whole.
-   * @param onUnread is called for each line that is left out, with its place in the file, counted from 1
+   * Yields the parseable lines in order. The file is read lazily, never as a whole.
+   * @param onUnread called with the line number, from 1, of each skipped line
    */
   lines(onUnread?: (place: number) => void): Generator<BookLine>
-  /** All lines as they stand in the file. */
+  /** Yields all lines, unparsed. */
   texts(): Generator<string>
-  /** Whether it ends within a line, and no more is written: the disk was full, or the priest was killed in a write. */
+  /** Reports whether the file ends mid-line and is not growing, as after a full disk or a crash during a write. */
   isTorn(): boolean
 }
 
-/** A messagebook whose lines are in memory. */
+/** Makes a `BookReading` from a source of raw lines. */
 export const bookOfTexts = (path: string, texts: () => Iterable<string>, isTorn = () => false): BookReading => ({
   path,
   isTorn,
@@ -42,21 +41,21 @@ export type NumberedDecree = readonly [number: number, decree: BookDecree]
 
 interface Head {
   readonly seq: number
-  /** ms of the writer's wall clock. */
+  /** The writer's wall clock time, in ms. */
   readonly at: number
   readonly me: Legislator
 }
 
-/** A start of the priest, and what its ledger held by then. */
+/** Records a start of the priest, and its ledger's state at that time. */
 export interface EnteredLine extends Head {
   readonly type: 'Entered'
   readonly parliament: string
   readonly birth: string
-  /** The ledger's start counter. */
+  /** How many times the ledger has been opened. */
   readonly start: number
-  /** The boot of the machine; null where it is unknown. */
+  /** The machine's boot id; null if unknown. */
   readonly boot: string | null
-  /** This ledger had no seat: it took the place of one that was lost. */
+  /** Whether the ledger had no seat on the roll, as when it replaces a lost one. */
   readonly learner: boolean
   readonly roll: readonly Legislator[]
   readonly alpha: number
@@ -65,7 +64,7 @@ export interface EnteredLine extends Head {
   readonly passedTo: number
 }
 
-/** The priest has learnt that other names decide from decree `since` on. */
+/** Records that the priest learnt of a new roll, in force from decree `since`. */
 export interface RollLine extends Head {
   readonly type: 'Roll'
   readonly since: number
@@ -89,7 +88,7 @@ export type MessageLine =
       readonly type: 'LastVote'
       readonly after: number
       readonly passedTo: number
-      /** The decree numbers that this page is about; `to` is null for all numbers from `from` on. */
+      /** The decree numbers that this part of the LastVote covers; a null `to` means no upper bound. */
       readonly range: readonly [from: number, to: number | null]
       readonly votes: readonly (readonly [number: number, ballot: Ballot, decree: BookDecree])[]
       readonly passed: readonly NumberedDecree[]
@@ -115,10 +114,7 @@ export type MessageLine =
 
 export type BookLine = EnteredLine | RollLine | MessageLine
 
-/**
- * @returns null for a text that is no line of a messagebook, such as an incomplete one, and for a line whose type only
- * later versions know
- */
+/** Parses a messagebook line. Returns null if it is malformed, incomplete, or of a type from a later version. */
 export function parseLine(text: string): BookLine | null {
   try {
     return lineOf(fieldsOf(JSON.parse(text)))
@@ -130,7 +126,7 @@ export function parseLine(text: string): BookLine | null {
 
 class InvalidLine extends Error {}
 
-/** No priest votes for more numbers at once. */
+/** A sanity limit: no Voted message covers more decree numbers. */
 const NUMBERS_MAX = 1 << 24
 
 type Fields = Readonly<Record<string, unknown>>
@@ -251,7 +247,7 @@ const numbered = (value: unknown): NumberedDecree[] =>
     return [whole(number), decreeIn(decree)]
   })
 
-/** Only what is shown of a decree is validated. The rest is compared as it stands. */
+/** Validates only the parts of a decree that get displayed. The rest is just compared. */
 function decreeIn(value: unknown): BookDecree {
   if (value === null || typeof value === 'string') return value
   const { b64, body } = fieldsOf(value)

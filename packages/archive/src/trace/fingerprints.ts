@@ -3,9 +3,8 @@ import type { Name } from '@paxon/synod'
 import type { BookDecree, MessageLine } from '../messagebook/read-book.js'
 
 /**
- * Messagebooks are larger than memory, and each has to be compared with the others. So decrees and messages are
- * remembered as fingerprints: numbers of 52 bits, which are equal for equal texts. Two other texts have the same one in
- * 1 of 2^52 cases.
+ * Returns a 52-bit hash of `text`. Messagebooks are larger than memory and must be compared with each other, so only
+ * hashes of decrees and messages are kept. Two different strings collide in 1 of 2^52 cases.
  */
 const fingerprint = (text: string): number => crc32(text) * HIGH_BITS + (crc32(text, SECOND_SEED) >>> 12)
 
@@ -15,15 +14,15 @@ const HIGH_BITS = 2 ** 20
 /** @param decree whole, or as a digest */
 export const decreeFingerprint = (decree: BookDecree): number => fingerprint(JSON.stringify(decree))
 
-/** The line in the sender's book and that in the receiver's have the same fingerprint. */
+/** Hashes a message so that the sender's and the receiver's lines give the same result. */
 export function messageFingerprint(line: MessageLine): number {
   const { seq: _seq, at: _at, me: _me, dir: _dir, from, to, ...message } = line
-  // Sender and receiver may list different decrees as made passed by a Success.
+  // Ignore the decrees of a Success: sender and receiver may list different ones as newly passed.
   const compared = message.type === 'Success' ? { ...message, decrees: [] } : message
   return fingerprint(`${from.name}>${to.name}${JSON.stringify(compared)}`)
 }
 
-/** A set that takes eight bytes for each fingerprint, outside of the heap. All are added before one is looked up. */
+/** A set that takes eight off-heap bytes per fingerprint. Add all before the first lookup, which sorts them. */
 export class FingerprintSet {
   private all = new Float64Array(1_024)
   private size = 0
@@ -53,18 +52,18 @@ export class FingerprintSet {
   }
 }
 
-/** This many numbers share an array. */
+/** Decree numbers per `Chunk`. */
 const CHUNK_NUMBERS = 65_536
 
 interface Chunk {
   readonly decrees: Float64Array
-  /** Places in the list of names, from 1; 0 for nobody. */
+  /** One-based indexes into `names`; 0 for no entry. */
   readonly by: Uint8Array
 }
 
 /**
- * The fingerprint of each decree that a messagebook has as passed, and the priest whose book had it first. Takes nine
- * bytes a number, outside of the heap.
+ * Maps each decree number to the fingerprint of its passed decree, and the first priest whose messagebook had it. Takes
+ * nine off-heap bytes per number.
  */
 export class PassedTable {
   private readonly chunks = new Map<number, Chunk>()

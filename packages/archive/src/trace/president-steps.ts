@@ -8,41 +8,41 @@ type LastVote = MessageLine & { readonly type: 'LastVote' }
 /** The names that count towards a majority. */
 type Roll = ReadonlySet<string>
 
-/** A decree that a ballot has begun. */
+/** A decree that the president has proposed in a BeginBallot. */
 interface Begun {
   readonly decree: number
   readonly quorum: string
   readonly roll: Roll
-  /** Those of the roll that have voted for it. */
+  /** The members of `roll` that have voted for the decree. */
   readonly voters: Set<string>
 }
 
-/** A president has no number under way, and begins none again, that is further behind its last one. */
+/** How many proposals to remember. Anything older is no longer in flight, and is never resent. */
 const KEPT = 16_384
 
 /**
- * Checks steps 1, 3 and 5 of section 2.3 of the paper: what the author of a ballot may send. Methods for what it sends
- * return null, or what is wrong.
+ * Checks what a president may send: steps 1, 3 and 5 of section 2.3 of the paper. The methods for sent messages return
+ * the violation, or null.
  */
 export class PresidentSteps {
   private lastBallot: Ballot | null
   private readonly givenUp = new Set<string>()
   private ballot: Ballot | null = null
-  /** The LastVotes received for this ballot, by the name of their author. */
+  /** The LastVotes received for this ballot, by sender. */
   private pages = new Map<string, LastVote[]>()
-  /** The last numbers that this ballot has begun. */
+  /** The most recent proposals of this ballot, by decree number. */
   private begun = new Map<number, Begun>()
   /**
-   * Decrees with the votes of a majority in a ballot that was given up, since decrees before them lacked votes. The
-   * ledger holds them as passed only later.
+   * Decrees that got a majority in an abandoned ballot while earlier numbers still lacked votes. The ledger marks them
+   * as passed only later.
    */
   private readonly passedEarlier = new Map<number, { readonly ballot: Ballot; readonly decree: number }>()
   private begunTo = 0
   private sentPassedTo = 0
-  /** The roll at this start and the later ones, each with the first decree that it decides on. */
+  /** The roll at this start and later ones, each with the first decree number that it votes on. */
   private readonly rolls: { readonly since: number; readonly roll: Roll }[] = []
 
-  /** @param lastTried as the ledger had it at this start; the president continues no ballot from before */
+  /** @param lastTried from the ledger at this start; a president never resumes an earlier ballot */
   constructor(lastTried: Ballot | null, roll: readonly Legislator[]) {
     this.lastBallot = lastTried
     this.rollChanged(0, roll)
@@ -60,7 +60,7 @@ export class PresidentSteps {
     return this.lastBallot
   }
 
-  /** Step 1. */
+  /** Checks a sent NextBallot (step 1). */
   nextBallot(me: Legislator, ballot: Ballot): string | null {
     if (ballot.by.name !== me.name) return `step 1: ${ballotText(ballot)} belongs to another priest`
     if (this.ballot !== null && sameBallot(this.ballot, ballot)) return null
@@ -93,7 +93,7 @@ export class PresidentSteps {
     this.pages.set(line.from.name, pages)
   }
 
-  /** Step 3. */
+  /** Checks a sent BeginBallot (step 3). */
   beginBallot(ballot: Ballot, quorum: readonly Legislator[], decrees: readonly NumberedDecree[]): string | null {
     const error = this.checkBallot(ballot)
     if (error !== null) return error
@@ -117,7 +117,7 @@ export class PresidentSteps {
     return null
   }
 
-  /** A ballot rests on the LastVotes of a majority, and has the decree of the latest vote among them (B3). */
+  /** Checks that a proposal is backed by a majority's LastVotes, and adopts the latest vote among them (B3). */
   private checkChoice(number: number, decree: number, quorum: readonly Legislator[]): string | null {
     const roll = this.rollOf(number)
     const names = new Set(quorum.map(({ name }) => name).filter((name) => roll.has(name)))
@@ -151,7 +151,7 @@ export class PresidentSteps {
     return begun !== undefined && begun.decree === decree && hasMajority(begun)
   }
 
-  /** Step 5. @param isKnown whether another priest has told this one that a decree passed */
+  /** Checks a sent Success (step 5). @param isKnown whether the priest already knows that a decree passed */
   success(ballot: Ballot, upTo: number, isKnown: (number: number, decree: number) => boolean): string | null {
     const error = this.checkBallot(ballot)
     if (error !== null) return error
@@ -177,6 +177,6 @@ export class PresidentSteps {
 
 const hasMajority = ({ roll, voters }: Begun): boolean => 2 * voters.size > roll.size
 
-/** Whether a page of a LastVote is about this number. */
+/** Reports whether this part of a LastVote covers `number`. */
 const covers = ({ range: [from, to], passedTo }: LastVote, number: number): boolean =>
   from <= number && (to === null || number <= to) && number > passedTo

@@ -9,20 +9,20 @@ import { PassedTable } from './fingerprints.js'
 import { type PriestStart, type SentMessages, sentMessagesIn } from './sent-messages.js'
 import { PriestSteps, type UnaskedVote } from './steps.js'
 
-/** This many lines before a wrong one are shown with it. */
+/** How many lines of context are shown with a violation. */
 const CONTEXT_LINES = 8
 
 /** The messagebooks of an island, as they were when they were opened. What is written later is not read. */
 export interface OpenBooks {
   readonly books: readonly NamedBook[]
   /**
-   * The same books, opened once all of `books` were. While priests are running, these have every message as sent that
-   * those have as received.
+   * The same messagebooks, opened again after all of `books`. Even while priests run, these record the sending of every
+   * message that `books` record as received.
    */
   readonly senders: readonly NamedBook[]
-  /** The messagebooks that the system does not let us read. */
+  /** The messagebooks that could not be read. */
   readonly unread?: readonly UnreadFile[]
-  /** The boot of this machine; null where that cannot be read. */
+  /** This machine's boot id; null if unavailable. */
   readonly boot: string | null
 }
 
@@ -48,11 +48,13 @@ export interface NamedBook {
 }
 
 export interface ReplayOptions {
-  /** Is called with each line, also with wrong ones. */
+  /** Called with each line, including those that violate the protocol. */
   readonly onLine?: (name: Name, line: BookLine) => void
-  /** Is called where the next line cannot be read. */
+  /** Called for each unreadable line. */
   readonly onUnread?: (name: Name) => void
-  /** The last start of each priest, by its ledger. Without them, each book is taken to reach up to the last start. */
+  /**
+   * Each priest's last start, according to its ledger. If omitted, each messagebook is assumed to cover the last start.
+   */
   readonly lastStarts?: ReadonlyMap<Name, PriestStart>
 }
 
@@ -60,14 +62,14 @@ export interface Replayed {
   readonly lines: number
   /** The books with lines that cannot be read. */
   readonly unread: readonly UnreadLines[]
-  /** Some lines have decrees whole and some as digests. */
+  /** Whether some lines record whole decrees and others digests. */
   readonly hasBothForms: boolean
 }
 
 /**
- * Replays messagebooks. Each line must be a step that the protocol allowed its author, and what one priest has received
- * another must have sent. The first wrong line of each book is a finding. Where some lines have decrees whole and some
- * as digests, only numbers and ballots are compared.
+ * Replays messagebooks, checking that each line is a step that the protocol allowed, and that each received message was
+ * sent. Reports the first violation in each messagebook. If whole decrees and digests are mixed, only numbers and
+ * ballots are compared.
  */
 export function replay(
   { books, senders: sayers, boot }: OpenBooks,
@@ -124,7 +126,7 @@ export function replay(
   return { lines, unread, hasBothForms }
 }
 
-/** @returns null, or what is wrong with a message that was received */
+/** Returns a violation if a received message was certainly never sent, or else null. */
 function checkSent(line: BookLine, sent: ReadonlyMap<string, SentMessages>): string | null {
   if (!('dir' in line) || line.dir !== 'received') return null
   return sent.get(legislatorText(line.from))?.denies(line) ? `${line.from.name} has not sent this` : null
@@ -134,10 +136,10 @@ const isSameStart = (a: PriestStart | undefined, b: PriestStart | null): boolean
   a !== undefined && b !== null && a.birth === b.birth && a.start === b.start
 
 /**
- * A priest that was killed between the write of its ledger and that of its book has votes that no line of its own asked
- * for. The author of their ballot has in its book whom it asked, since it writes that before it sends anything.
- * @param author the whole book of the author of these ballots
- * @returns the votes that the author never asked for
+ * Returns the `votes` that their ballot's president never requested. A voter killed between writing its ledger and its
+ * messagebook has no line for the request. But the president logs each BeginBallot before sending it, so its
+ * messagebook decides.
+ * @param author the president's whole messagebook
  */
 function neverAsked(votes: readonly UnaskedVote[], author: BookReading): UnaskedVote[] {
   const left = new Map<string, UnaskedVote>()
@@ -156,12 +158,11 @@ function neverAsked(votes: readonly UnaskedVote[], author: BookReading): Unasked
 
 const keyOf = (voter: Name, ballot: Ballot, number: number): string => `${voter} ${ballotText(ballot)} ${number}`
 
-/** Is in the line of each start, and hardly ever in another. */
+/** Appears in each line that records a start, and rarely elsewhere. */
 const ENTERED = '"Entered"'
 
 /**
- * Whether some lines have decrees whole and some as digests. A priest can be started with either form, which it keeps
- * until its next start.
+ * Reports whether some lines record whole decrees and others digests. A priest can change its form only at a restart.
  */
 function haveBothForms(books: readonly BookReading[]): boolean {
   const seen = new Set<'whole' | 'digest'>()
@@ -185,10 +186,10 @@ function decreesIn(line: BookLine): readonly BookDecree[] {
   return 'decrees' in line ? line.decrees.map(([, decree]) => decree) : []
 }
 
-/** Stands for every decree, so that all are equal. */
+/** A placeholder for every decree, so that all compare equal. */
 const ANY: BookDecree = 'any decree'
 
-/** The line with its numbers and ballots alone. */
+/** Replaces the decrees in a line with a placeholder, leaving numbers and ballots. */
 function withoutDecrees(line: BookLine): BookLine {
   if (line.type === 'LastVote')
     return {

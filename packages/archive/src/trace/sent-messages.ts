@@ -2,15 +2,15 @@ import { type Ballot, compareBallots, legislatorText } from '@paxon/synod'
 import type { BookLine, BookReading, EnteredLine, MessageLine } from '../messagebook/read-book.js'
 import { FingerprintSet, messageFingerprint } from './fingerprints.js'
 
-/** All messages that a priest has sent by its own messagebook, and where the book may lack some. */
+/** The messages that a priest's messagebook records as sent, and the ballots in which it may have gaps. */
 export class SentMessages {
   private readonly sent = new FingerprintSet()
-  /** The highest ballot that the book knows of. */
+  /** The highest ballot seen in the messagebook. */
   private last: Ballot | null = null
-  /** Lines may be missing in ballots up to `gapTo`. */
+  /** Whether lines may be missing in ballots up to `gapTo`. */
   private hasGap = false
   private gapTo: Ballot | null = null
-  /** Lines may be missing behind the last one that was added. */
+  /** Whether lines may be missing after the last one added. */
   private isCut = false
 
   add(line: MessageLine): void {
@@ -20,21 +20,21 @@ export class SentMessages {
     if (this.isCut) this.goOn()
   }
 
-  /** The book goes on after missing lines, which were in no higher ballot than this one. */
+  /** Records that the messagebook resumes after a gap, whose lines had no ballot above `last`. */
   private goOn(): void {
     this.isCut = false
     this.hasGap = true
     this.gapTo = this.last
   }
 
-  /** @param mayLackLines whether lines may be missing before this one */
+  /** Records a start of the priest. @param mayLackLines whether lines may be missing before it */
   enter({ nextBal, lastTried }: EnteredLine, mayLackLines: boolean): void {
     const reached = isBelow(nextBal, lastTried) ? lastTried : nextBal
     if (isBelow(this.last, reached)) this.last = reached
     if (mayLackLines || this.isCut) this.goOn()
   }
 
-  /** The next lines of the book may be missing. */
+  /** Records that the following lines may be missing. */
   cut(): void {
     this.isCut = true
   }
@@ -43,7 +43,8 @@ export class SentMessages {
   denies(line: MessageLine): boolean {
     if (mayLackSentLine(line) || this.sent.has(messageFingerprint(line))) return false
     if (!this.hasGap && !this.isCut) return true
-    // A message that waits for no sync may have been sent in a ballot that the ledger has lost too.
+    // With gaps, only messages sent after an fsync can be ruled out. Others may belong to a ballot that the ledger lost
+    // too.
     return isSynced(line) && this.hasAllOf(line.ballot)
   }
 
@@ -55,19 +56,19 @@ export class SentMessages {
 
 type SyncedLine = MessageLine & { readonly type: 'NextBallot' | 'LastVote' | 'BeginBallot' | 'Voted' }
 
-/** Whether the message was sent once the ledger held it. Such messages never go back to an earlier ballot. */
+/** Reports whether this type of message is sent only after an fsync. The ballots of such messages never decrease. */
 const isSynced = (line: MessageLine): line is SyncedLine =>
   ['NextBallot', 'LastVote', 'BeginBallot', 'Voted'].includes(line.type)
 
 /**
- * Whether the sender's book may lack a message that it sent. It has a "passed up to" only where that was more than the
- * priest had sent before. If the message before was lost, only the receiver's book has the next one.
+ * Reports whether the sender may not have logged this message. A sender logs a commit index only when it increases, so
+ * if that message is lost, only the receiver logs the repeat.
  */
 const mayLackSentLine = (line: MessageLine): boolean => line.type === 'Success' || line.type === 'Page'
 
 export const isBelow = (a: Ballot | null, b: Ballot | null): boolean => compareBallots(a, b) < 0
 
-/** One start of a priest, as its ledger counts them. */
+/** Identifies one start of a priest: its ledger's storage id and start counter. */
 export interface PriestStart {
   readonly birth: string | null
   readonly start: number
@@ -75,18 +76,15 @@ export interface PriestStart {
 
 export interface SentOptions {
   readonly comparable: (line: BookLine) => BookLine
-  /**
-   * Whether this is the last start of the priest. If it started again without a messagebook, its book says nothing of
-   * that time.
-   */
+  /** Whether `start` is the priest's latest. If not, it has since run without a messagebook. */
   readonly isLastStart: (start: PriestStart | null) => boolean
-  /** The boot of this machine. A book that was last written under another one may have lost its last lines. */
+  /** This machine's boot id. A messagebook last written before a reboot may have lost its last lines. */
   readonly boot: string | null
 }
 
 /**
- * The messages that a book has as sent, by the name and incarnation of the sender. Empty where the priest has lost a
- * ledger, whose promises nobody knows, or has started again without a messagebook.
+ * Returns the messages that a messagebook records as sent, by sender name and incarnation. Empty if the record cannot
+ * be complete: the priest lost a ledger, or later ran without a messagebook.
  */
 export function sentMessagesIn(
   book: BookReading,
@@ -106,7 +104,7 @@ export function sentMessagesIn(
     } else if (mayLackLines) sent.cut()
     const isSent = 'dir' in line && line.dir === 'sent'
     if (isSent) sent.add(line)
-    // A newcomer does not know its incarnation before it has its seat. Another ledger may have had the one it names.
+    // A new priest does not know its incarnation until it has a seat, and may name one that another ledger had.
     if (entered?.learner !== true || (isSent && isSynced(line))) bySender.set(legislatorText(line.me), sent)
   }
   const isOfOtherBoot = boot !== null && typeof entered?.boot === 'string' && entered.boot !== boot
@@ -124,17 +122,15 @@ export class GapFinder {
   /** Whether the last line could not be read. */
   hasSkipped = false
 
-  /** The next line of the book cannot be read. */
+  /** Records an unreadable line. */
   skip(): void {
     this.hasSkipped = true
   }
 
   /**
-   * Takes the next line of the book.
-   * @returns whether lines may be missing before it. That is so where the priest ran without a messagebook, or with
-   * another ledger; where its machine was restarted, which may have cost the last lines; where a full disk cut the book
-   * short, which shows in a missing `seq`; and where a line cannot be read. A start shows by its `seq` whether such a
-   * line before it was ever whole.
+   * Processes the next line, and reports whether lines may be missing before it. That happens if the priest ran without
+   * a messagebook or with another ledger, the machine rebooted, a full disk cut the file short (a `seq` is missing), or
+   * a line was unreadable. At a start, `seq` shows whether an unreadable line before it was ever complete.
    */
   isBefore(line: BookLine): boolean {
     const { last, entered, hasSkipped } = this

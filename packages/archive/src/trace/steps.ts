@@ -10,15 +10,15 @@ interface Vote {
   readonly decree: number
 }
 
-/** A vote that a priest told of, though no line of its book had asked for it. */
+/** A vote that a priest reported, although its messagebook shows no BeginBallot requesting it. */
 export interface UnaskedVote {
-  /** The line that tells of it. */
+  /** The LastVote that reports the vote. */
   readonly line: MessageLine
   readonly ballot: Ballot
   readonly number: number
 }
 
-/** A president sends nothing about numbers that are further behind the last one that is held as passed. */
+/** How many passed decrees to remember. A president sends nothing about older ones. */
 const HELD_KEPT = 16_384
 
 /**
@@ -28,37 +28,37 @@ const HELD_KEPT = 16_384
 export class PriestSteps {
   private readonly passed: PassedTable
   private readonly gaps = new GapFinder()
-  /** Its steps since its last start may rest on a line that cannot be read. Judging goes on at the next start. */
+  /** Whether checking is suspended until the next start, because later steps may depend on an unreadable line. */
   private isUnknown = false
   private entered: EnteredLine | null = null
   private president = new PresidentSteps(null, [])
-  /** The highest ballot that it has promised or voted in, as far as its messages say. */
+  /** The highest ballot that the priest has promised or voted in, according to its messages. */
   private promised: Ballot | null = null
-  /** Its latest votes for the numbers that it does not hold as passed. */
+  /** The priest's latest vote for each number that it has not marked as passed. */
   private votes = new Map<number, Vote>()
   private asked = new AskedDecrees()
-  /** The decrees that other priests have told it as passed. */
+  /** Fingerprints of the decrees that other priests reported as passed, by number. */
   private told = new Map<number, number>()
-  /** The last decrees that its ledger holds as passed. */
+  /** Fingerprints of the latest decrees that the priest's ledger marks as passed, by number. */
   private held = new Map<number, number>()
-  /** The "passed up to" that it has received in each ballot. */
+  /** The highest commit index received in each ballot. */
   private passedUpTo = new Map<string, number>()
   /** All ballots that a NextBallot or a BeginBallot has named. */
   private known = new Set<string>()
-  /** The NextBallots that it has received since its last start. */
+  /** The ballots of the NextBallots received since the last start. */
   private nextBallots = new Set<string>()
-  /** Lines that asked for votes may be missing in ballots up to this one. */
+  /** BeginBallot lines may be missing for ballots up to this one. */
   private gapTo: Ballot | null = null
-  /** The ballots of other priests that were the last it had promised at one of its starts. */
+  /** The ballots of other priests that were this priest's current promise at one of its starts. */
   private promisedAtStart = new Set<string>()
-  /** The votes in such ballots that no line asked for. */
+  /** Votes in `promisedAtStart` ballots that no line requested, for `replay` to verify. */
   readonly unasked: UnaskedVote[] = []
 
   constructor(passed: PassedTable) {
     this.passed = passed
   }
 
-  /** Takes the next line. @returns null, or what is wrong with it */
+  /** Checks the next line. Returns the violation, or null. */
   check(line: BookLine): string | null {
     const mayLackLines = this.gaps.isBefore(line)
     if (line.type === 'Entered') return this.enter(line, mayLackLines)
@@ -70,7 +70,7 @@ export class PriestSteps {
     return null
   }
 
-  /** The next line of the book cannot be read. */
+  /** Records an unreadable line. */
   skip(): void {
     this.gaps.skip()
   }
@@ -94,7 +94,7 @@ export class PriestSteps {
     return null
   }
 
-  /** The priest has a new ledger, in the place of one that was lost, or what it did since its last start is unknown. */
+  /** Resets all state, after the priest replaced its ledger or its steps since the last start became unknown. */
   private forget(): void {
     this.isUnknown = false
     this.entered = null
@@ -190,7 +190,7 @@ export class PriestSteps {
     }
   }
 
-  /** Step 2. */
+  /** Checks a sent LastVote (step 2). */
   private lastVote(line: MessageLine & { readonly type: 'LastVote' }): string | null {
     const { ballot, range, passedTo } = line
     if (!this.nextBallots.has(ballotText(ballot))) return 'step 2: nobody has asked for it'
@@ -221,7 +221,7 @@ export class PriestSteps {
     return null
   }
 
-  /** Step 4. */
+  /** Checks a sent Voted (step 4). */
   private voted(ballot: Ballot, [from, to]: readonly [number, number]): string | null {
     if (isBelow(ballot, this.promised)) return `step 4: it had promised ${ballotText(this.promised)}`
     this.promised = ballot
@@ -234,7 +234,10 @@ export class PriestSteps {
     return null
   }
 
-  /** Step 6. @param ballot that of the priest's vote; null where it learnt the decrees without one */
+  /**
+   * Checks decrees that the priest marks as passed (step 6). @param ballot that of its vote; null if it learnt them
+   * without voting
+   */
   private holdsAsPassed(me: Name, ballot: Ballot | null, decrees: readonly NumberedDecree[]): string | null {
     for (const [number, content] of decrees) {
       const decree = decreeFingerprint(content)
@@ -254,7 +257,7 @@ export class PriestSteps {
   }
 
   private mayHold(number: number, decree: number, ballot: Ballot | null): boolean {
-    // The priest may have held it before a restart, and lost the record of that with the power.
+    // `knows` also covers a decree that the priest marked as passed before, since a power failure can lose that mark.
     if (this.knows(number, decree)) return true
     if (ballot === null) return false
     const asked = this.asked.of(number, ballot)
@@ -264,8 +267,8 @@ export class PriestSteps {
   }
 
   /**
-   * If the priest was killed between the write of its ledger and that of its book, no line asks for its votes in this
-   * ballot.
+   * Reports whether a BeginBallot line may be missing, because the priest may have been killed in this ballot between
+   * writing its ledger and its messagebook.
    */
   private mayLackLine(ballot: Ballot): boolean {
     return this.promisedAtStart.has(ballotText(ballot))
@@ -276,7 +279,7 @@ export class PriestSteps {
   }
 }
 
-/** This many numbers below the last one that is held as passed, messages may still ask for votes. */
+/** How far below the last passed decree a BeginBallot may still request votes. */
 const ASKED_KEPT = 16_384
 
 /** The decrees that BeginBallots, sent or received, have asked a priest to vote for. */
@@ -290,7 +293,7 @@ class AskedDecrees {
     else if (this.of(number, ballot) === null) asked.push({ ballot, decree })
   }
 
-  /** The decree that this ballot asked for; null where it did not. */
+  /** Returns the fingerprint of the decree that `ballot` proposed for `number`, or null. */
   of(number: number, ballot: Ballot): number | null {
     return this.byNumber.get(number)?.find((asked) => sameBallot(asked.ballot, ballot))?.decree ?? null
   }
@@ -299,7 +302,7 @@ class AskedDecrees {
     return number <= this.forgottenTo
   }
 
-  /** @param held the last number that is held as passed */
+  /** @param held the last number marked as passed */
   forgetBehind(held: number): void {
     for (const to = held - ASKED_KEPT; this.forgottenTo < to; this.forgottenTo++)
       this.byNumber.delete(this.forgottenTo + 1)
