@@ -1,6 +1,6 @@
 /**
- * The package in browsers, which the condition `browser` of package.json names: the acted-out Synod. Nothing here may
- * import anything of Node's.
+ * The entry point for browsers (the `browser` condition in package.json). It exports the step-by-step Synod demo, and
+ * must not import any Node module.
  */
 export { Chamber, type ChamberEvent, type ChamberOptions, type Letter, StoryPriest } from './story/chamber.js'
 export { type LedgerLine, type StoryEvent, shortStoryText, storyText } from './story/events.js'

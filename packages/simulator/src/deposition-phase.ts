@@ -6,23 +6,23 @@ import type { PriestHost, World } from './world/hosts.js'
 const KEY = 'deposed'
 /** The deadline of each call, and the longest wait for each step. */
 const STEP_MS = 5_000
-/** A president lets rounds of reads overlap once so many have been slow. */
+/** After this many slow reads, a president lets the heartbeat rounds that confirm reads overlap. */
 const FIRST_READS = 4
-/** The time between two steps of a cut. */
+/** The pause between the steps of a network partition. */
 const GAP_MS = [20, 400] as const
 
 export interface DepositionSite {
-  /** All have seats, and have caught up. */
+  /** The voting priests, all caught up. */
   readonly legislators: readonly PriestHost[]
-  /** The one with much longer timeouts. */
+  /** The priest with much longer timeouts. */
   readonly patient: PriestHost
   readonly citizen: (plan: Pick<CitizenPlan, 'name' | 'at' | 'learn'>) => SimulatedCitizen
 }
 
 /**
- * Makes the patient priest president, and cuts it off until a successor has passed a write. Clients still read there.
- * With equal timeouts it would resign before the successor is ready, and no wrong read could show. The usual checkers
- * judge the calls. The phase demands no progress, so it goes on when a step does not succeed.
+ * Tries to provoke stale reads. It makes the "patient" priest (which has long timeouts) president, and partitions it
+ * until a successor has passed a write, while clients still read from it. With equal timeouts it would resign before
+ * the successor is ready. The usual checkers verify the calls. No progress is required, so failed steps are ignored.
  */
 export async function runDepositionPhase(world: World, site: DepositionSite): Promise<void> {
   const { scheduler, links, verdict, trace, monitor, reached } = world
@@ -39,7 +39,10 @@ export async function runDepositionPhase(world: World, site: DepositionSite): Pr
   const cut = (from: readonly PriestHost[], to: readonly PriestHost[]) =>
     from.flatMap((one) => to.map((other) => links.cut(one.hostname, other.hostname)))
 
-  /** One follower does not hear that the president resigns, so it promises while it still counts on the old ballot. */
+  /**
+   * Transfers the presidency to `patient`. One follower is cut off and misses the resignation, so it promises the new
+   * ballot while still trusting the old one.
+   */
   const handOver = async () => {
     const president = legislators.find(presides)
     if (president === undefined || president === patient) return
@@ -53,12 +56,12 @@ export async function runDepositionPhase(world: World, site: DepositionSite): Pr
     for (const repair of repairs) repair()
   }
 
-  /** @param followers so many stay with the president, and go on vouching for it */
+  /** @param followers how many followers stay on the old president's side and keep confirming its ballot */
   const depose = async (followers: number) => {
     const others = chance.shuffled(legislators.filter((host) => host !== patient))
     const minority = [patient, ...others.splice(0, followers)]
     trace.log(scheduler.now, '*', `cut off from the other priests: ${minority.map(({ name }) => name).join(', ')}`)
-    // The answers to the heartbeat of this read are on their way until the cut ends.
+    // Cut one direction first, so that the heartbeat answers for this read are delayed until the partition ends.
     const repairs = cut(others, minority)
     read(patient.name)
     await pause()
@@ -78,7 +81,7 @@ export async function runDepositionPhase(world: World, site: DepositionSite): Pr
     for (const repair of repairs) repair()
   }
 
-  // The moment between a promise and the first heartbeat of its ballot is too short for reads at random times.
+  // Read right after each promise: random reads would miss the short window before the new ballot's first heartbeat.
   monitor.onPromise = (name) => isIdle(name) && read(name)
   for (const followers of [Math.ceil(legislators.length / 2) - 2, 0]) {
     for (const { name } of legislators) read(name)

@@ -4,32 +4,33 @@ import { Chance } from './world/chance.js'
 import type { SimulatedCitizen } from './world/citizens.js'
 import type { PriestHost, World } from './world/hosts.js'
 
-/** After so long without a fault, all election times are the usual ones again. */
+/** After this long without a fault, all election timeouts are back to normal. */
 const CALM_MS = 33_000
-/** The time between two small writes at each priest, and how long they go on before the faults begin. */
+/** The interval of small writes at each priest, and how long they run before the faults begin. */
 const WRITE_EVERY_MS = 400
 const WARM_UP_MS = 1_500
-/** The pause that faults may cause where links and disks take no time. */
+/** The write pause allowed for failover, excluding link and disk latency. */
 const FAILOVER_MS = 3_000
-/** What heartbeats and small writes may cost for each peer, in both directions together. */
+/** The traffic allowed per peer for heartbeats and small writes, in both directions together. */
 const SMALL_BYTES_PER_MS = 17
 /**
- * Digests go from each priest to each other one, so they have a bound of their own. A list has up to 385 bytes, and is
- * sent once a second and after each pause of 100 ms between decrees.
+ * Digest (checksum) lists are sent between all pairs of priests, so they have their own bound. A list has up to 385
+ * bytes, and is sent once a second and after each pause of 100 ms between decrees.
  */
 const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
 
 export interface GraySite {
-  /** All have seats, and have caught up. */
+  /** The voting priests, all caught up. */
   readonly legislators: readonly PriestHost[]
-  /** With the learners. */
+  /** The number of priests, including learners. */
   readonly priestCount: number
   readonly citizen: (plan: Pick<CitizenPlan, 'name' | 'at' | 'learn'>) => SimulatedCitizen
 }
 
 /**
- * Gray failures that last, while clients write and a majority can work. The longest pause of writes, the ballots and
- * the bytes between priests must stay within what the plan explains; otherwise the verdict is no progress.
+ * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if the
+ * longest write pause, the number of ballots or the traffic between priests exceeds the bounds that follow from the
+ * plan.
  */
 export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
   const { scheduler, links, monitor, verdict, trace } = world
@@ -56,7 +57,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   }
   const write = (writer: SimulatedCitizen, key: string) => {
     if (isOver) return
-    // A write from before the faults must last to the end of the allowed pause, or nobody would see that it has passed.
+    // A write sent before the faults needs a deadline that covers the allowed pause, or its success would go
+    // unobserved.
     const deadlineMs = allowed.pauseMs + Math.ceil(Math.max(0, faultsAt - scheduler.now))
     if (writer.openCalls === 0) writer.putSized(key, 0, deadlineMs, answered)
     scheduler.after(WRITE_EVERY_MS, () => write(writer, key))
@@ -84,7 +86,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   monitor.countsDigests = false
   const { digestBytes } = monitor
   const bytes = links.bytesBetweenPriests - before.bytes - digestBytes
-  // The part of a value that had arrived is lost with its connection, so a priest that returns needs all of it again.
+  // A partly received value is lost with its connection, so each reconnect may resend the whole value.
   const returns = starts() - before.starts + lasting.reconnections
   const bytesMax = allowed.bytes(ballots) + returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
@@ -106,12 +108,12 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
   const roundTripMs = 2 * (2 * farthestMs + links.latencyMs + links.jitterMs)
   const syncMs = plan.slowSyncMs + 1.5 * Math.max(...all.map(({ disk }) => disk.syncMs))
   const hasFaults = plan.faults.length > 0 || plan.slowSyncMs > 0
-  // A value may be forwarded to the president before it is proposed. If that one fails, it travels in a LastVote, in
-  // the next ballot, and in the client's retry.
+  // How often a value may cross a link. It is forwarded to the president and proposed. If the president fails, it also
+  // travels in a LastVote, the next ballot and the client's retry.
   const ways = hasFaults ? 5 : 2.25
   const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
   const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
-  // A marked priest that has come to preside hands over, and the others may not be able to keep the office.
+  // A `lastResort` priest that becomes president hands over, and its successors may fail to stay president.
   const handovers = all.some(({ lastResort }) => lastResort) ? 1 + 2 * plan.faults.length : 0
   return {
     pauseMs,

@@ -1,3 +1,32 @@
+/*
+ * Package simulator tests the protocol by deterministic simulation. Consensus bugs need rare orders of crashes, lost
+ * messages and disk faults, which real processes seldom reach and cannot repeat. So the real priests (replicas),
+ * citizens (clients) and god (supervisor) run here on one thread, over a simulated network, clock and disk. One seed
+ * decides everything, so a failure can be replayed.
+ *
+ * `simulate({ seed })` generates a `Plan` (machines, workloads and fault rates), founds a parliament, injects faults,
+ * ends them, requires recovery, and checks all messages, ledgers and answers. It resolves to an `Outcome`, whose
+ * `ending` is clean, wrong, no progress or crash. `failureText` explains a failure. Pass `changePlan` to force a
+ * scenario. `simulateMany` spreads seeds over worker processes, and a `Tally` sums up their outcomes.
+ *
+ * Two other tools live here. `TestParliament` runs real priests on local ports, in real time, for tests of
+ * applications. `Story` and `Chamber` demonstrate ballots step by step, also in browsers.
+ *
+ * - world/: virtual time, random streams, processes, hosts, links and simulated clients
+ * - faults/: the plan, its generation from the seed, and fault injection
+ * - checkers/: the safety properties, such as agreement, durability and linearizability
+ * - programs/: deliberately careless applications that test the client library
+ * - story/: the step-by-step demo
+ * - testing/: `TestParliament`
+ *
+ * Read faults/plan.ts first, then `SeedRun.run` in run.ts (the phases), world/scheduler.ts (virtual time),
+ * world/hosts.ts (a priest's machine) and checkers/monitor.ts (what the checkers observe). See also:
+ *
+ * - docs/internals/SIMULATOR.md: the phases, faults and checks, and what to do when a seed fails
+ * - docs/internals/PROTOCOL.md: the rules under test
+ * - docs/internals/README.md: the vocabulary
+ */
+
 export * from './browser.js'
 export * from './faults/draw-plan.js'
 export * from './faults/plan.js'

@@ -9,7 +9,7 @@ export interface ManyOptions {
   /** The first seed. */
   readonly seed: number
   readonly seeds: number
-  /** Whether each seed has only its run with programs. */
+  /** Whether to run only each seed's client library test, like `simulate --programs`. */
   readonly programs?: boolean | undefined
   /** The number of worker processes. */
   readonly jobs: number
@@ -18,11 +18,13 @@ export interface ManyOptions {
 }
 
 /**
- * A run may take any time on a busy machine. A worker that gives no sign of progress for this long hangs, and is
- * killed.
+ * A worker that reports no progress for this long is considered hung, and killed. Total time is unlimited, since the
+ * machine may be busy.
  */
 const SILENT_MS = 120_000
-/** Under `nice`, a worker may get a hundredth of a processor, and its checkers compute for seconds in silence. */
+/**
+ * Under `nice`, a worker may get 1 % of a processor, and its checkers compute for seconds without reporting progress.
+ */
 const SILENT_UNDER_NICE_MS = 1_800_000
 const WORKER = fileURLToPath(new URL('./worker.js', import.meta.url))
 
@@ -57,7 +59,7 @@ async function work(take: () => number | null, { onOutcome, programs }: ManyOpti
   worker?.disconnect()
 }
 
-/** @returns the outcome, or how the worker ended without one */
+/** @returns the outcome, or a description of how the worker died */
 function runIn(worker: ChildProcess, seed: number): Promise<Outcome | string> {
   const silentMs = getPriority() > 0 ? SILENT_UNDER_NICE_MS : SILENT_MS
   return new Promise((resolve) => {

@@ -6,14 +6,14 @@ import { RARE_CASES, type RareCase } from './rare-cases.js'
 export const EXIT = { clean: 0, wrong: 1, 'no progress': 4, crash: 5 } as const
 export type Ending = keyof typeof EXIT
 
-/** How a run went. */
+/** The result and statistics of one run. */
 export interface Outcome {
   readonly seed: number
   readonly ending: Ending
   /** What is wrong; null if nothing is. */
   readonly why: string | null
   readonly plan: Plan
-  /** Equal for two runs that made the same decisions. */
+  /** A hash of the run's behaviour, equal for runs that made the same decisions. */
   readonly trace: string
   readonly virtualMs: number
   readonly actions: number
@@ -25,18 +25,18 @@ export interface Outcome {
   readonly reached: readonly RareCase[]
   /** The virtual time from the end of all faults until a decree passed that was proposed after it; null if none did. */
   readonly recoveryMs: number | null
-  /** The number of keys whose history was too long to be judged. */
+  /** The number of keys for which the linearizability search hit its work limit. */
   readonly undecided: number
   /** The end of the run's log. */
   readonly lastLines: readonly string[]
 }
 
-/** Collects what is wrong with a run. Only the first complaint counts, because the later ones may follow from it. */
+/** Records why a run failed. Only the first failure is kept, because later ones may follow from it. */
 export class Verdict {
   private first: { readonly ending: Ending; readonly why: string } | null = null
   private readonly onFirst: () => void
 
-  /** @param onFirst is called with the first complaint, to stop the run */
+  /** @param onFirst is called on the first failure, to stop the run */
   constructor(onFirst: () => void) {
     this.onFirst = onFirst
   }
@@ -54,7 +54,7 @@ export class Verdict {
     return this.first === null
   }
 
-  /** A priest said, stored, answered or forgot something that it must not. */
+  /** Reports a safety violation. */
   wrong(why: string): void {
     this.complain('wrong', why)
   }
@@ -63,7 +63,7 @@ export class Verdict {
     this.complain('no progress', why)
   }
 
-  /** There was an exception, or a priest stopped by itself without a reason. */
+  /** Reports an exception, or a priest that stopped unexpectedly. */
   crash(why: string): void {
     this.complain('crash', why)
   }
@@ -75,7 +75,7 @@ export class Verdict {
   }
 }
 
-/** The command that runs a seed again. */
+/** Returns the command that reruns a seed. */
 export const replayLine = (seed: number, plan?: Plan): string =>
   `npx parliament simulate --seed ${seed}${plan?.programs ? ' --programs' : ''} --verbose`
 
@@ -91,7 +91,7 @@ export function failureText(outcome: Outcome): string {
   ].join('\n')
 }
 
-/** Sums up many runs. */
+/** Aggregates the outcomes of many runs. */
 export class Tally {
   private readonly failed: Outcome[] = []
   private runs = 0
@@ -102,7 +102,7 @@ export class Tally {
   private undecided = 0
   private recoveryMsMax = 0
   private readonly traces = new Map<number, string>()
-  /** By rare case, how many seeds have reached it. */
+  /** How many seeds have reached each rare case. */
   private readonly reached = new Map(RARE_CASES.map((name) => [name, 0]))
 
   add(outcome: Outcome): void {
@@ -130,7 +130,7 @@ export class Tally {
     return exits.length === 0 ? EXIT.clean : Math.min(...exits)
   }
 
-  /** The sum as JSON. @param wallMs how long all runs took together */
+  /** Returns the totals as a JSON object. @param wallMs how long all runs took together */
   summary(wallMs: number): object {
     return {
       event: 'simulated',

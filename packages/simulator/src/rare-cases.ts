@@ -1,6 +1,6 @@
 /**
- * Cases that few runs meet. A bug in the treatment of one shows only there, so `simulate` says how many seeds have
- * reached each. They are recognized by frames, logs, answers and decrees: the product knows nothing of them.
+ * Situations that few runs reach. Bugs in their handling show only in those runs, so `simulate` reports how many seeds
+ * reached each. They are detected from frames, logs, answers and decrees, without hooks in the product.
  */
 export const RARE_CASES = [
   'a new president takes over decrees',
@@ -28,7 +28,7 @@ export const RARE_CASES = [
 ] as const
 export type RareCase = (typeof RARE_CASES)[number]
 
-/** The case that a line of a priest's log shows, if any. docs/reference/LOGS.md has the fields. */
+/** Returns the rare case that a priest's log line shows, if any. docs/reference/LOGS.md describes the fields. */
 export function rareCaseIn({ event, why, case: found }: Readonly<Record<string, unknown>>): RareCase | null {
   switch (event) {
     case 'takes over':

@@ -45,7 +45,7 @@ export interface RunOptions {
   readonly seed: number
   /** Called with each line of the run's log. */
   readonly onLine?: ((line: string) => void) | undefined
-  /** Changes the plan that the seed draws. */
+  /** Modifies the plan generated from the seed. */
   readonly changePlan?: ((plan: Plan) => Plan) | undefined
   /** For tests that plant a fault between a priest and its disk. */
   readonly wrapDisk?: ((disk: SimulatedDisk) => Disk) | undefined
@@ -53,42 +53,39 @@ export interface RunOptions {
 
 /** The virtual time within which a parliament must be founded if there are no faults. */
 const FOUNDING_MS = 10_000
-/**
- * The virtual time after the end of all faults within which each of some decrees must pass, and then all ledgers become
- * equal.
- */
+/** The virtual time allowed after the faults for each test write to pass, and then for the ledgers to become equal. */
 const PROGRESS_MS = 10_000
 /** The virtual time within which priests that lost their ledgers must have seats again. */
 const READMISSION_MS = 10_000
-/** The virtual time within which a change of the roll that waits, and then another one, must be settled. */
+/** The virtual time allowed to complete a pending roll change and then another one. */
 const ROLL_CHANGES_MS = 30_000
 /** How much later than its TTL a lease may end after the end of all faults. */
 const LEASES_END_MS = 2_000
 /** How many programs watch all keys, in runs whose law is the built-in one. */
 const WATCHERS = 2
 /**
- * The virtual time after the end of all faults within which watchers must have been told of all decrees: one may find
- * out only after 12 s that its priest is behind, and the next priest may need 5 s to say that nothing has changed.
+ * The virtual time allowed after the faults for watchers to receive all decrees. A watcher may need 12 s to notice that
+ * its priest is behind, and the next priest 5 s to report that nothing has changed.
  */
 const WATCHERS_MS = 40_000
 /** How often a value may cross a link: forwarded, proposed, in a LastVote, and proposed again. */
 const WAYS_MAX = 4
 /** How many decrees must pass after the end of all faults. */
 const LAST_PUTS = 3
-/** How long a parliament that may have lost a majority goes on after the end of all faults. */
+/** How long a run continues after the faults if half of the ledgers or more may be lost. */
 const AFTERMATH_MS = 4_000
-/** Each step of the programs has a bound of its own, so only a fault of the simulator uses this one up. */
+/** A backstop. Each step of the programs has its own timeout, so only a simulator bug reaches this one. */
 const PROGRAMS_MS = 3_600_000
 const STEADY_BYTES_PER_MS = 100_000
 /** The interval at which expensive conditions are checked. */
 const CHECK_MS = 150
 
-/** Runs one parliament from one seed, from its founding to the check of everything that it said. */
+/** Simulates one parliament from one seed, from the founding to the final checks. */
 export async function simulate(options: RunOptions): Promise<Outcome> {
   const outcome = await outcomeOf(new SeedRun(options), 'run')
   const { seed, changePlan } = options
   if (outcome.ending !== 'clean' || changePlan !== undefined) return outcome
-  // Further runs are shown only if they fail.
+  // Some seeds have extra runs. They are silent, and are repeated with logging if they fail.
   const deploys = drawsDeploys(seed) ? await simulateDeploys({ seed }) : null
   if (deploys !== null && deploys.ending !== 'clean') return await simulateDeploys(options)
   const programs = drawsPrograms(seed) ? await simulatePrograms({ seed }) : null
@@ -102,7 +99,7 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   return { ...outcome, reached, trace }
 }
 
-/** Runs the machines and faults of a seed with careless programs, whether or not the seed draws that run. */
+/** Runs a seed's machines and faults with careless client programs, even if {@link simulate} would skip that run. */
 export const simulatePrograms = ({ changePlan = (plan) => plan, ...options }: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: (plan) => changePlan(planOfPrograms(plan)) }), 'runPrograms')
 
@@ -110,14 +107,14 @@ export const simulatePrograms = ({ changePlan = (plan) => plan, ...options }: Ru
 export const simulateDeploys = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfDeploys }), 'runDeploys')
 
-/** Runs the machines and faults of a seed with accounts that are changed and taken away. */
+/** Runs a seed's machines and faults while accounts are changed and revoked. */
 export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
   outcomeOf(new SeedRun({ ...options, changePlan: planOfAccounts }), 'runAccounts')
 
 async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs'}`): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
-  // A client only warns of a broken assertion.
+  // The client library reports a failed assertion only as a warning, so count that as a crash.
   const warned = (warning: NodeJS.ErrnoException) => warning.code === 'PAXON_LINK_RESET' && crash(warning)
   process.on('unhandledRejection', crash).on('warning', warned)
   const allowRealTime = forbidRealTime()
@@ -128,7 +125,7 @@ async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys
   } finally {
     allowRealTime()
   }
-  // Node reports unhandled rejections at the end of the turn of the event loop, and the whole run is a single turn.
+  // Yield to the event loop so that Node reports unhandled rejections. The whole run is a single iteration.
   await new Promise((resolve) => setImmediate(resolve))
   process.off('unhandledRejection', crash).off('warning', warned)
   return run.outcome()
@@ -139,7 +136,7 @@ class SeedRun {
   private readonly plan: Plan
   /** All machines, in service or not. */
   private readonly machines: readonly PriestHost[]
-  /** The names on the roll: those of the founding, until the operator has concluded. */
+  /** The names on the roll: the founders, until the operator has finished changing it. */
   private roll: readonly string[]
   private readonly operator: SimulatedOperator | null
   private readonly faults: Faults
@@ -194,7 +191,7 @@ class SeedRun {
     this.operator = plan.rollChanges && new SimulatedOperator(this.world, plan.rollChanges, site, chance.split('roll'))
     const lastRead: LastRead = new Map()
     const urls = new Map(this.machines.map(({ name, url }) => [name, url]))
-    // Where priests are destroyed, a program that cannot follow the roll needs all addresses, as from a name server.
+    // Where priests get destroyed, a client that cannot follow roll changes needs all addresses, as DNS would provide.
     const urlsOf = (at: readonly string[], follows: boolean) =>
       [...new Set(follows || plan.rollChanges === null ? at : [...at, ...urls.keys()])].flatMap(
         (name) => urls.get(name) ?? [],
@@ -213,7 +210,7 @@ class SeedRun {
     this.writers = (plan.leases === null ? [] : plan.writers).map(
       (writer) => new ExpiringWriter(this.world, writer, urlsOf(writer.at, writer.learn), chance.split(writer.name)),
     )
-    // Only the parliament's own secret sets a limit.
+    // Setting a prefix limit requires the parliament's main secret.
     this.limiters = (plan.leases === null ? [] : plan.limiters).map(
       (of) => new PrefixLimiter(this.world, of, urlsOf(of.at, of.learn), chance.split(of.name), plan.secret),
     )
@@ -296,7 +293,7 @@ class SeedRun {
     if (!verdict.isClean) return
     faults.end()
     world.messengers.becomeReliable()
-    // The bounds on progress count from here, so nothing is slow by chance any more.
+    // The progress deadlines count from here, so turn off random slowness.
     links.steadyBytesPerMs = STEADY_BYTES_PER_MS
     for (const { diskLatency } of hosts) diskLatency.steadyExtraMs = 0
     scheduler.after(0, () => programs.finish())
@@ -325,7 +322,7 @@ class SeedRun {
     if (plan.faultsFrom === 'start') faults.begin()
     else if (!(await this.until(() => this.god.isFounded, FOUNDING_MS, 'no parliament was founded'))) return
     if (plan.faultsFrom === 'founding') faults.begin()
-    // Newcomers find the others through god.
+    // Keep god (the supervisor) running if the roll changes, since new priests find the others through it.
     if (plan.godLeavesMs !== null && this.operator === null) this.removeGodAfter(plan.godLeavesMs)
     for (const user of this.users) user.begin()
     this.operator?.begin()
@@ -354,8 +351,9 @@ class SeedRun {
   }
 
   /**
-   * Waits for the result of a race between two gods, of which only the first is left. If priests have voted for the
-   * different roll of the rival, god must give up or join that parliament, and the run ends here.
+   * Waits for the result of a founding race between two gods (supervisors), after the rival has left. If priests voted
+   * for the rival's different roll, the first god must give up or join that parliament, and the run ends here.
+   *
    * @returns whether all priests have seats
    */
   private async decidesRace(): Promise<boolean> {
@@ -370,8 +368,8 @@ class SeedRun {
   }
 
   /**
-   * A parliament that lost a majority of its ledgers may never pass another decree, but it must still not contradict
-   * itself.
+   * Checks safety only: a parliament that lost a majority of its ledgers may never pass another decree, but must not
+   * contradict itself.
    */
   private async checkWithoutProgress(): Promise<void> {
     const { scheduler, verdict, monitor } = this.world
@@ -421,7 +419,10 @@ class SeedRun {
     }
   }
 
-  /** Stops god once all priests have the founding in their ledgers, because nothing depends on god after that. */
+  /**
+   * Stops god (the supervisor) after `ms`, but not before all ledgers hold the founding. Nothing depends on god after
+   * that.
+   */
   private removeGodAfter(ms: number): void {
     this.world.scheduler.after(ms, () => {
       if (this.hosts.every((host) => host.isSeated)) this.god.leave()
@@ -429,7 +430,9 @@ class SeedRun {
     })
   }
 
-  /** Whether decrees pass although a change may wait for its priests, and the change is settled once they are there. */
+  /**
+   * Checks that decrees pass while a roll change may be waiting for new priests, and that it completes once they run.
+   */
   private async concludesRollChanges(): Promise<boolean> {
     const { operator } = this
     if (operator === null) return true
@@ -443,7 +446,7 @@ class SeedRun {
     return this.until(() => isConcluded, ROLL_CHANGES_MS, 'the change of the roll was not settled')
   }
 
-  /** Whether decrees pass while a minority of the priests has lasting faults. */
+  /** Checks that decrees pass while a minority of the priests has lasting faults. */
   private async toleratesLastingFaults(): Promise<boolean> {
     const { scheduler, verdict } = this.world
     const { lastingFaults: plan } = this.plan
@@ -475,19 +478,22 @@ class SeedRun {
     return world.verdict.isClean
   }
 
-  /** Whether decrees pass, and all priests have seats and catch up. */
+  /** Waits until decrees pass and all priests have seats and are caught up. Returns false on failure. */
   private async becomesWhole(): Promise<boolean> {
     if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
     const isWhole = this.checkedRarely(() => this.areSeated() && this.hosts.every(({ status }) => status?.lag === 0))
     return this.until(isWhole, READMISSION_MS + PROGRESS_MS, 'not all priests have caught up')
   }
 
-  /** A bound on progress in this run. Any step may need the patient priest, so it grows as that one's timeouts do. */
+  /**
+   * Scales a progress deadline to this run. Any step may need the patient (long-timeout) priest, so the deadline grows
+   * with its timeouts.
+   */
   private boundOf(usualMs: number): number {
     return stretch(usualMs, this.plan.patient?.roundTripMs) + this.carryingMs
   }
 
-  /** How much longer anything may take because large values have to cross narrow links. */
+  /** The extra time allowed for large values to cross slow links. */
   private get carryingMs(): number {
     const { largeValues, links, gray } = this.plan
     const { steadyBytesPerMs } = this.world.links
@@ -497,8 +503,7 @@ class SeedRun {
   }
 
   /**
-   * Whether, after the end of all faults, decrees pass, open calls end, all priests have seats and all ledgers become
-   * equal.
+   * Checks that after the faults decrees pass, pending calls end, all priests have seats and all ledgers become equal.
    */
   private async makesProgress(): Promise<boolean> {
     const began = this.world.scheduler.now
@@ -519,17 +524,17 @@ class SeedRun {
     if (!(await this.until(areSeated, READMISSION_MS, 'not all priests have seats again'))) return false
     const areEqual = this.checkedRarely(() => this.areEqual())
     if (!(await this.until(areEqual, PROGRESS_MS, 'the ledgers did not become equal'))) return false
-    // A wrong answer of a law is noticed once no decrees pass any more, and then that law is rebuilt.
+    // A law's wrong answer is detected once the parliament is idle, and then that law is rebuilt.
     if (this.plan.lawError === null) return true
-    // Another decree may pass meanwhile.
+    // Compare the ledgers again, since another decree may pass meanwhile.
     return this.until(() => lawsAgree(this.hosts) && areEqual(), PROGRESS_MS, 'the laws did not come to agree')
   }
 
-  /** Waits until the leases of all holders are over, which no longer renew them. */
+  /** Waits until all holders' leases have expired. The holders have stopped renewing them. */
   private async leasesEnd(): Promise<boolean> {
     const { scheduler, verdict } = this.world
     const ttls = this.plan.leases?.holders.map(({ ttlMs }) => ttlMs) ?? []
-    // A call of the holder may still begin a lease, and a clock may be slow.
+    // Wait several TTLs, since a pending call may still create a lease, and a clock may be slow.
     if (ttls.length > 0)
       await scheduler.runUntil(
         () => !verdict.isClean,
@@ -539,8 +544,9 @@ class SeedRun {
   }
 
   /**
-   * Makes a put. If it is refused, for example because a disk was full a moment ago, the put is repeated.
-   * @returns a condition that holds once a put is answered
+   * Starts a put, and retries it if it is refused, for example because a disk was full a moment ago.
+   *
+   * @returns a condition that holds once a put has succeeded
    */
   private putAnswered(): () => boolean {
     const { scheduler } = this.world
@@ -563,7 +569,7 @@ class SeedRun {
     }
   }
 
-  /** Whether all priests have seats that are in force, including those that lost a ledger. */
+  /** Starts stopped priests, and returns whether all on the roll can vote, including those that lost a ledger. */
   private areSeated(): boolean {
     for (const host of this.hosts) host.start()
     return this.legislators.every(({ status, isImpaired }) => status?.state === 'legislator' && !isImpaired)
@@ -593,7 +599,7 @@ class SeedRun {
     }
   }
 
-  /** Runs until the condition holds. If it does not in time, the verdict is no progress, with the text `otherwise`. */
+  /** Runs until `condition` holds. On timeout, fails the run with "no progress" and the message `otherwise`. */
   private async until(condition: () => boolean, usualMs: number, otherwise: string): Promise<boolean> {
     const withinMs = this.boundOf(usualMs)
     const { scheduler, verdict } = this.world
@@ -620,7 +626,7 @@ class SeedRun {
         verdict,
       )
       checkToldRolls(rolls, this.operator?.told ?? [], verdict)
-      // The wrong answer of a law counts as that of the majority where there is no other priest.
+      // Skip the snapshot check if a sole priest's law gave a wrong answer, which then counts as the majority's.
       const law = this.plan.leases === null ? new SimulatedLaw(() => {}) : new KeyValueLaw()
       if (this.plan.lawError === null || this.hosts.length > 1) monitor.snapshots.check(monitor.founding, decrees, law)
     }
@@ -637,7 +643,7 @@ class SeedRun {
     this.checkLinearizability(answers.executedAs)
   }
 
-  /** @param executedAs by token, the number of the decree as which a petition was executed */
+  /** @param executedAs maps each petition's token (unique id) to its decree number */
   private checkLinearizability(executedAs: ReadonlyMap<string, number>): void {
     const { verdict } = this.world
     for (const key of new Set(this.history.calls.map(({ wish }) => wish.key))) {
@@ -649,8 +655,8 @@ class SeedRun {
   }
 
   /**
-   * All decrees from number 1 on. Those that were cut were noted before. Each ledger must hold the others, without a
-   * gap: all are equal by now.
+   * Returns all decrees from number 1 on; truncated ones were recorded earlier. Also checks that every ledger holds the
+   * rest without a gap, since all ledgers are equal by now.
    */
   private passedDecrees(): readonly Decree[] {
     const { monitor, verdict } = this.world
@@ -665,7 +671,9 @@ class SeedRun {
   }
 }
 
-/** Within a microtask, the next tick comes after all other microtasks. */
+/**
+ * Resolves once the microtask queue is empty: a `nextTick` scheduled from a microtask runs after all other microtasks.
+ */
 const drainMicrotasks = (): Promise<void> => new Promise((resolve) => process.nextTick(resolve))
 
 const lawsAgree = (hosts: readonly PriestHost[]): boolean =>

@@ -1,6 +1,6 @@
 import { simulate, simulatePrograms } from './run.js'
 
-/** How often a run that goes on says so, in seconds. */
+/** The interval between progress reports to the parent process. */
 const PROGRESS_SECONDS = 1
 
 const run = process.argv[2] === 'programs' ? simulatePrograms : simulate
@@ -8,7 +8,7 @@ const run = process.argv[2] === 'programs' ? simulatePrograms : simulate
 /** A worker process of `simulateMany`: it receives seeds and sends back their outcomes. */
 process.on('message', (seed: number) => {
   let toldAt = process.uptime()
-  // A run is a single turn of the event loop, so no timer could do this.
+  // Report progress from the log callback. A run never yields to the event loop, so a timer would not fire.
   const onLine = () => {
     if (process.uptime() - toldAt < PROGRESS_SECONDS) return
     toldAt = process.uptime()

@@ -1,8 +1,8 @@
 import type { Verdict } from '../outcome.js'
 
-/** A secret of an account, used for keys with one prefix. Neither is ever given out again once it has ended. */
+/** An account's secret and the key prefix it was used for. Once revoked, neither is granted again. */
 export interface UsedAccess {
-  /** A name for the secret. */
+  /** A label for the secret. */
   readonly secret: string
   readonly prefix: string
 }
@@ -13,12 +13,12 @@ interface Use extends UsedAccess {
 }
 
 /**
- * Holds accounts to their promise: once a change that ends a secret or a prefix has returned, no later call succeeds
- * with it, and nothing from that decree on is written with it or shown to it.
+ * Checks revocation. Once a change that revokes a secret or prefix has returned, no later call may succeed with that
+ * access, and no read or write with it may reach the change's decree number.
  */
 export class AccountChecker {
   private readonly verdict: Verdict
-  /** By secret or prefix, the decree that its ending has returned. */
+  /** The decree number at which each secret or prefix was revoked. */
   private readonly endings = new Map<string, number>()
   private readonly uses: Use[] = []
 
@@ -35,8 +35,9 @@ export class AccountChecker {
   }
 
   /**
-   * A call has succeeded, or a write or an event was found.
-   * @param beganLater it needed a majority, and began after its access had ended
+   * Records that `access` was used successfully at `decree`.
+   *
+   * @param beganLater whether the call needed a majority and began after the access was revoked
    */
   used(access: UsedAccess, what: string, decree: number, beganLater = false): void {
     this.uses.push({ ...access, what, decree })

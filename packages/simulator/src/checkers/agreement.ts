@@ -3,8 +3,8 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
 /**
- * Each decree number has one decree for ever (the paper, section 2.1): in all ledgers, after all restarts, and in
- * everything that laws execute. Each petition is executed as one decree.
+ * Checks that each decree number has only one decree (the paper, section 2.1), across all ledgers, restarts and laws,
+ * and that no petition is applied under two numbers.
  */
 export class AgreementChecker {
   private readonly verdict: Verdict
@@ -16,7 +16,7 @@ export class AgreementChecker {
     this.verdict = verdict
   }
 
-  /** The largest number that passed according to any priest. */
+  /** The highest decree number that any priest knows to have passed. */
   get last(): number {
     return Math.max(0, ...this.passed.keys())
   }
@@ -33,12 +33,12 @@ export class AgreementChecker {
     return this.passed.get(number)?.decree ?? null
   }
 
-  /** By token, the number of the decree as which any law executed the petition. */
+  /** Maps each petition's token (unique id) to the decree number under which it was applied. */
   get executedAs(): ReadonlyMap<string, number> {
     return this.numbers
   }
 
-  /** A ledger has this decree as passed, or a priest said so to a peer. */
+  /** Records that a ledger or a message shows `decree` as passed. */
   hasPassed(number: number, decree: Decree, where: string): void {
     const before = this.passed.get(number)
     if (before === undefined) this.passed.set(number, { decree, where })
@@ -46,15 +46,16 @@ export class AgreementChecker {
       this.verdict.wrong(`two decrees passed as number ${number}: one in ${before.where}, another in ${where}`)
   }
 
-  /** Whether any law has executed this decree. Then its token is already known. */
+  /** Whether any law has applied this decree, so that its token is already recorded. */
   wasExecuted(number: number): boolean {
     return this.executed.has(number)
   }
 
   /**
-   * A law has executed a petition. After a restart a priest replays its ledger, which executes the petition again under
-   * the same number.
-   * @param token null if the petition has none, or if it is already known
+   * Records that a law has applied a petition. A restarted priest replays its ledger, so the same petition may be
+   * reported again under the same number.
+   *
+   * @param token the petition's unique id; null if it has none or is already recorded
    */
   lawExecuted(number: number, body: Uint8Array, token: string | null, where: string): void {
     const before = this.executed.get(number)
@@ -75,8 +76,8 @@ interface KnownFounding {
 }
 
 /**
- * Each parliament has one decree 0, and no priest has a seat in two parliaments, even if two gods found at the same
- * time.
+ * Checks that each parliament has one founding (decree 0), and that no priest has a seat in two parliaments, even if
+ * two gods (supervisors) race to found.
  */
 export class FoundingChecker {
   private readonly verdict: Verdict
@@ -91,7 +92,7 @@ export class FoundingChecker {
     return known?.founding ?? null
   }
 
-  /** Whether any founding has a seat for this ledger. Two gods may found two parliaments of different priests. */
+  /** Whether any founding gives this ledger a seat. There may be two foundings, with different priests. */
   hasSeated(birth: Birth): boolean {
     for (const { founding } of this.byParliament.values())
       if (founding.roll.some((seat) => seat.birth === birth)) return true
@@ -116,7 +117,7 @@ export class FoundingChecker {
   }
 }
 
-/** The content of a founding. It is equal for two foundings that list the same priests in another order. */
+/** Returns a string for comparing foundings, independent of the order of their priests. */
 const foundingText = ({ roll, alpha, law, format }: Founding): string =>
   [
     ...roll.map((seat) => `${legislatorText(seat)}@${seat.birth}*${seat.weight}`).sort(),
@@ -127,7 +128,8 @@ const foundingText = ({ roll, alpha, law, format }: Founding): string =>
   ].join()
 
 /**
- * At the end, laws that have executed the same decrees have the same digests, and no priest considers its law wrong.
+ * Checks at the end of a run that laws at the same decree have the same digests, and that no priest considers its law
+ * wrong.
  */
 export function checkDigests(statuses: readonly PriestStatus[], verdict: Verdict): void {
   const byNumber = new Map<number, { readonly name: string; readonly digests: string }>()

@@ -4,7 +4,7 @@ import type { Verdict } from '../outcome.js'
 import { type Call, callText, type Reply } from '../world/history.js'
 import { readAddition, readJson, SimulatedLaw, tokenOfValue } from '../world/law.js'
 
-/** The state of a register or counter, from a decree on. */
+/** The state of a register or counter from decree `number` on. */
 interface State {
   readonly number: number
   readonly value: string | number | null
@@ -24,17 +24,17 @@ interface Operation {
 }
 
 /**
- * What citizens were told agrees with the ledgers. It replays all decrees with a simpler law than the product's, and
- * compares each answer with the state after the decree that the answer names.
+ * Checks citizens' replies against the ledgers. It replays all decrees in a simple model of the law, and compares each
+ * reply with the state after the decree that the reply names.
  */
 export class AnswerChecker {
-  /** By token, the number of the decree as which the petition was executed. */
+  /** Maps each petition's token (unique id) to its decree number. */
   readonly executedAs = new Map<string, number>()
-  /** By key, all its states in order. */
+  /** Each key's states, oldest first. */
   private readonly states = new Map<string, State[]>()
-  /** By decree number, what each delete did. */
+  /** The effect of each delete, by decree number. */
   private readonly deletes = new Map<number, { readonly key: string; readonly changed: boolean }>()
-  /** By decree number, whether each cas matched. */
+  /** Whether each cas matched, by decree number. */
   private readonly casResults = new Map<number, boolean>()
 
   /** @param decrees all decrees from number 1 on @param level the feature level of the founding */
@@ -45,9 +45,8 @@ export class AnswerChecker {
   }
 
   /**
-   * Answered petitions were executed with the result that their citizen was told, and petitions without effect were not
-   * executed. Inquiries were answered from the state after their decree, and no citizen ever saw an older state than
-   * before.
+   * Checks that answered writes were applied with the reported result, that writes reported to have no effect were not
+   * applied, that reads match the state after their decree, and that no citizen saw the state go back.
    */
   check(calls: readonly Call[], verdict: Verdict): void {
     for (const call of calls) {
@@ -83,7 +82,7 @@ export class AnswerChecker {
     }
   }
 
-  /** How the reply differs from the state after its decree; null if it does not. */
+  /** Describes how the reply differs from the state after its decree, or returns null. */
   private difference(key: string, reply: Reply): string | null {
     const { value, version } = this.stateAt(key, reply.decree)
     if ((reply.value ?? null) === value && (reply.version === undefined || reply.version === version)) return null
@@ -105,7 +104,7 @@ export class AnswerChecker {
     }
     const operation = readJson<Operation>(body)
     const { op, key } = operation
-    // Those of leases and locks are judged by the LeaseChecker, and the keys of writers by the ExpiryChecker.
+    // `LeaseChecker` checks operations on leases and locks, and `ExpiryChecker` those on expiring keys.
     if (!['put', 'delete', 'cas'].includes(op)) return
     const before = this.stateAt(key, number)
     if (op === 'put') {

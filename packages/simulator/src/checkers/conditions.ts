@@ -27,12 +27,12 @@ import type { Verdict } from '../outcome.js'
 import { RollModel } from './roll-model.js'
 
 /**
- * B1 (the paper, section 2.1) over all messages of a run: each ballot belongs to one priest, and within a ballot each
- * decree number has one decree. Also, nobody votes for a decree that the ballot did not propose.
+ * Checks condition B1 (the paper, section 2.1) on all messages: each ballot belongs to one priest, and proposes one
+ * decree per number. Also checks that nobody votes for a decree that was not proposed.
  */
 export class B1Checker {
   private readonly verdict: Verdict
-  /** By ballot, the decrees that it proposed. */
+  /** The decrees that each ballot proposed. */
   private readonly proposed = new Map<string, Map<number, Decree>>()
 
   constructor(verdict: Verdict) {
@@ -57,8 +57,8 @@ export class B1Checker {
   }
 
   /**
-   * Compares only names, because a connection may have been opened before its priest was readmitted, and then it has
-   * the old incarnation. SeatChecker checks incarnations.
+   * Checks that the sender owns the ballot. Only names are compared, because a connection opened before the priest's
+   * readmission still shows its old incarnation. `SeatChecker` checks incarnations.
    */
   private checkOwner(from: Legislator, ballot: Ballot): void {
     if (ballot.by.name !== from.name)
@@ -84,24 +84,24 @@ export class B1Checker {
   }
 }
 
-/** What the messages of a run say about one ballot. */
+/** What the observed messages reveal about one ballot. */
 interface KnownBallot {
   readonly ballot: Ballot
   readonly decrees: Map<number, Decree>
-  /** The numbers for which others were asked to vote. */
+  /** The decree numbers for which a BeginBallot was sent. */
   readonly begun: Set<number>
-  /** By priest, the ranges of numbers for which it said that it voted. */
+  /** The ranges of decree numbers for which each priest reported a vote. */
   readonly votes: Map<Name, { readonly from: number; readonly to: number }[]>
 }
 
 /**
- * B3 (the paper, section 2.1) over all messages of a run: a ballot proposes the decree of the latest earlier vote in
- * its quorum.
+ * Checks condition B3 (the paper, section 2.1) on all messages: a ballot proposes the decree of the latest earlier vote
+ * in its quorum.
  *
- * The messages do not show every vote. A vote is certain once its Voted was sent, because it was in the ledger by then.
- * A president's vote in its own ballot is only sent in a LastVote, and so is a vote whose president was gone by then
- * (seed 5005695). So a ballot may also propose the decree of any ballot later than the latest certain vote. Votes of a
- * name do not count if it had two ledgers or if its ledger was rolled back, since it may have forgotten them.
+ * A vote is certain once its Voted was sent, because it was durable by then. But a president's vote in its own ballot
+ * shows only in a LastVote, as does a vote whose president was gone (seed 5005695). So a ballot may also propose the
+ * decree of any ballot later than the latest certain vote. The votes of a priest whose ledger was replaced or rolled
+ * back are ignored, since it may have forgotten them.
  */
 export class B3Checker {
   private readonly verdict: Verdict
@@ -127,7 +127,10 @@ export class B3Checker {
     for (const [name, other] of this.births) if (other === birth) this.forgetful.add(name)
   }
 
-  /** A LastVote may be the first message about a ballot whose president voted in it and then reached nobody else. */
+  /**
+   * Records the votes in a LastVote. Their ballot may be unknown so far, if its president voted and then reached nobody
+   * else.
+   */
   private noteLastVotes(by: Name, { ballot, from, decrees }: VoteRun): void {
     const known = this.knownBallot(ballot)
     for (const [index, decree] of decrees.entries())
@@ -194,29 +197,31 @@ export class B3Checker {
   }
 }
 
-/** One seed in four is judged by I1 to I7, since that takes a sixth of the time of a run. */
+/** Invariants I1 to I7 are checked for one seed in four, since the check takes a sixth of a run's time. */
 const INVARIANT_SHARE = 4
 
 /**
- * I1 to I7 of the paper's appendix over a whole run: over all messages between priests, and over all that their ledgers
- * ever held. Each ledger is read before it is harmed and at the end. Priests are identified by birth. Every message
- * counts as received, since it may have been. Messages of a priest to itself are not seen.
+ * Checks invariants I1 to I7 of the paper's appendix on all messages between priests and everything their ledgers ever
+ * held. Each ledger is read before a fault harms it, and at the end. Priests are identified by birth (storage id).
+ * Every sent message counts as received, since it may have been. A priest's messages to itself are not observed.
  */
 export class InvariantChecker {
   private readonly verdict: Verdict
   private readonly chronicle: Chronicle
-  /** By legislator, the birth that began ballots as this legislator. */
+  /** The birth (storage id) of the ledger that began each legislator's ballots. */
   private readonly authors = new Map<string, Birth>()
   private readonly names = new Map<string, Name>()
-  /** Ledgers that were rolled back. What they held before that counts, what they say or hold later does not. */
+  /** Ledgers that were rolled back. Their messages and records after the rollback are ignored. */
   private readonly rolledBack = new Set<Birth>()
   private rolls: RollModel | null = null
-  /** The message before this one: the same message goes to several peers and is only looked at once. */
+  /** The previous message, so that a broadcast is examined only once. */
   private last: Message | null = null
-  /** By birth, the last batch that was read. Records up to it are known even if they were cut since. */
+  /** The last batch read from each ledger. Its records stay known even after truncation. */
   private readonly batches = new Map<Birth, number>()
 
-  /** These are other seeds than those in which priests keep messagebooks. */
+  /**
+   * Whether the invariants are checked for this seed. These seeds differ from those with messagebooks (message traces).
+   */
   static readonly judges = (seed: number): boolean => seed % INVARIANT_SHARE === 1
 
   constructor(verdict: Verdict) {
@@ -256,12 +261,14 @@ export class InvariantChecker {
     }
   }
 
-  /** A ledger was rolled back, or a wiped one is back. It was read before that. */
+  /**
+   * Stops checking a ledger that was rolled back, or restored after a wipe. Its earlier content has been read already.
+   */
   ledgerRolledBack(birth: Birth): void {
     this.rolledBack.add(birth)
   }
 
-  /** Reads everything that is in a ledger. */
+  /** Reads a whole ledger into the chronicle. */
   readLedger(disk: SimulatedDisk, folder: string): void {
     let written: (WrittenRecord | 'missing')[] = []
     const begin = () => {
@@ -276,8 +283,8 @@ export class InvariantChecker {
     const [gap, first] = written
     let known: LedgerRecord[] = []
     if (reading.keptFrom > 1 && gap === 'missing' && first !== undefined && first !== 'missing') {
-      // What was cut was read before. The votes that were read too must not be read again: a president may note another
-      // quorum within a ballot, and which one the first of them rest on stood in a page that is gone.
+      // The truncated part was read earlier. Skip the remaining records that were also read then: a president may
+      // record a new quorum within a ballot, and the quorum of the first remaining votes was in a deleted page.
       if (first.batch <= readTo + 1) written.shift()
       const isKnown = (one: WrittenRecord | 'missing') => one !== 'missing' && one.batch <= readTo
       known = written.flatMap((one) => (one !== 'missing' && isKnown(one) ? [one.record] : []))
@@ -285,16 +292,17 @@ export class InvariantChecker {
     }
     const records = written.map((one) => (one === 'missing' ? one : one.record))
     const { lastTried, nextBal, passedTo } = reading.durableState
-    // Damage may have destroyed the records of these two, while a later page still restates them (seed 7100660).
+    // Damage may have destroyed the LastTried and NextBal records, while a later page's checkpoint still has their
+    // values (seed 7100660).
     if (lastTried !== null) records.push({ type: 'LastTried', ballot: lastTried })
     if (nextBal !== null) records.push({ type: 'NextBal', ballot: nextBal })
     this.addLedger(reading.me, records, reading.decrees(), passedTo, known)
   }
 
   /**
-   * @param records with `missing` where damage destroyed some (seed 9211653)
-   * @param held what the ledger holds for each decree number after all records
-   * @param known records before these, which were added earlier
+   * @param records has `missing` where damage destroyed records (seed 9211653)
+   * @param held the ledger's final content for each decree number
+   * @param known earlier records, which were already added
    */
   addLedger(
     who: Identity,
@@ -326,7 +334,7 @@ export class InvariantChecker {
     for (const number of forgotten) if (number > passedTo) this.chronicle.setPrevVote(birth, number, null)
   }
 
-  /** @param decrees all decrees that passed, from number 1 on; they say who is on the roll */
+  /** @param decrees all passed decrees from number 1 on, which determine the rolls */
   check(founding: Founding, decrees: readonly Decree[]): void {
     this.rolls = new RollModel(founding, decrees)
     for (const number of this.chronicle.numbers) {

@@ -13,19 +13,19 @@ import {
 import { tryDecode } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
-/** What a priest told others, and so must never forget. */
+/** The ballots, promises and votes that a priest has sent, and so must never forget. */
 interface Statements {
-  /** The highest ballot that it began. */
+  /** The highest ballot that the priest began. */
   tried: Ballot | null
   promised: Ballot | null
-  /** By decree number, the highest ballot in which it said that it voted. */
+  /** The highest ballot in which the priest sent a vote, by decree number. */
   readonly votes: Map<number, Ballot>
 }
 
 /**
- * What a priest told others is in its ledger (the paper, section 2.2). Ballots, promises and votes are noted as they
- * are sent, and looked for each time that the ledger is opened. They belong to a birth: a new ledger need not hold what
- * an older one promised.
+ * Checks that the ballots, promises and votes that a priest has sent are in its ledger each time it is reopened (the
+ * paper, section 2.2). They are tracked per birth (storage id), since a new ledger need not hold an older one's
+ * promises.
  */
 export class DurabilityChecker {
   private readonly verdict: Verdict
@@ -55,8 +55,8 @@ export class DurabilityChecker {
   }
 
   /**
-   * A vouch says that its author has promised nothing higher. It leaves in the turn in which it is made, so it cannot be
-   * older than a promise that has left before.
+   * Checks a vouch, a follower's statement that it has promised nothing above `ballot`. A vouch is sent in the event
+   * loop iteration that creates it, so it cannot predate a promise that was sent earlier.
    */
   vouchSent({ name, birth }: Identity, ballot: Ballot): void {
     const promised = this.byBirth.get(birth)?.promised ?? null
@@ -66,12 +66,14 @@ export class DurabilityChecker {
       )
   }
 
-  /** A ledger that was rolled back may lack what its priest said. Instead {@link RollbackChecker} applies to it. */
+  /**
+   * Forgets what the priest has sent, since a rolled-back ledger may lack it. {@link RollbackChecker} applies instead.
+   */
   ledgerRolledBack(birth: Birth): void {
     this.byBirth.delete(birth)
   }
 
-  /** @param who the priest, for the complaint */
+  /** @param who the priest's name, for the failure message */
   ledgerOpened(birth: Birth, durableState: DurableState, who: string): void {
     const said = this.byBirth.get(birth)
     if (said === undefined) return
@@ -94,29 +96,31 @@ export class DurabilityChecker {
   }
 }
 
-/** A ledger that was rolled back, since it was last opened. */
+/** What has been observed of a rolled-back ledger since it was last opened. */
 interface RolledBack {
-  /** How many priests may be a majority in the eyes of its priest. */
+  /** The smallest number of priests that the ledger's priest may consider a majority. */
   readonly majority: number
-  /** The largest batch number that its priest told peers; null before it told any. */
+  /** The highest batch number that the priest has reported to peers; null before its first hello. */
   told: number | null
-  /** The largest batch number that a peer remembered before that. */
+  /** The highest batch number of this ledger that a peer reported before the priest's first hello. */
   remembered: number
-  /** Peers that have said what they remember. */
+  /** The peers whose hellos have arrived. */
   readonly peers: Set<string>
-  /** The virtual time at which the ledger was opened; null if it was not. */
+  /** The virtual time at which the ledger was opened; null until then. */
   openedMs: number | null
-  /** A peer remembered more of the ledger than it holds, and said so before the priest could promise or vote. */
+  /** Whether a peer reported a later batch than the ledger holds, before the priest could promise or vote. */
   isNoticed: boolean
 }
 
 /**
- * What a priest with a rolled-back ledger must not send: it may contradict what the priest has forgotten. A BeatAnswer
- * is included, since it confirms inquiries.
+ * Messages that a priest with a rolled-back ledger must not send, since they may contradict what it has forgotten.
+ * BeatAnswer is included because it confirms reads.
  */
 const BINDING: ReadonlySet<Message['type']> = new Set(['NextBallot', 'LastVote', 'BeginBallot', 'Voted', 'BeatAnswer'])
 
-/** The ballots for which a priest vouches in a part that the messenger carries without reading it. */
+/**
+ * Returns the ballots that a follower vouches for (confirms as current) in the forwarded reads in this part of a frame.
+ */
 export function vouchesIn(part: Uint8Array): Ballot[] {
   if (!Buffer.from(part.buffer, part.byteOffset, part.length).includes('"vouch"')) return []
   const forwarded = tryDecode(decodeForwarded, part)
@@ -125,15 +129,15 @@ export function vouchesIn(part: Uint8Array): Ballot[] {
 }
 
 /**
- * A priest waits 300 ms for its peers before it promises or votes. This is that time by the fastest clock of a
- * simulation.
+ * A starting priest waits 300 ms for its peers before it promises or votes. This is that wait in virtual time, on the
+ * fastest simulated clock.
  */
 const ENTER_MS = 270
 
 /**
- * A priest whose ledger was rolled back to an earlier state never promises or votes again under that birth, if a peer
- * that remembers more of the ledger says so while the priest is entering. If no peer does, nobody can notice, and the
- * protocol promises nothing. Then `onUnnoticed` is called before the message leaves, to remove the priest.
+ * Checks that a rolled-back ledger never promises or votes again if, during startup, a peer reports a later batch than
+ * the ledger holds. If no peer does, the rollback is undetectable and the protocol guarantees nothing. Then
+ * `onUnnoticed` is called to remove the priest before its message is sent.
  */
 export class RollbackChecker {
   onUnnoticed: (who: Identity) => void = () => {}
@@ -144,12 +148,12 @@ export class RollbackChecker {
     this.verdict = verdict
   }
 
-  /** @param majority of the smallest roll that its priest may take for the present one */
+  /** @param majority the majority of the smallest roll that the priest may consider current */
   ledgerRolledBack(birth: Birth, majority: number): void {
     this.ledgers.set(birth, { majority, told: null, remembered: 0, peers: new Set(), openedMs: null, isNoticed: false })
   }
 
-  /** Whether any ledger is being watched, so that every frame has to be decoded. */
+  /** Whether any ledger is being watched. If so, every frame must be decoded. */
   get isActive(): boolean {
     return this.ledgers.size > 0
   }
@@ -164,7 +168,7 @@ export class RollbackChecker {
     Object.assign(ledger, { told: null, remembered: 0, peers: new Set(), openedMs: nowMs, isNoticed: false })
   }
 
-  /** The priest has sent a hello. @param batch the last batch of its ledger, as the hello says */
+  /** Records that the priest sent a hello (handshake). @param batch its ledger's last batch, according to the hello */
   helloSent(birth: Birth, batch: number): void {
     const ledger = this.ledgers.get(birth)
     if (ledger === undefined) return
@@ -173,13 +177,14 @@ export class RollbackChecker {
   }
 
   /**
-   * The priest has received a hello.
-   * @param remembers the last batch that the peer remembers of this birth; 0 for none
+   * Records that the priest received a hello (handshake).
+   *
+   * @param remembers the last batch of this ledger that the peer remembers; 0 for none
    */
   helloReceived(birth: Birth, peer: string, remembers: number, nowMs: number): void {
     const ledger = this.ledgers.get(birth)
     if (ledger === undefined || ledger.openedMs === null || nowMs - ledger.openedMs > ENTER_MS) return
-    // Once the priest and the peers that it has met are a majority, it no longer waits and may have promised already.
+    // Once the priest and the peers it has met form a majority, it stops waiting and may already have promised.
     if (ledger.peers.size + 1 >= ledger.majority) return
     ledger.peers.add(peer)
     if (ledger.told === null) ledger.remembered = Math.max(ledger.remembered, remembers)
@@ -190,7 +195,7 @@ export class RollbackChecker {
     if (BINDING.has(type)) this.bound(from, type)
   }
 
-  /** A vouch says as much as a BeatAnswer. */
+  /** A vouch confirms reads as a BeatAnswer does, so the same rule applies. */
   vouchSent(from: Identity): void {
     this.bound(from, 'vouch')
   }

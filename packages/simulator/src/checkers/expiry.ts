@@ -5,12 +5,12 @@ import type { Verdict } from '../outcome.js'
 import { readJson } from '../world/law.js'
 import { LIMITED } from './prefix-limits.js'
 
-/** A put of its id, or an increment by it. So the ledgers show which call a decree is. */
+/** A put of the value `id`, or an increment by `id`. The unique `id` links a decree to its call. */
 export interface Write {
   readonly id: number
   readonly by: string
   readonly ttlMs: number | undefined
-  /** In virtual time. */
+  /** When the write was sent, in virtual time. */
   readonly sentAt: number
   told: { readonly decree: number; readonly value: number } | 'none' | 'unknown'
 }
@@ -22,20 +22,20 @@ interface Step {
   readonly by?: number
 }
 
-/** A key as the checker has it. `timedBy` gave it its time to live, or none. */
+/** The checker's model of a key. `timedBy` is the write that determined its TTL, if any. */
 interface Key {
   readonly value: number
   readonly timedBy: Write
 }
 
 /**
- * Judges keys that expire, and counters: a sweep deletes no key before its TTL has run from the sending of its write,
- * and none without a TTL; all others end; and each increment counts once, with the sum that its caller was told.
+ * Checks expiring keys and counters. No key may expire without a TTL, or before its TTL has elapsed since its write was
+ * sent. Every key with a TTL must expire. Each increment counts once, with the sum that its caller received.
  */
 export class ExpiryChecker {
   private readonly verdict: Verdict
   private readonly writes: Write[] = []
-  /** By decree, the virtual time at which a law first carried that sweep out. */
+  /** The virtual time at which each sweep (deletion of expired keys) was first applied, by decree number. */
   private readonly sweptAt = new Map<number, number>()
   private readonly keys = new Map<string, Key>()
   private readonly executed = new Map<Write, Write['told']>()
@@ -44,7 +44,7 @@ export class ExpiryChecker {
     this.verdict = verdict
   }
 
-  /** The caller notes in the result what it is told. */
+  /** Registers a write. The caller stores its reply in the result's `told`. */
   sent(by: string, ttlMs: number | undefined, sentAt: number): Write {
     const write: Write = { id: this.writes.length + 1, by, ttlMs, sentAt, told: 'unknown' }
     this.writes.push(write)
@@ -55,7 +55,7 @@ export class ExpiryChecker {
     if (!this.sweptAt.has(decree)) this.sweptAt.set(decree, now)
   }
 
-  /** Compares what writers were told with the decrees. @param level the feature level of the founding */
+  /** Compares the writers' replies with the decrees. @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
     this.replay(decrees, level)
     for (const write of this.writes) {
@@ -99,7 +99,7 @@ export class ExpiryChecker {
     this.keys.delete(key)
     if (write?.ttlMs === undefined) return this.verdict.wrong(`decree ${decree} sweeps ${key}, which has no TTL`)
     const livedMs = (this.sweptAt.get(decree) ?? Number.POSITIVE_INFINITY) - write.sentAt
-    // By the fastest clock that a president may have.
+    // Measure the lifetime on the fastest clock that a president may have.
     if (livedMs * CLOCK_RATES[1] < write.ttlMs)
       this.verdict.wrong(`decree ${decree} sweeps ${key} ${livedMs} ms after it was written for ${write.ttlMs} ms`)
   }

@@ -2,8 +2,9 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
 /**
- * Follows how much history the priests have let go, and judges each snapshot from which a priest copies it: that must
- * skip no change which every priest still has, unless as much history as the priest keeps follows it.
+ * Tracks how much change history the priests have dropped, and checks the snapshot from which a priest starts copying
+ * history. That snapshot must not skip changes that every priest still has, unless the history after it already fills
+ * the priest's retention limit.
  */
 export class HistoryChecker {
   private readonly verdict: Verdict
@@ -23,7 +24,10 @@ export class HistoryChecker {
     this.priests.push(status)
   }
 
-  /** Call it also before a priest loses its status. @returns the last decree that any history has ever lacked */
+  /**
+   * Returns the highest decree number that any priest's history has ever lacked. Call it also before a priest stops and
+   * its status is lost.
+   */
   look(): number {
     for (const status of this.priests) this.lost = Math.max(this.lost, (status()?.historyFrom ?? 1) - 1)
     return this.lost

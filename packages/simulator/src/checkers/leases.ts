@@ -5,14 +5,14 @@ import { bodyOf, readJson } from '../world/law.js'
 
 /** A lease as its owner sees it. */
 export interface OwnLease {
-  /** Null where the client library does not tell it. */
+  /** The lease's number; null if the client library does not expose it. */
   readonly lease: number | null
   readonly owner: string
-  /** It holds its lock as a reader. */
+  /** Whether the owner holds its lock in shared mode. */
   readonly isReader?: boolean
-  /** What it has asked for the lock with, where its token may be that of other readers too. */
+  /** The value sent with the lock request. It distinguishes readers that have the same token. */
   readonly value?: string | undefined
-  /** It has not given the lease up, and counts it as safe by its own clock. */
+  /** Whether the owner still relies on the lease: it is neither given up nor expired by the owner's clock. */
   readonly isSafe: boolean
 }
 
@@ -34,12 +34,12 @@ interface LockState {
   readonly holders: readonly (Place & { readonly token: number })[]
   readonly waiting: readonly Place[]
 }
-/** A holder as the decrees show it. */
+/** A lock holder according to the decrees. */
 interface Granted extends Place {
-  /** The lock was freed or stolen. */
+  /** Whether the lock was forcibly freed or stolen from this holder. */
   isTaken: boolean
 }
-/** What a decree asks for, as far as it matters here. */
+/** The fields of a decree's request that this checker needs. */
 interface Asked {
   readonly op?: string
   readonly lock?: string
@@ -48,27 +48,30 @@ interface Asked {
 }
 
 /**
- * Judges leases and locks as their owners see them: nobody but readers holds a lock together while both count
- * themselves safe, unless it was taken from one of them; no lease ends while its owner counts itself safe; tokens rise;
- * and those who wait get a lock in their order.
+ * Checks leases and locks from their owners' view. Two owners never rely on the same lock together, unless both are
+ * readers or it was freed or stolen. No lease ends while its owner relies on it. Tokens increase, and waiters get a
+ * lock in order.
  */
 export class LeaseChecker {
   private readonly verdict: Verdict
-  /** By lock. */
+  /** The grants that owners have reported, by lock. */
   private readonly grants = new Map<string, Grant[]>()
   private readonly leases = new Map<number, KnownLease>()
   private readonly renewals: { readonly of: KnownLease; readonly decree: number; readonly lives: boolean }[] = []
-  /** The locks that somebody has tried to free or steal. Only the decrees show whether that excuses what happened. */
+  /**
+   * Locks that somebody has tried to free or steal. Their apparent violations are checked against the decrees at the
+   * end.
+   */
   private readonly contested = new Set<string>()
   private readonly overlaps: (readonly [later: Grant, earlier: Grant])[] = []
-  /** Leases that were answered as ended while their owners counted them safe. */
+  /** Leases that a renewal reported as ended while their owners still relied on them. */
   private readonly endedEarly: { readonly of: KnownLease; readonly decree: number }[] = []
 
   constructor(verdict: Verdict) {
     this.verdict = verdict
   }
 
-  /** Somebody is about to free or steal this lock. */
+  /** Records that somebody is about to free or steal this lock. */
   mayBeTaken(lock: string): void {
     this.contested.add(lock)
   }
@@ -79,7 +82,7 @@ export class LeaseChecker {
     this.leases.set(lease, own)
   }
 
-  /** A law has ended these leases, because they were not renewed in time. */
+  /** Checks that no owner still relies on these leases, which a law has just expired. */
   expired(leases: readonly number[], decree: number): void {
     for (const lease of leases) {
       const own = this.leases.get(lease)
@@ -88,7 +91,7 @@ export class LeaseChecker {
     }
   }
 
-  /** An owner was told whether its lease lives, as of this decree. */
+  /** Records a renewal's reply: whether the lease was alive as of `decree`. */
   renewed(of: KnownLease, decree: number, lives: boolean): void {
     this.renewals.push({ of, decree, lives })
     if (lives || !of.isSafe) return
@@ -96,7 +99,7 @@ export class LeaseChecker {
     else this.verdict.wrong(endedEarlyText(of))
   }
 
-  /** An owner was told that it holds this lock. */
+  /** Records that an owner has learned that it holds this lock. */
   granted(to: OwnLease, lock: string, token: number): void {
     const before = this.grants.get(lock) ?? []
     const grant = { to, lock, token }
@@ -108,7 +111,7 @@ export class LeaseChecker {
     this.grants.set(lock, [...before, grant])
   }
 
-  /** Compares what owners were told with the decrees. @param level the feature level of the founding */
+  /** Compares the owners' replies with the decrees. @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
     const replay = new LeaseReplay(this.verdict, level, [...new Set([...this.grants.keys(), ...this.contested])])
     for (const [index, decree] of decrees.entries()) replay.apply(index + 1, decree)
@@ -117,12 +120,14 @@ export class LeaseChecker {
         this.verdict.wrong(
           `${grant.to.owner} was told that it holds ${grant.lock} with token ${grant.token}, and the law did not grant it`,
         )
-    // The later one may have heard of a grant that was taken from it long before.
+    // An overlap is allowed if either grant was freed or stolen: the later owner may have learned of its grant long
+    // after losing it.
     for (const both of this.overlaps)
       if (!both.some((grant) => replay.find(grant)?.isTaken)) this.verdict.wrong(overlapText(...both))
     for (const { of, decree } of this.endedEarly)
       if (!replay.wasDeprivedAt(of.lease, decree)) this.verdict.wrong(endedEarlyText(of))
-    // These owners renew as older clients do, which are told that a lease has ended once a lock was taken from it.
+    // These owners renew like older clients, to which a lease is reported as ended once one of its locks was freed or
+    // stolen.
     for (const { of, decree, lives } of this.renewals)
       if (lives !== (replay.livedAt(of.lease, decree) && !replay.wasDeprivedAt(of.lease, decree)))
         this.verdict.wrong(`${of.owner} was told that lease ${of.lease} ${lives ? 'lives' : 'has ended'} at ${decree}`)
@@ -137,7 +142,7 @@ const overlapText = ({ to, lock, token }: Grant, other: Grant): string =>
 const endedEarlyText = ({ lease, owner }: KnownLease): string =>
   `lease ${lease} of ${owner} has ended, which was renewed in time`
 
-/** Carries all decrees out once more, and looks at each lock and lease after each of them. */
+/** Replays all decrees, and checks every lock and lease after each one. */
 class LeaseReplay {
   readonly living = new Set<number>()
   private readonly verdict: Verdict
@@ -145,9 +150,9 @@ class LeaseReplay {
   private readonly executor: LawExecutor
   private readonly states = new Map<string, LockState>()
   private readonly lastTokens = new Map<string, number>()
-  /** By token and lock. */
+  /** The holders that were granted a lock, keyed by token and lock name. */
   private readonly grants = new Map<string, Granted[]>()
-  /** The first decree that took a lock from each lease. */
+  /** For each lease, the first decree that freed or stole one of its locks. */
   private readonly deprivedAt = new Map<number, number>()
   private readonly endedAt = new Map<number, number>()
 
@@ -157,7 +162,7 @@ class LeaseReplay {
     this.executor = new LawExecutor(new KeyValueLaw(), { seats: [], alpha: 1, level })
   }
 
-  /** The holder that an owner was told to be, if there was one. */
+  /** Returns the grant in the decrees that matches one reported by an owner, if any. */
   find({ to, lock, token }: Grant): Granted | undefined {
     return this.grants
       .get(`${token} ${lock}`)
@@ -227,7 +232,7 @@ class LeaseReplay {
       this.verdict.wrong(`decree ${number} takes from lease ${skipped.lease} its place in the queue of ${lock}`)
   }
 
-  /** A holder does not have its lock any more, for which the decree must be a reason. */
+  /** Checks that decree `number` justifies this holder's loss of the lock. */
   private lost(lock: string, { lease, token }: LockState['holders'][number], number: number, asked: Asked): void {
     if (!this.living.has(lease) || (asked.op === 'unlock' && asked.lease === lease)) return
     const isNamed = asked.op === 'free' && asked.lease === lease && asked.token === token

@@ -3,17 +3,16 @@ import type { Call, Reply, Wish } from '../world/history.js'
 export type Linearizable = 'yes' | 'no' | 'undecided'
 
 /**
- * Whether the answers to all calls on one key are linearizable. Local inquiries are left out, because they promise
- * less. Calls that failed without effect are left out too, so if one had an effect, the answer of another call turns
- * out wrong.
- * @param executedAs by token, the number of the decree as which a petition was executed. The search tries the calls in
- *   that order first.
+ * Decides whether the calls on one key are linearizable. Local reads are left out, because they guarantee less. So are
+ * calls that failed with no effect: if one did take effect, another call's answer turns out wrong.
+ *
+ * @param executedAs maps each petition's token to its decree number. The search tries that order first.
  */
 export function keyIsLinearizable(calls: readonly Call[], executedAs: ReadonlyMap<string, number>): Linearizable {
   const counted = calls.filter(({ wish, ended }) => !isLocal(wish) && ended?.how.kind !== 'none')
   const amounts = counted.flatMap(({ wish }) => (wish.kind === 'add' ? [wish.amount] : []))
   const isCounter = counted.some(({ wish }) => wish.kind === 'add' || wish.kind === 'total')
-  // An inquiry without an answer says nothing.
+  // An unanswered read constrains nothing.
   const informative = counted.filter(({ wish, ended }) => !isInquiry(wish) || ended?.how.kind === 'answered')
   const known = withKnownEffects(informative)
   if (!isCounter)
@@ -33,12 +32,12 @@ type Register = string | null
 /** Stands for a value that appears in no answer. */
 const UNSEEN = '(unseen)'
 
-/** A call with what the answers of all calls reveal about it. */
+/** A call, with what can be inferred about it from all answers. */
 interface KnownCall {
   readonly call: Call
-  /** Null if it got no answer. */
+  /** Null if the call got no answer. */
   readonly reply: Reply | null
-  /** The latest moment at which it took effect; infinite if it is not known whether it did. */
+  /** The latest moment at which the call took effect; infinite if its effect is unknown. */
   readonly ended: number
 }
 
@@ -46,8 +45,8 @@ const isInquiry = (wish: Wish): boolean => wish.kind === 'get' || wish.kind === 
 const isLocal = (wish: Wish): boolean => 'level' in wish && wish.level === 'local'
 
 /**
- * No two calls write the same value. So if a call got no answer but somebody read its value, it took effect before that
- * read ended. This leaves few calls whose effect is unknown.
+ * Infers which unanswered writes took effect. Values are unique, so if somebody read a write's value, the write took
+ * effect before that read ended. This leaves few calls whose effect is unknown.
  */
 function withKnownEffects(calls: readonly Call[]): KnownCall[] {
   const seenAt = new Map<unknown, number>()
@@ -63,14 +62,14 @@ function withKnownEffects(calls: readonly Call[]): KnownCall[] {
     if (ended?.how.kind === 'answered') return { call, reply: ended.how.reply, ended: ended.at }
     const writes = wish.kind === 'put' || wish.kind === 'cas'
     const seen = writes ? seenAt.get(wish.token) : undefined
-    // The value may have been read before the call began. No order allows that, and the search will find none.
+    // If the value was read before the call began, the search will correctly find no order.
     return { call, reply: null, ended: seen ?? Number.POSITIVE_INFINITY }
   })
 }
 
 /**
- * If the value of an unanswered cas was read, the cas matched. So the value that it expected was there earlier, even if
- * no answer contains it. There may be a chain of such calls, which is followed back to its first.
+ * Extends `seenAt` backwards along chains of unanswered cas calls. If such a call's value was read, the cas matched, so
+ * the value that it expected existed earlier, even if no answer contains it.
  */
 function followCasChains(calls: readonly Call[], seenAt: Map<unknown, number>): void {
   for (let hasChanged = true; hasChanged; ) {
@@ -88,9 +87,9 @@ function followCasChains(calls: readonly Call[], seenAt: Map<unknown, number>): 
 const isUncertain = ({ ended }: { readonly ended: number }): boolean => ended === Number.POSITIVE_INFINITY
 
 /**
- * A cas that expects a value and whose own value nobody read. It can only replace a value that was read by one that was
- * not. Every call that fits the unread value also fits the other one, with the same outcome: that is a delete or a put,
- * and no get or answered cas. So the search need not consider it.
+ * Whether the search can ignore this call: an unanswered cas that expects a value, and whose own value nobody read. It
+ * could only replace a value that was read with an unread one. Only puts and deletes can follow an unread value, and
+ * they have the same outcome after either.
  */
 const isIrrelevantCas = (each: KnownCall): boolean =>
   isUncertain(each) && each.call.wish.kind === 'cas' && each.call.wish.expected !== null
@@ -108,22 +107,23 @@ function registerCall(known: KnownCall, executedAs: ReadonlyMap<string, number>)
   const { position, ...rest } = timing(known, executedAs)
   return {
     ...rest,
-    // The search skips an uncertain call where it changes nothing. With its position it would be tried again after each
-    // later call.
+    // The search skips an uncertain call where it changes nothing. With its real position, the call would be retried
+    // after each later call.
     position: isUncertain(known) ? Number.POSITIVE_INFINITY : position,
-    // All uncertain writes do the same: they write an unseen value where there is none.
+    // All uncertain writes are equivalent: they write `UNSEEN` to an empty register.
     kind: wish.kind === 'delete' ? 'delete' : 'write',
     apply: isUncertain(known) && wish.kind !== 'delete' ? writeUnseen : (state) => applyToRegister(known, state),
     isTooLate: () => false,
   }
 }
 
-/**
- * Writing an unseen value over another value need not be considered, for the reason given at {@link isIrrelevantCas}.
- */
+/** Writes `UNSEEN` to an empty register. Overwriting a value need not be considered; see {@link isIrrelevantCas}. */
 const writeUnseen = (state: Register): Register | undefined => (state === null ? UNSEEN : undefined)
 
-/** A call without a reply fits every state in which it leaves its own value. */
+/**
+ * Returns the register after the call, or undefined if the reply contradicts `state`. An unanswered call is assumed to
+ * take effect.
+ */
 function applyToRegister({ call: { wish }, reply }: KnownCall, state: Register): Register | undefined {
   switch (wish.kind) {
     case 'put':
@@ -143,9 +143,7 @@ function applyToRegister({ call: { wish }, reply }: KnownCall, state: Register):
   }
 }
 
-/**
- * @param onlyRises whether every addition is positive, so that the counter never returns to a total that it has left
- */
+/** @param onlyRises whether all additions are positive, so that the total never decreases */
 function counterCall(known: KnownCall, executedAs: ReadonlyMap<string, number>, onlyRises: boolean): TimedCall<number> {
   const { wish } = known.call
   const amount = wish.kind === 'add' ? wish.amount : 0
@@ -168,57 +166,50 @@ function applyToCounter({ call: { wish }, reply }: KnownCall, state: number): nu
 
 type State = string | number | null
 
-/**
- * A call on one object, as the search takes it. `began` and `ended` are moments in real time, `began` is the earlier
- * one.
- */
+/** A call on one object, as input to the search. `began` and `ended` bound it in real time. */
 export interface TimedCall<S extends State> {
   readonly began: number
   /** Infinite if the call is uncertain: it may take effect at any time after it began, or never. */
   readonly ended: number
-  /**
-   * The likely position in the order, which is tried first. It affects the duration of the search and not its result.
-   */
+  /** The call's likely position in the order, which is tried first. It affects only the search's speed. */
   readonly position: number
   /** Uncertain calls of the same kind have the same effect, so only their number matters. */
   readonly kind: string
-  /** Whether the call changes no state that it fits. */
+  /** Whether the call leaves the state unchanged. */
   readonly isReadOnly: boolean
-  /** The state after the call; undefined if its answer does not fit the state before it. */
+  /** Returns the state after the call, or undefined if the call's answer contradicts `state`. */
   readonly apply: (state: S) => S | undefined
-  /**
-   * Whether the call fits neither this state nor any later one. It may return false although this is so, which only
-   * costs time.
-   */
+  /** Whether the call's answer contradicts this state and all later ones. A false negative only costs time. */
   readonly isTooLate: (state: S) => boolean
 }
 
-/** The most steps of the depth-first search, for each call. */
+/** The step limit of the depth-first search, per call in the history. */
 const DEPTH_FIRST_STEPS_PER_CALL = 20
-/** The limit of the breadth-first search, in numbers that are copied. This takes a few seconds at worst. */
+/** The work limit of the breadth-first search, measured in numbers copied. Reaching it takes a few seconds at worst. */
 const WORK_MAX = 16_000_000
 /**
- * The share of that limit for the search without counting. If that search ends at all, this is enough; a counter that
- * can also fall has endlessly many totals.
+ * The share of `WORK_MAX` for the search that does not count uncertain calls. It suffices if that search terminates at
+ * all; a counter that can also decrease has infinitely many totals.
  */
 const UNCOUNTED_SHARE = 1 / 16
-/** What each step costs in addition, in the same unit. */
+/** The fixed cost of each step, in the unit of `WORK_MAX`. */
 const WORK_PER_STEP = 8
 
 /**
- * Whether calls on one object can be put into an order that agrees with real time and with all answers. This is the
- * search of Wing and Gong, with Lowe's cache of visited configurations. It considers only calls that overlap with the
- * first one to end, so its time depends on how many calls are under way at once and not on the length of the history.
+ * Decides whether calls on one object have an order that agrees with real time and with all answers. This is the search
+ * of Wing and Gong, with Lowe's cache of visited configurations. It considers only calls that overlap the first one to
+ * end, so its cost depends on the number of concurrent calls, not on the length of the history.
  *
- * Uncertain calls are counted by kind, and a state that was reached with fewer of them makes the same state with more
- * of them superfluous. This avoids an explosion if there are few kinds. If there are many, like the amounts that are
- * added to a counter, the problem is hard by nature, since it includes finding a subset with a given sum.
+ * Uncertain calls (those with unknown outcome) are counted by kind, and a state is pruned if it was already reached
+ * with fewer of them. This avoids an explosion if there are few kinds. With many, such as the amounts added to a
+ * counter, the problem includes subset sum and is inherently hard.
  *
- * A depth-first search comes first. It follows the likely positions and soon finds an order if there is one. To show
- * that there is none, a breadth-first search places one call after another, so that no configuration is visited again
- * because a better way to it is found later. It first runs without counting uncertain calls. That has few
- * configurations, and most wrong histories stay wrong however often each uncertain call takes effect.
- * @param workMax the limit of the breadth-first search; after that the result is 'undecided'
+ * A depth-first search along the likely positions runs first, and soon finds an order if one exists. To prove that none
+ * exists, a breadth-first search places one call after another, so that it never revisits a configuration by a better
+ * path. Its first pass lets uncertain calls take effect any number of times. That pass has few configurations, and
+ * still refutes most wrong histories.
+ *
+ * @param workMax the work limit of the breadth-first search, beyond which the result is 'undecided'
  */
 export function linearizable<S extends State>(
   calls: readonly TimedCall<S>[],
@@ -266,31 +257,31 @@ function searchBreadthFirst<S extends State>(orders: Orders<S>, initial: S, work
   return 'no'
 }
 
-/** The beginning of an order: which calls have a position in it, and the state after them. */
+/** A prefix of a candidate order: the calls placed so far, and the state after them. */
 interface Prefix<S extends State> {
   readonly state: S
-  /** The first certain call that is not in the prefix. Certain calls are numbered in the order in which they began. */
+  /** The index of the first certain call that is not placed yet. Certain calls are sorted by start time. */
   readonly low: number
-  /** The certain calls after `low` that are in the prefix, in rising order. */
+  /** The placed certain calls after `low`, ascending. */
   readonly ahead: readonly number[]
   /** The number of certain calls in the prefix. */
   readonly placed: number
-  /** By kind, the number of uncertain calls in the prefix. */
+  /** The number of uncertain calls in the prefix, by kind. */
   readonly used: readonly number[]
-  /** All of the above but `used`, for comparison. */
+  /** A key for comparing prefixes, which ignores `used`. */
   readonly text: string
 }
 
 /** All uncertain calls of one kind. */
 interface Kind<S extends State> {
   readonly first: TimedCall<S>
-  /** When each of them began, in rising order: the first one to begin is used first. */
+  /** The calls' start times, ascending. The earliest call is placed first. */
   readonly begun: readonly number[]
   /** The likely positions, in rising order. */
   readonly positions: readonly number[]
 }
 
-/** A prefix with one call more, and the likely position of that call. */
+/** A prefix extended by one call, and that call's likely position. */
 interface Extension<S extends State> {
   readonly position: number
   readonly prefix: Prefix<S>
@@ -299,7 +290,7 @@ interface Extension<S extends State> {
 /** Compares two numbers that may be infinite. */
 const ascending = (a: number, b: number): number => (a < b ? -1 : a > b ? 1 : 0)
 
-/** The orders that agree with real time and with all answers, built from their beginnings. */
+/** Builds, one call at a time, the orders that agree with real time and with all answers. */
 class Orders<S extends State> {
   /** The calls that certainly took effect, in the order in which they began. */
   private readonly certain: readonly TimedCall<S>[]
@@ -307,8 +298,8 @@ class Orders<S extends State> {
   private readonly isCounted: boolean
 
   /**
-   * @param isCounted false if an uncertain call may take effect any number of times. If there is no order even then,
-   *   there is none at all.
+   * @param isCounted false lets an uncertain call take effect any number of times. If no order exists even then, none
+   * exists at all.
    */
   constructor(calls: readonly TimedCall<S>[], isCounted: boolean) {
     this.isCounted = isCounted
@@ -333,7 +324,7 @@ class Orders<S extends State> {
     return low === this.certain.length
   }
 
-  /** All prefixes that are longer by one call, the likeliest first. */
+  /** Returns the prefixes that are one call longer, likeliest first. */
   extend(prefix: Prefix<S>): Prefix<S>[] {
     const { state } = prefix
     const firstEnd = this.firstEnd(prefix)
@@ -343,7 +334,7 @@ class Orders<S extends State> {
       const after = call.apply(state)
       if (after === undefined) continue
       const extension = { position: call.position, prefix: this.with(prefix, number, after) }
-      // A call that changes nothing can come next without excluding anything, so no other order need be tried.
+      // Placing a read-only call next rules nothing out, so no alternative needs to be tried.
       if (call.isReadOnly) return [extension.prefix]
       extensions.push(extension)
     }
@@ -363,7 +354,7 @@ class Orders<S extends State> {
     })
   }
 
-  /** The first end among the calls that are not in the prefix. A call that began after it cannot be next. */
+  /** Returns the earliest end of any unplaced call. A call that began after that cannot be placed next. */
   private firstEnd(prefix: Prefix<S>): number {
     let end = Number.POSITIVE_INFINITY
     for (const [, call] of this.open(prefix, end)) {
@@ -373,7 +364,7 @@ class Orders<S extends State> {
     return end
   }
 
-  /** The certain calls that are not in the prefix and began by this moment, in the order in which they began. */
+  /** Yields the unplaced certain calls that began by `moment`, earliest first. */
   private *open({ low, ahead }: Prefix<S>, moment: number): Generator<[number, TimedCall<S>]> {
     for (let number = low; number < this.certain.length; number++) {
       const call = this.certain[number]
@@ -404,9 +395,9 @@ function prefixOf<S extends State>(
 }
 
 /**
- * The prefixes with the same number of certain calls, without duplicates. Those with the fewest uncertain calls come
- * first, since they make others superfluous. While they are being read, prefixes with as many uncertain calls or more
- * may be added.
+ * One level of the breadth-first search: the distinct prefixes with the same number of certain calls. Those with the
+ * fewest uncertain calls come first, since they prune others. During iteration, prefixes with at least as many
+ * uncertain calls may be added.
  */
 class Level<S extends State> {
   private readonly known = new Set<string>()
@@ -431,15 +422,12 @@ class Level<S extends State> {
   }
 }
 
-/**
- * With how many earlier visits a new one is compared. More would slow the search down; fewer would make it repeat more
- * work.
- */
+/** The most earlier visits that a new one is compared with. More slows the search; fewer makes it repeat work. */
 const COMPARED_MAX = 64
 
 /**
- * The prefixes that a search has visited. A prefix is superfluous if the same one was visited with no more uncertain
- * calls of any kind. It may be taken for new nevertheless if there are too many visits to compare it with.
+ * The prefixes that a search has visited. A prefix is redundant if it was already visited with no more uncertain calls
+ * of any kind. Beyond `COMPARED_MAX` visits, a redundant prefix may count as new.
  */
 class Visited {
   private readonly visits = new Map<string, (readonly number[])[]>()
@@ -449,7 +437,7 @@ class Visited {
     return this.count
   }
 
-  /** @returns false if the prefix is superfluous */
+  /** @returns false if the prefix is redundant */
   add({ text, used }: Pick<Prefix<State>, 'text' | 'used'>): boolean {
     const visits = this.visits.get(text) ?? []
     if (visits.some((visit) => isWithin(visit, used))) return false

@@ -5,20 +5,20 @@ import type { Plan } from '../faults/plan.js'
 import type { Verdict } from '../outcome.js'
 import { Chance } from '../world/chance.js'
 
-/** Priests keep messagebooks in one seed of eight. */
+/** Priests keep messagebooks (message traces) for one seed in eight. */
 const SHARE = 8
 
 const decoder = new TextDecoder()
 
 /**
- * In some seeds priests keep messagebooks, and at the end each line must be a step that the protocol allowed its
- * author. This does not apply if a ledger was rolled back: its priest has forgotten what it promised, and only its
- * peers notice. Runs with large values have no messagebooks, because each value would be in many lines.
+ * Collects the priests' messagebooks (message traces), and checks at the end that the protocol allowed each step in
+ * them. The check is skipped after a ledger rollback, since that priest has forgotten its promises and only its peers
+ * notice. Runs with large values have no messagebooks, because each value would fill many lines.
  */
 export class Messagebooks {
-  /** By priest, the lines of its messagebook. */
+  /** Each priest's messagebook lines. */
   private readonly lines = new Map<string, string[]>()
-  /** By priest, how many lines no later power loss can take away. */
+  /** How many of each priest's lines are safe from later power losses. */
   private readonly safeLines = new Map<string, number>()
   private readonly areKept: boolean
   private readonly chance: Chance
@@ -30,8 +30,9 @@ export class Messagebooks {
   }
 
   /**
-   * The options of a priest.
-   * @param hasStopped whether its machine has gone down, so that nothing is written any more
+   * Returns the options that make a priest write its messagebook here.
+   *
+   * @param hasStopped whether its machine is down, so that writes are dropped
    */
   optionsOf(name: string, hasStopped: () => boolean): Pick<PriestOptions, 'messagebook' | 'openBookFile'> {
     if (!this.areKept) return {}
@@ -46,7 +47,7 @@ export class Messagebooks {
     }
   }
 
-  /** A machine has gone down. Messagebooks are never synced, so it may lose any of the last lines since it came up. */
+  /** Simulates a power loss. Messagebooks are never synced, so any number of the last lines since boot may be lost. */
   losePower(name: string): void {
     const lines = this.lines.get(name) ?? []
     const safe = this.safeLines.get(name) ?? 0
@@ -54,12 +55,14 @@ export class Messagebooks {
     this.safeLines.set(name, lines.length)
   }
 
-  /** A damaged ledger may also be rolled back, if its last page is lost (seed 4001024). */
+  /** Disables the check. Damage also rolls a ledger back if its last page is lost (seed 4001024). */
   ledgerRolledBack(): void {
     this.hasRollback = true
   }
 
-  /** @param destroyed priests whose books may lack their last lines, with no later start that shows it */
+  /**
+   * @param destroyed priests whose messagebooks may have lost their last lines, with no later restart to reveal that
+   */
   check(verdict: Verdict, destroyed: readonly string[] = []): void {
     if (!this.areKept || this.hasRollback) return
     const books = [...this.lines].map(

@@ -39,7 +39,7 @@ export interface LedgerHost {
   readonly isImpaired: boolean
 }
 
-/** Passes what happens in a run to the checkers that judge it while it goes on. */
+/** Feeds the events of a run to the checkers that operate during the run. */
 export class Monitor {
   readonly agreement: AgreementChecker
   private readonly b1: B1Checker
@@ -47,39 +47,44 @@ export class Monitor {
   private readonly durability: DurabilityChecker
   private readonly seats: SeatChecker
   private readonly foundings: FoundingChecker
-  /** Null if this seed is not judged by it. */
+  /** Null for seeds that skip this check. */
   private readonly invariants: InvariantChecker | null
   readonly rollback: RollbackChecker
   readonly snapshots: SnapshotChecker
-  /** This takes time, since every frame must be decoded. */
+  /** Whether to count `digestBytes`. This is slow, since every frame must be decoded. */
   countsDigests = false
-  /** Of the lists of digests that priests have sent while {@link countsDigests} was set. */
+  /** The bytes of digest (checksum) lists that priests sent while {@link countsDigests} was set. */
   digestBytes = 0
   /**
-   * A priest has lost its ledger and with it the founding. God cannot tell to which parliament such a priest belongs,
-   * so it may give up founding.
+   * Whether a priest has lost its ledger, including the founding. God (the supervisor) cannot tell which parliament
+   * that priest belongs to, so it may give up founding.
    */
   hasLostFounding = false
-  /** All machines. Their ledgers are read where the messages have not shown which decrees passed. */
+  /** All machines. Their ledgers are read when messages have not revealed which decrees passed. */
   hosts: readonly LedgerHost[] = []
-  /** Called when a president has proposed to change the names on the roll, or to settle that. */
+  /** Called when a president proposes a decree that changes the roll's names or completes such a change. */
   onRollStep: () => void = () => {}
   /** Called when a priest has sent a promise. */
   onPromise: (name: string) => void = () => {}
   private model: RollModel | null = null
-  /** The highest ballot in which a decree was proposed. A majority has promised it, so lower ones are deposed. */
+  /**
+   * The highest ballot in which a decree was proposed. A majority has promised it, so presidents of lower ballots are
+   * deposed.
+   */
   private presiding: Ballot | null = null
-  /** The last decree number of which {@link onRollStep} was told. */
+  /** The last decree number for which {@link onRollStep} was called. */
   private lastRollStep = 0
-  /** Whether no two petitions have the same value. The library sends that of a program again, as for `lead`. */
+  /**
+   * Whether petitions have unique values. False in runs with programs, where the library resends values, as for `lead`.
+   */
   private readonly hasTokens: boolean
   private readonly verdict: Verdict
   private readonly trace: Trace
   private readonly reached: Set<RareCase>
   private readonly senders = new WeakMap<Uint8Array, Identity>()
-  /** Decoded hellos by their bytes, since a priest that cannot connect sends the same hello again and again. */
+  /** Caches decoded hellos (handshakes), since a priest that cannot connect keeps resending the same one. */
   private readonly hellos = new Map<string, PeerHello>()
-  /** The frame before this one: the same frame often goes to several peers and is only decoded once. */
+  /** The previous frame, so that a broadcast is decoded only once. */
   private last: { readonly parts: FrameParts; readonly frame: PeerFrame | null } = { parts: [], frame: null }
 
   constructor(
@@ -103,7 +108,7 @@ export class Monitor {
     this.snapshots = new SnapshotChecker(verdict)
   }
 
-  /** A priest has sent a frame to a peer. @param hello its hello on that connection */
+  /** Checks a frame that a priest sends to a peer. @param hello the sender's handshake on that connection */
   frameSent(hello: Uint8Array, parts: FrameParts): void {
     for (const part of parts) this.trace.add(crc32(part))
     const frame = this.read(parts)
@@ -142,7 +147,7 @@ export class Monitor {
     this.onRollStep()
   }
 
-  /** The rolls by all decrees that are known to have passed; null before the founding. */
+  /** Returns the rolls that follow from the decrees known to have passed; null before the founding. */
   rolls(): RollModel | null {
     if (this.founding === null) return null
     this.model ??= new RollModel(this.founding)
@@ -158,7 +163,10 @@ export class Monitor {
     return this.foundings.hasSeated(birth) || this.rollsShow((model) => model.hadSeat(birth))
   }
 
-  /** For a fact that stays true once it is. Ledgers are only read if the decrees that were seen do not show it. */
+  /**
+   * Evaluates `isTrue` on the roll model, reading the ledgers only if the decrees seen so far do not satisfy it. The
+   * predicate must stay true once it is true.
+   */
   private rollsShow(isTrue: (model: RollModel) => boolean): boolean {
     const isShown = () => {
       const model = this.rolls()
@@ -170,8 +178,9 @@ export class Monitor {
   }
 
   /**
-   * A citizen was told as of this decree that removed priests may be destroyed. So a majority of the new roll must have
-   * synced that all decrees of the old one have passed. Ledgers that were harmed since may have had that too.
+   * Checks a roll change that was reported as done at `decree`, which allows destroying the removed priests. A majority
+   * of the new roll must have synced that all the old roll's decrees have passed. Impaired ledgers count, since they
+   * may have done so before their fault.
    */
   checkSettled(decree: number): void {
     this.rollsShow(({ number }) => number >= decree)
@@ -188,21 +197,21 @@ export class Monitor {
     )
   }
 
-  /** A law has executed a petition. */
+  /** Records that a law has applied a petition. */
   executed(number: number, body: Uint8Array, who: string): void {
     this.trace.add(number)
     const token = !this.hasTokens || this.agreement.wasExecuted(number) ? null : tokenOfBody(body)
     this.agreement.lawExecuted(number, body, token, who)
   }
 
-  /** A priest has sent a hello to a peer. @returns the birth of its ledger */
+  /** Records a hello (handshake) sent to a peer. @returns the birth (storage id) of the sender's ledger */
   helloSent(hello: Uint8Array): Birth {
     const { birth, batch } = this.readHello(hello)
     this.rollback.helloSent(birth, batch)
     return birth
   }
 
-  /** The priest with this birth has received the hello of a peer. */
+  /** Records that the priest with this birth (storage id) received a peer's handshake. */
   helloReceived(birth: Birth, hello: Uint8Array, nowMs: number): void {
     if (!this.rollback.isWatching(birth)) return
     const { name, remembers } = this.readHello(hello)
@@ -215,12 +224,12 @@ export class Monitor {
     return this.foundings.first
   }
 
-  /** God, or the ledger or hello of a priest, says that this founding has passed. */
+  /** Records a founding reported by god, a ledger or a handshake. */
   founded(founding: Founding, where: string): void {
     this.foundings.hasPassed(founding, where)
   }
 
-  /** A priest has opened its ledger and has not sent anything yet. */
+  /** Checks a ledger that its priest has just opened, before the priest sends anything. */
   ledgerOpened(disk: SimulatedDisk, folder: string, condition: LedgerCondition, who: string, nowMs: number): void {
     const reading = readLedger(disk, folder)
     if (reading === null || reading.me === null)
@@ -234,7 +243,7 @@ export class Monitor {
     this.compare(reading, who)
   }
 
-  /** A ledger is back in an earlier state, so its priest has forgotten what it said since. */
+  /** Notifies the checkers that a ledger was reset to an earlier state, losing later promises and votes. */
   ledgerRolledBack(birth: Birth): void {
     this.durability.ledgerRolledBack(birth)
     this.b3.ledgerRolledBack(birth)
@@ -244,23 +253,24 @@ export class Monitor {
   }
 
   /**
-   * A wiped ledger is back undamaged, while another one has its seat. Its priest will find out and begin a new ledger
-   * without reading the last votes in it, so I1 to I7 no longer apply to them.
+   * Records that a wiped ledger was restored after another took its seat. Its priest will notice and start a new ledger
+   * without reading the old votes, so invariants I1 to I7 do not apply to them.
    */
   ledgerReturned(birth: Birth): void {
     this.invariants?.ledgerRolledBack(birth)
   }
 
   /**
-   * Notes what a ledger holds before it is harmed, since it may have the last copy of a decree. For I1 to I7 only what
-   * was synced counts: the rest may be gone at the next start, and no message depended on it yet (seed 9217061).
+   * Records a ledger's content before a fault, since it may have the last copy of a decree. For invariants I1 to I7
+   * only synced records count: the rest may be gone after a restart, and no message depended on them yet (seed
+   * 9217061).
    */
   recordLedger(disk: SimulatedDisk, folder: string, who: string): void {
     this.checkLedger(disk, folder, who)
     this.invariants?.readLedger(disk.asSynced(), folder)
   }
 
-  /** Checks I1 to I7 and the majorities over the whole run. All ledgers must have been recorded before. */
+  /** Checks invariants I1 to I7, and that each decree had a majority. All ledgers must be recorded first. */
   checkInvariants(): void {
     if (this.founding !== null) this.invariants?.check(this.founding, this.agreement.withoutGaps)
     const model = this.rolls()
@@ -268,8 +278,9 @@ export class Monitor {
   }
 
   /**
-   * Compares a ledger with the others.
-   * @returns up to which number it holds all decrees that passed; 0 if there is no ledger
+   * Checks that a ledger agrees with the others.
+   *
+   * @returns the number up to which it holds all passed decrees; 0 if there is no ledger
    */
   checkLedger(disk: SimulatedDisk, folder: string, who: string): number {
     const reading = readLedger(disk, folder)

@@ -3,7 +3,7 @@ import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
 import { readJson } from '../world/law.js'
 
-/** All keys and prefixes of the programs that set limits begin with this. */
+/** The common prefix of all keys that `PrefixLimiter` programs use. */
 export const LIMITED = 'p/'
 
 export type Step =
@@ -12,13 +12,13 @@ export type Step =
   | { readonly delete: string }
   | { readonly deletePrefix: string }
 
-/** What those programs ask of the law. */
+/** A request from a `PrefixLimiter` program. */
 export type Asked =
   | { readonly op: 'limitPrefix'; readonly prefix: string; readonly bytes: number | null }
   | { readonly op: 'put'; readonly key: string; readonly value: string }
   | { readonly op: 'transact2'; readonly if: []; readonly then: readonly Step[]; readonly else: [] }
 
-/** What the checker compares of an answer. */
+/** The part of an answer that is checked. */
 type Result = 'written' | 'refused' | `${number} bytes used`
 
 export interface Told {
@@ -30,8 +30,8 @@ export interface Told {
 type Keys = Map<string, { readonly value: string; readonly expires: boolean }>
 
 /**
- * Judges limits of prefixes by a model that has no running totals, and adds up all keys for each decree: a write is
- * refused if and only if it grows a prefix to more than its limit. The law only tells it which keys a sweep deletes.
+ * Checks size limits on key prefixes: a write must be refused if and only if it grows a prefix beyond its limit. The
+ * model recounts all keys for each decree, and uses the real law only to learn which keys expire.
  */
 export function checkPrefixLimits(told: readonly Told[], decrees: readonly Decree[], level: number, verdict: Verdict) {
   const limits = new Map<string, number | null>()
@@ -89,7 +89,7 @@ function changed(before: Keys, steps: readonly Step[]): Keys {
   return keys
 }
 
-/** As docs/reference/LIMITS.md says it, for texts in ASCII. */
+/** Returns the bytes used under `prefix`, as defined in docs/reference/LIMITS.md. Assumes ASCII. */
 const bytesOf = (keys: Keys, prefix: string): number =>
   [...keys]
     .filter(([key]) => key.startsWith(prefix))

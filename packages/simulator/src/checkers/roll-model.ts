@@ -1,7 +1,7 @@
 import { decodeEnvelope, MEMBERSHIP_LEVEL } from '@paxon/law'
 import { type Birth, birthOf, type Decree, type Founding, type Identity, nameOf } from '@paxon/synod'
 
-/** The roll that decides on all decrees from a number on, until the next roll. */
+/** The roll that votes on decrees from number `from` until the next roll begins. */
 export interface RollFrom {
   readonly from: number
   readonly seats: readonly Identity[]
@@ -10,7 +10,7 @@ export interface RollFrom {
 /** A decree that changed the names on the roll. */
 export interface Enrolment extends RollFrom {
   readonly number: number
-  /** The decree that settled it; null while none has. */
+  /** The decree that completed the change; null until then. */
   settledAt: number | null
 }
 
@@ -18,24 +18,24 @@ export interface Enrolment extends RollFrom {
 export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
 
 /**
- * The rolls that follow from a founding and its decrees. This repeats the law's calculation in another way, so that the
- * two can be compared: each ledger that gets a seat is the next incarnation of its name, no birth gets a seat twice, and
- * a step of a change counts only right after the step that it names.
+ * Computes the rolls from a founding and its decrees, independently of the law, so that the two can be compared. Each
+ * newly seated ledger is the next incarnation of its name, no ledger is seated twice, and a step of a roll change
+ * counts only if its `after` names the previous step.
  */
 export class RollModel {
   readonly rolls: RollFrom[]
   readonly enrolments: Enrolment[] = []
-  /** The last decree that it has followed. */
+  /** The number of the last decree applied. */
   number = 0
   private readonly alpha: number
   private level: number
-  /** By birth, every ledger that ever had a seat. */
+  /** Every ledger that ever had a seat, by birth (storage id). */
   private readonly seated = new Map<string, Identity>()
   private readonly wantedAgain = new Set<Birth>()
   private wanted: readonly string[] = []
   private lastStep = 0
 
-  /** @param decrees from number 1 on */
+  /** @param decrees the decrees from number 1 on */
   constructor({ roll, alpha, format }: Founding, decrees: readonly Decree[] = []) {
     this.alpha = alpha
     this.level = format
@@ -44,7 +44,7 @@ export class RollModel {
     for (const decree of decrees) this.follow(decree)
   }
 
-  /** The last roll, whether it is in force yet or not. */
+  /** The newest roll, even if it is not in effect yet. */
   get latest(): readonly Identity[] {
     return this.rolls.at(-1)?.seats ?? []
   }
@@ -57,12 +57,12 @@ export class RollModel {
     return this.seated.has(birth)
   }
 
-  /** Whether the name of this ledger has left the roll, and was wanted after that. */
+  /** Whether this ledger's priest was removed from the roll, and a later change asked to add its name again. */
   isWantedAgain(birth: Birth): boolean {
     return this.wantedAgain.has(birth)
   }
 
-  /** Follows the next decree. */
+  /** Applies the next decree. */
   follow(decree: Decree): void {
     this.number += 1
     const envelope = decree.length === 0 ? null : decodeEnvelope(decree)
@@ -118,5 +118,5 @@ interface Ledger {
   readonly birth: string
 }
 
-/** Equal for the same names in any order. */
+/** Returns a string for comparing lists of names regardless of order. */
 export const namesText = (names: readonly string[]): string => names.toSorted().join(', ')

@@ -15,22 +15,22 @@ import { majorityOf, namesText, type RollModel } from './roll-model.js'
 /** The votes that others have sent to the president of a ballot. */
 interface Poll {
   readonly ballot: Ballot
-  /** By birth, the ranges of numbers for which it voted. */
+  /** The ranges of decree numbers that each ledger voted for. */
   readonly votes: Map<Birth, { readonly from: number; to: number }[]>
 }
 
 /**
- * Only priests with a seat begin ballots, promise or vote: their birth was on the roll of the founding, or a decree that
- * has passed gave it a seat. No incarnation of a name belongs to two births. Each decree has a majority of its own roll.
+ * Checks that only ledgers with a seat (from the founding or a passed decree) begin ballots, promise or vote, that no
+ * two ledgers act as the same incarnation of a priest, and that each decree had a majority of its own roll.
  */
 export class SeatChecker {
   private readonly verdict: Verdict
   private readonly hadSeat: (birth: Birth) => boolean
-  /** By legislator, the birth that began ballots as this legislator. */
+  /** The birth (storage id) of the ledger that began each legislator's ballots. */
   private readonly authors = new Map<string, Birth>()
   private readonly polls = new Map<string, Poll>()
 
-  /** @param hadSeat by the decrees that have passed until now */
+  /** @param hadSeat whether the decrees passed so far gave this ledger a seat */
   constructor(verdict: Verdict, hadSeat: (birth: Birth) => boolean) {
     this.verdict = verdict
     this.hadSeat = hadSeat
@@ -51,7 +51,10 @@ export class SeatChecker {
     }
   }
 
-  /** A president's vote in its own ballot is not seen and counts as given, so a roll of one needs no message. */
+  /**
+   * Checks that a majority of its roll voted for each decree. A president's own vote is not observed and is assumed, so
+   * a roll of one needs no message.
+   */
   checkMajorities(model: RollModel): void {
     const polls = [...this.polls.values()]
     let last: Poll | undefined
@@ -96,7 +99,7 @@ function hasMajority({ ballot, votes }: Poll, number: number, roll: readonly Ide
   return roll.filter(hasVoted).length >= majorityOf(roll.length)
 }
 
-/** Checks that priests are who the last roll says, whether that roll is in force yet or not. */
+/** Checks each priest's identity against the newest roll, even if that is not in effect yet. */
 export function checkIdentities({ latest }: RollModel, priests: readonly Identity[], verdict: Verdict): void {
   for (const priest of priests) {
     const seat = latest.find(({ name }) => name === priest.name)
@@ -108,14 +111,17 @@ export function checkIdentities({ latest }: RollModel, priests: readonly Identit
   }
 }
 
-/** What a call about the roll has returned. */
+/** The result of a citizen's call that reads or changes the roll. */
 export interface ToldRoll {
   readonly status: Pick<RollStatus, 'decree' | 'seats'>
-  /** Of a change that was reported as done. */
+  /** The requested change, if the call reported it as done. */
   readonly wish?: RollWish
 }
 
-/** Each roll that a citizen was told is the last one as of its decree, and a change that is done is made and settled. */
+/**
+ * Checks that each roll returned to a citizen was the newest as of its decree, and that changes reported as done were
+ * complete.
+ */
 export function checkToldRolls(model: RollModel, told: readonly ToldRoll[], verdict: Verdict): void {
   for (const { status, wish } of told) {
     const { decree } = status

@@ -10,12 +10,12 @@ interface AgreedSnapshot {
 }
 
 /**
- * Snapshots stand for decrees that were cut, so each that a majority has agreed on must be the state that follows from
- * all decrees before it: on every priest, and by a law that has carried out all of them once.
+ * Checks that each snapshot agreed by a majority is the same on every priest, and equals the state from replaying all
+ * decrees up to it. Snapshots replace truncated decrees, so they must be exact.
  */
 export class SnapshotChecker {
   private readonly verdict: Verdict
-  /** By the last decree that they include. */
+  /** The agreed snapshots, by the last decree number they include. */
   private readonly agreed = new Map<number, AgreedSnapshot>()
 
   constructor(verdict: Verdict) {
@@ -27,7 +27,7 @@ export class SnapshotChecker {
     return this.agreed.size
   }
 
-  /** These are in a ledger. */
+  /** Records the snapshots found in a ledger. */
   found(snapshots: readonly SnapshotInfo[], where: string): void {
     for (const { number, digest, agreed } of snapshots) {
       if (!agreed) continue
@@ -39,8 +39,8 @@ export class SnapshotChecker {
   }
 
   /**
-   * @param decrees all decrees that passed, from number 1 on
-   * @param law a new one of the kind that the priests keep
+   * @param decrees all passed decrees, from number 1 on
+   * @param law a fresh instance of the priests' law
    */
   check({ roll, alpha, format }: Founding, decrees: readonly Decree[], law: Law): void {
     const executor = new LawExecutor(law, { seats: roll, alpha, level: format })

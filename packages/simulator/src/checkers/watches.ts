@@ -3,24 +3,24 @@ import { KeyValueLaw, LawExecutor } from '@paxon/law'
 import type { Decree } from '@paxon/synod'
 import type { Verdict } from '../outcome.js'
 
-/** What one program was told about all keys with a prefix. */
+/** The events that one program received from watching a prefix. */
 export interface Watched {
   readonly name: string
   readonly prefix: string
   readonly events: readonly WatchEvent[]
-  /** A priest's law may be rebuilt, and then corrects what it has told by a state. */
+  /** Whether a priest's law may be rebuilt, after which it corrects earlier events by sending a full state. */
   readonly mayBeCorrected: boolean
-  /** For each state, the last decree that any priest's history had lacked when it came. */
+  /** For each state event, the highest decree number that any priest's history had lacked when the event arrived. */
   readonly lostTo: ReadonlyMap<WatchEvent, number>
 }
 
-/** By key, its version and value; null for a key that was deleted. */
+/** Maps each key to its version and value, or to null if it was deleted. */
 type Entries = ReadonlyMap<string, string | null>
 
 /**
- * Judges what watchers were told by what the decrees have changed: each state is complete and as of its decree, and
- * after it no change is missing, and none comes twice or too early. A history begins at a snapshot, so a later state
- * must not skip anything unless it crosses one, and some history had lost the next decree.
+ * Checks watch events against the decrees. Each state must be complete as of its decree, and no later change may be
+ * missing, repeated or out of order. A history begins at a snapshot, so a later state may skip changes only across a
+ * snapshot, and only if some priest's history had lost the next decree.
  */
 export function checkWatches(
   watched: readonly Watched[],
@@ -54,7 +54,12 @@ export function checkWatches(
 const entryText = ({ value, version }: { readonly value: string | null; readonly version: number }): string | null =>
   value === null ? null : `${version} ${value}`
 
-/** @param changed by decree, what it has changed @param states by decree, all that there is after it */
+/**
+ * Returns what is wrong with a watcher's events, or null.
+ *
+ * @param changed each decree's changes
+ * @param states all entries after each decree
+ */
 function complaintOf(
   { events, prefix, mayBeCorrected, lostTo }: Watched,
   changed: ReadonlyMap<number, Entries>,
@@ -63,7 +68,7 @@ function complaintOf(
 ): string | null {
   const concerns = ([key]: readonly [string, unknown]) => key.startsWith(prefix)
   const own = new Map([...changed].filter(([, entries]) => [...entries].some(concerns)))
-  /** Everything up to this decree was told; null before the first state is complete. */
+  /** The decree up to which all events were received; null until a state is complete. */
   let toldTo: number | null = null
   let state = new Map<string, string | null>()
   for (const event of events) {

@@ -21,17 +21,14 @@ import {
 const NAMES = ['alpha', 'beta', 'gamma', 'delta', 'epsilon']
 const SPARE_NAMES = ['zeta', 'eta', 'theta', 'iota']
 const SAFETY_MS = [2_000, 15_000] as const
-/** The default α of the product. */
+/** The product's default α (pipeline depth). */
 const ALPHA = 4_096
 
-/** Each special condition below is part of this share of the runs. */
+/** The fraction of runs that gets each special condition below, by default. */
 const SHARE = 1 / 8
-/** Runs with large values take three times as long as others, so they are fewer. */
+/** Runs with large values are rarer, since they take three times as long. */
 const LARGE_VALUES_SHARE = 1 / 12
-/**
- * The purposes of the random numbers for special conditions. With other purposes, each seed would stand for another
- * run.
- */
+/** The names of the random streams for special conditions. Renaming one changes the run that each seed produces. */
 const PURPOSES = {
   largeValues: 'bulk',
   distance: 'ways',
@@ -52,46 +49,52 @@ const VALUE_BYTES = [64 * 1024, 1024 * 1024] as const
 const BYTES_IN_ALL = [1024 * 1024, 5 * 1024 * 1024] as const
 const DISK_BYTES_PER_MS = [50_000, 500_000] as const
 const LINK_BYTES_PER_MS = [250, 1_000_000] as const
-/** Over a narrower link, clients would give up their large writes before any priest has got them. */
+/** Over a slower link, clients' large writes would time out before reaching any priest. */
 const CLIENT_BYTES_PER_MS_MIN = 10_000
 const GRAY_SHARE = 1 / 6
 const PATIENT_SHARE = 1 / 4
-/** Its timeouts are four to seven times as long. The upper end is the most that a priest accepts. */
+/**
+ * The round trip that the "patient" priest expects, which makes its timeouts four to seven times as long. The upper end
+ * is the most that a priest accepts.
+ */
 const PATIENT_ROUND_TRIP_MS = [1_200, 2_000] as const
-/** With this latency, a president's rounds of reads are slow enough to overlap. */
+/** At this latency, the heartbeat rounds that confirm reads are slow enough to overlap. */
 const OVERLAP_LATENCY_MS = 6
-/** From the slowest link that is supported, 512 kbit/s. */
+/** Starts at the slowest supported link, 512 kbit/s. */
 const NARROW_BYTES_PER_MS = [64, 4_000] as const
-/** By which factor low limits are below those of the product. */
+/** The factor by which runs with low limits divide the product's limits. */
 const LIMITS_DIVISOR = [500, 16_000] as const
 const SMALL_PAGES_SHARE = 1 / 3
 const LOW_LIMITS_ALPHA_MAX = 64
 const CUT_ALPHA_MAX = 64
 const LAW_ERROR_FROM_MAX = 60
-/** Snapshots and cuts concern everything that reads a ledger, so they are part of half of the runs. */
+/** Half of the runs have snapshots and truncation, since these affect everything that reads a ledger. */
 const SNAPSHOTS_SHARE = 1 / 2
 const SNAPSHOT_DECREES = [2, 100] as const
 const SNAPSHOT_BYTES = [200, 50_000] as const
 const HISTORY_BYTES = [1, 256 * 1024] as const
-/** From little to much less than half of the smallest share for a president of five with several busy citizens. */
+/**
+ * CPU time per call. Even at the upper end, a president of five with several busy citizens needs well under half of the
+ * smallest `PROCESSOR_SHARE`.
+ */
 const CALL_MS = [0.01, 0.1] as const
 const PROCESSOR_SHARE = [0.12, 0.6] as const
 /** The round trip between two priests that are far apart. */
 const ROUND_TRIP_MS = [60, 300] as const
 const TTL_MS = [1_000, 5_000] as const
-/** By which factor faults are rarer than in other runs: with all of them few presidents last as long as a lease. */
+/** How much rarer faults are in runs with leases. At the full rate, few presidents would last as long as a lease. */
 const RARER_FAULTS = [2, 30] as const
 /** Long enough for many locks to change hands. */
 const LEASES_SAFETY_MS = [8_000, 25_000] as const
-/** Runs with two gods have no changes, so about a third of all have some. */
+/** Runs with two gods have no roll changes, so about a third of all runs have some. */
 const ROLL_CHANGES_SHARE = 3 / 8
-/** Each change fills α numbers with olive-days, and the checkers look at every one. */
+/** Few roll changes if α is large: each fills α decree numbers with no-ops, which the checkers all examine. */
 const LARGE_ALPHA_COMMANDS = 2
 
-/** Around the 64 addresses that gods and priests keep. */
+/** The number of transient priests, chosen to straddle the 64 addresses that gods and priests remember. */
 const VISITORS = [56, 70] as const
 
-/** The plan of a seed. */
+/** Generates the plan for a seed. */
 export function drawPlan(seed: number): Plan {
   const chance = new Chance(`${seed}`).split('plan')
   const usual = drawUsual(seed, chance)
@@ -119,7 +122,7 @@ export function drawPlan(seed: number): Plan {
   }
 }
 
-/** Everything but the special conditions. */
+/** Generates the base plan, without the special conditions. */
 function drawUsual(seed: number, chance: Chance): Plan {
   const names = NAMES.slice(0, drawPriests(chance.split('priests')))
   const priests = names.map((name) => drawPriest(name, chance.split(name)))
@@ -159,7 +162,9 @@ function drawPriests(chance: Chance): number {
   return draw < 0.06 ? 1 : draw < 0.66 ? 3 : 5
 }
 
-/** Mostly small, so that proposals often have to wait for α and changes of the roll soon take effect. */
+/**
+ * Chooses α (pipeline depth). It is mostly small, so that the pipeline often fills and roll changes take effect soon.
+ */
 function drawAlpha(chance: Chance): number {
   const draw = chance.next()
   if (draw < 0.25) return ALPHA
@@ -221,7 +226,7 @@ function drawMessengers(chance: Chance): MessengersPlan {
   return { lose: rate(), repeat: rate(), delay: rate(), delayMs: chance.logBetween(5, 2_000) }
 }
 
-/** Each run has some kinds of faults and lacks others, so that each kind also occurs without most of the others. */
+/** Chooses a random subset of the kinds of faults, so that each kind is also tested without most of the others. */
 function drawFaults(
   chance: Chance,
 ): Pick<Plan, 'faults' | 'faultsFrom' | 'faultMs' | 'pauseMs' | 'godLeavesMs' | 'safetyMs' | 'mayLoseMajority'> {
@@ -244,8 +249,8 @@ function drawFaults(
 }
 
 /**
- * Two gods that both found from the start and are killed between any two steps. They must never found two parliaments
- * over the same priests.
+ * Sometimes adds a second god (supervisor). Both race to found from the start, and may be killed between any two steps.
+ * They must never found two parliaments with the same priests.
  */
 function drawRival(names: readonly string[], priests: readonly PriestPlan[], chance: Chance): Partial<Plan> {
   if (!chance.happens(0.12)) return {}
@@ -264,7 +269,7 @@ function drawRivalRoll(names: readonly string[], chance: Chance): RivalPlan {
   return { names: chance.happens(0.5) || some.length === 0 ? names : some, alpha: drawAlpha(chance) }
 }
 
-/** Large values, and disks and links that take time for each byte. */
+/** Sometimes adds large values, and limits the throughput of disks and links. */
 function drawLargeValues({ priests, links }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.largeValues)
   if (!chance.happens(LARGE_VALUES_SHARE)) return {}
@@ -281,11 +286,11 @@ function drawLargeValues({ priests, links }: Plan, of: Chance): Partial<Plan> {
   }
 }
 
-/** Hosts that are so far apart that a round trip takes longer than the interval between two heartbeats. */
+/** Sometimes places hosts so far apart that a round trip exceeds the heartbeat interval. */
 function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.distance)
   if (!chance.happens(SHARE)) return {}
-  // A round trip contains the distance of each of the two hosts twice.
+  // A round trip includes each of the two hosts' distances twice.
   const equalMs = chance.logBetween(...ROUND_TRIP_MS) / 4
   const areEqual = chance.happens(0.5)
   const distanceMs = Object.fromEntries([
@@ -295,24 +300,27 @@ function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<P
     ]),
     ...citizens.map(({ name }) => [name, chance.between(0, ROUND_TRIP_MS[1] / 4)]),
   ])
-  // A president gives up after an election timeout, so an answer must be able to arrive within that time despite one
-  // spike.
+  // A president resigns after an election timeout without answers, so a round trip plus one latency spike must fit
+  // within it.
   const apartMs = 2 * Math.max(...priests.map(({ name }) => distanceMs[name] ?? 0))
   const roundTripMs = 2 * (apartMs + links.latencyMs + links.jitterMs)
   return { links: { ...links, distanceMs, spikeMs: Math.min(links.spikeMs, TIMING.electionMs - roundTripMs) } }
 }
 
-/** Pages of a single decree. With all limits low, too few decrees are under way for a LastVote to need several pages. */
+/**
+ * Sometimes limits messages to one decree per page (chunk). When all limits are low, too few decrees are in flight for
+ * a LastVote to need several pages.
+ */
 function drawSmallPages({ alpha, largeValues, gray }: Plan, chance: Chance): Partial<Plan> {
   if (!chance.happens(SMALL_PAGES_SHARE) || (largeValues ?? gray) !== null || alpha > LOW_LIMITS_ALPHA_MAX) return {}
   return { limits: { bounds: { pageBytes: 1 }, requestLimits: {} } }
 }
 
-/** All limits of the product divided by the same number, so that a few bytes have the effect of 1 MiB. */
+/** Sometimes divides the product's size limits by one factor, so that a few bytes have the effect of 1 MiB. */
 function drawLimits({ alpha, largeValues, gray, patient }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.limits)
-  // With a large α a new president has to propose thousands of olive-day decrees, and low limits let only a few pass at
-  // a time.
+  // With a large α, a new president must propose thousands of no-op decrees, and low limits let only a few pass at a
+  // time.
   if (!chance.happens(SHARE) || largeValues !== null || alpha > LOW_LIMITS_ALPHA_MAX) return {}
   const share = 1 / chance.logBetween(...LIMITS_DIVISOR)
   const scaled = (bytes: number) => Math.ceil(bytes * share)
@@ -328,15 +336,16 @@ function drawLimits({ alpha, largeValues, gray, patient }: Plan, of: Chance): Pa
       requestLimits: {
         waitingMax: chance.integer(1, 50),
         waitingBytesMax: Math.round(chance.logBetween(200, 10_000)),
-        // Some retries then come too late, and wait for their deadlines. The gray phase would take that for a pause, and
-        // an election that needs a patient priest takes longer than that.
+        // If stored answers expire early, late retries wait until their deadlines. The gray failure phase would mistake
+        // that for a stall, and an election that needs a patient (long-timeout) priest takes longer than answers would
+        // be kept.
         answersKeptMs: gray === null && patient === null ? chance.logBetween(1_500, 6_000) : undefined,
       },
     },
   }
 }
 
-/** Slow processors for all priests and for the whole run, so an election must fit them too. */
+/** Sometimes gives all priests slow processors for the whole run, including elections. */
 function drawProcessors({ priests, largeValues }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.processors)
   if (!chance.happens(SHARE) || largeValues !== null) return {}
@@ -345,7 +354,9 @@ function drawProcessors({ priests, largeValues }: Plan, of: Chance): Partial<Pla
   return { priests: priests.map((priest) => ({ ...priest, processor })) }
 }
 
-/** A law that gives one wrong answer, so that its priest rebuilds it while the parliament goes on. */
+/**
+ * Sometimes makes one priest's law give a wrong answer, so that the priest must rebuild it while the parliament runs.
+ */
 function drawLawError({ priests }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.lawError)
   // A single priest is its own majority. Its wrong answer becomes binding, so the next start rightly halts its law.
@@ -353,7 +364,10 @@ function drawLawError({ priests }: Plan, of: Chance): Partial<Plan> {
   return { lawError: { priest: chance.pick(priests).name, from: chance.integer(1, LAW_ERROR_FROM_MAX) } }
 }
 
-/** Twice α decrees stay in each ledger, so with a large α none would be cut. */
+/**
+ * Sometimes enables frequent snapshots. Not with a large α: each ledger keeps 2α decrees, so nothing would be
+ * truncated.
+ */
 function drawSnapshots({ alpha }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.snapshots)
   if (!chance.happens(SNAPSHOTS_SHARE) || alpha > CUT_ALPHA_MAX) return {}
@@ -368,7 +382,7 @@ function drawSnapshots({ alpha }: Plan, of: Chance): Partial<Plan> {
   }
 }
 
-/** Priests of several releases side by side: each is upgraded by one of its starts, and may go back. */
+/** Sometimes mixes releases: any restart may upgrade or downgrade a priest. */
 function drawReleases(of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.release)
   return chance.happens(SHARE) ? { olderReleaseShare: chance.between(0.2, 0.9) } : {}
@@ -376,7 +390,7 @@ function drawReleases(of: Chance): Partial<Plan> {
 
 function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.rollChanges)
-  // A wrong answer of a law is only found where two others outvote it.
+  // A law's wrong answer is detected only if two other priests outvote it.
   const seatsMin = lawError === null ? 1 : 3
   if (!chance.happens(ROLL_CHANGES_SHARE) || rival !== null || priests.length < seatsMin) return {}
   const spares = SPARE_NAMES.slice(0, chance.integer(2, SPARE_NAMES.length)).map((name) => {
@@ -402,7 +416,7 @@ function drawRollChanges({ priests, alpha, rival, lawError }: Plan, of: Chance):
   }
 }
 
-/** The law of these runs has leases and locks, and no counters. */
+/** Sometimes adds programs that take leases and locks. The law of these runs has no counters. */
 function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.leases)
   if (!chance.happens(SHARE) || rival !== null || largeValues !== null) return {}
@@ -421,7 +435,10 @@ function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, o
   }
 }
 
-/** They are like holders, and their keys live no longer than those ones' leases, for whose end a run waits. */
+/**
+ * Derives writers from the lease holders. Their keys' TTLs do not exceed the holders' leases, whose expiry the run
+ * waits for.
+ */
 function drawWriters({ leases }: Plan, chance: Chance, initial: string): readonly WriterPlan[] {
   return (leases?.holders ?? []).slice(0, chance.pick([0, 1, 2, 2])).map((like, i) => {
     const { at, learn, clockRate, freezeEveryMs, freezeMs, ttlMs: ttlMsMax } = like
@@ -438,7 +455,10 @@ function drawWriters({ leases }: Plan, chance: Chance, initial: string): readonl
   })
 }
 
-/** Each has the TTL of a holder, since a run waits for the end of those leases. */
+/**
+ * Derives programs that share, steal and free locks. Each copies a holder's TTL, since the run waits only for those to
+ * expire.
+ */
 function drawSharers({ leases }: Plan, of: Chance): readonly HolderPlan[] {
   const chance = of.split(PURPOSES.sharers)
   const rarely = () => chance.pick([0, 0.05, 0.2])
@@ -463,10 +483,7 @@ function drawHolder(who: Pick<HolderPlan, 'name' | 'at' | 'learn'>, chance: Chan
   }
 }
 
-/**
- * This fault is drawn with random numbers of its own, so that seeds from before it existed still draw the same other
- * faults.
- */
+/** This fault has its own random stream, so that it does not shift the other faults that a seed generates. */
 const FULL_DISK: LastingFault = 'out of disk space'
 const FULL_DISK_PURPOSE = 'out of room'
 const OTHER_LASTING_FAULTS = LASTING_FAULTS.filter((fault) => fault !== FULL_DISK)
@@ -485,7 +502,10 @@ function drawGray({ priests, rival }: Plan, chance: Chance): Partial<Plan> {
   }
 }
 
-/** The bounds of the gray phase are those of equal timeouts, and large values would make each deposition slow. */
+/**
+ * Sometimes gives one priest much longer timeouts. Not with gray failures, whose bounds assume equal timeouts, nor with
+ * large values, which would make each deposition slow.
+ */
 function drawPatient({ priests, links, rival, gray, largeValues }: Plan, chance: Chance): Partial<Plan> {
   if (!chance.happens(PATIENT_SHARE) || priests.length === 1 || (rival ?? gray ?? largeValues) !== null) return {}
   return {

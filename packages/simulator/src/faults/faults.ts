@@ -4,17 +4,17 @@ import type { GodHost, PriestHost, World } from '../world/hosts.js'
 import { isLedgerFault, type LedgerFault, LedgerFaults } from './ledger-faults.js'
 import type { Fault, LastingFault } from './plan.js'
 
-/** The most operations of a disk before it stops in a write. */
+/** The most disk operations that complete before a 'stop in a write' fault stops the disk. */
 const OPERATIONS_MAX = 6
-/** How soon a priest that went down is started again once all faults have ended. */
+/** The restart delay for a priest that goes down after all faults have ended. */
 const RESTART_MS = 100
 /** How often to check whether a disk has stopped in a write. */
 const CHECK_MS = 1
-/** The faults that strike right after a step of a change of the roll, and how soon. */
+/** The faults that may be injected right after a step of a roll change, and their delay. */
 const TIMELY_FAULTS = ['kill', 'kill', 'power loss', 'power loss of all', 'isolation', 'cut', 'pause'] as const
 const TIMELY_MS = [0.1, 300] as const
 
-/** Causes the faults of the plan on hosts and links until {@link Faults.end}. */
+/** Injects the plan's faults into hosts and links until {@link Faults.end}. */
 export class Faults {
   private readonly world: World
   private readonly machines: readonly PriestHost[]
@@ -25,7 +25,7 @@ export class Faults {
   /** How often each fault happened. */
   readonly counts: Partial<Record<Fault, number>> = {}
   private hasEnded = false
-  /** Functions that end the present faults. */
+  /** Functions that end the active faults. */
   private readonly repairs = new Set<() => void>()
 
   constructor(world: World, hosts: readonly PriestHost[], gods: readonly GodHost[], chance: Chance) {
@@ -50,7 +50,9 @@ export class Faults {
     for (const [fault, meanMs] of Object.entries(faults)) this.schedule(fault as Fault, meanMs * rarer)
   }
 
-  /** A change of the roll is at a step. Such moments are short, so faults at random times would seldom hit them. */
+  /**
+   * May inject a fault right after a step of a roll change. Randomly timed faults would seldom hit that short window.
+   */
   strikeSoon(): void {
     const { plan, scheduler } = this.world
     const chance = this.timelyChance
@@ -60,7 +62,7 @@ export class Faults {
     })
   }
 
-  /** An outage: all priests are killed, and stay down for so long. */
+  /** Kills all priests, and keeps them down for `forMs`. */
   stopAll(forMs: number): void {
     if (this.hasEnded) return
     this.log('outage')
@@ -105,7 +107,7 @@ export class Faults {
 
   private strikeLedgers(fault: LedgerFault, chance: Chance): void {
     const down = this.ledgerFaults.strike(fault, chance)
-    // The fault is left out if the parliament does not tolerate it now.
+    // No host is down if the fault was skipped, as when the parliament cannot tolerate it.
     if (down.length > 0) this.count(fault)
     for (const host of down) this.restartLater(host)
   }
@@ -171,12 +173,12 @@ export class Faults {
       case 'reset':
         return links.hub.reset(host.hostname, chance.pick(this.hosts).hostname)
       case 'black hole':
-        // This lasts until all faults end. If it lasted as long as other faults, no priest would ever notice it.
+        // A black hole lasts until all faults end. If it were as short as other faults, no priest would notice it.
         this.repairs.add(links.hub.blackhole(host.hostname, chance.pick(this.hosts).hostname))
     }
   }
 
-  /** The other ends of its connections get no notice before the machine is back. */
+  /** Powers the host off for a while. Its connections go silent, without a reset, until it is back. */
   private losePower(host: PriestHost): void {
     const reconnect = this.world.links.isolate(host.hostname, true)
     host.losePower()
@@ -207,14 +209,14 @@ export class Faults {
       else if (!this.hasEnded) this.world.scheduler.after(CHECK_MS, check)
     }
     this.repairs.add(() => {
-      // A disk that has already stopped will never call back, so the priest can only go on after a restart.
+      // A disk that has already stopped never calls back, so the priest needs a restart.
       if (host.disk.operationsLeft <= 0) host.losePower()
       host.disk.operationsLeft = Number.POSITIVE_INFINITY
     })
     check()
   }
 
-  /** Ends a fault after this time, or earlier if all faults end. */
+  /** Calls `repair` after `ms`, or when all faults end if that is earlier. */
   private repairLater(repair: () => void, ms = this.drawFaultMs()): void {
     const once = () => {
       if (this.repairs.delete(once)) repair()
@@ -233,16 +235,16 @@ export class Faults {
   }
 }
 
-/** How long each phase of a fault takes that comes and goes. */
+/** The length of each on or off phase of an intermittent fault. */
 const PHASE_MS = [100, 3_000] as const
 const SLOWDOWN = 100
 
 /**
- * Faults that last until {@link LastingFaults.end}, on fewer than half of the priests. All others are up and connected
- * with each other, and have working disks, unharmed ledgers and seats. They are a majority, so decrees must pass.
+ * Injects faults into a minority of the priests until {@link LastingFaults.end}. The others are a healthy, connected
+ * majority, so decrees must still pass.
  */
 export class LastingFaults {
-  /** How often priests have come back that are isolated again and again. */
+  /** How often intermittently isolated priests have been reconnected. */
   reconnections = 0
   private readonly world: World
   private readonly hosts: readonly PriestHost[]
@@ -257,18 +259,19 @@ export class LastingFaults {
     this.chance = chance
   }
 
-  /** Which priest has which fault. */
+  /** Describes which priest has which fault. */
   get text(): string {
     return this.descriptions.join(', ')
   }
 
   /**
-   * Must be called when all other faults have ended.
-   * @param order in which the priests are struck
-   * @returns false if the parliament needs every priest now
+   * Starts the faults. All other faults must have ended.
+   *
+   * @param order the order in which priests get faults
+   * @returns false if the parliament cannot spare any priest
    */
   begin(faults: readonly LastingFault[], order = this.chance.shuffled(this.hosts)): boolean {
-    // Replies need a majority whose laws agree.
+    // A priest with a wrong law does not count as sound, since replies need a majority whose laws agree.
     const wrong = this.world.plan.lawError?.priest
     const sound = order.filter((host) => !host.isImpaired && host.name !== wrong && this.isFounded(host))
     const spare = sound.length - Math.floor(this.hosts.length / 2) - 1

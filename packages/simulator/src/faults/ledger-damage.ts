@@ -4,41 +4,37 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
 
 /**
- * What was done to a ledger while its priest was down. `return`: a wiped ledger is back, undamaged, and has lost its
- * seat.
+ * A fault applied to a ledger while its priest was down. `return` restores a wiped ledger, undamaged, after it has lost
+ * its seat.
  */
 export type Harm = 'damage' | 'wipe' | 'rollback' | 'return'
 
-/** What has happened to the ledger of one host, and whether the parliament can rely on that ledger. */
+/** Tracks the faults in one host's ledger, and whether the parliament can rely on it. */
 export class LedgerCondition {
-  /** The birth of the ledger that was opened last; null before that. */
+  /** The birth (storage id) of the ledger opened last; null before that. */
   birth: Birth | null = null
   private readonly births = new Set<Birth>()
-  /** What was done since the ledger was last opened. */
+  /** The latest fault since the ledger was last opened. */
   private harm: Harm | null = null
-  /** The ledger from before a wipe is back, whatever else was done to it since. */
+  /** Whether the ledger was restored after a wipe, even if other faults followed. */
   private isReturned = false
-  /**
-   * Peers or the priest's own law may notice a rollback at any time. Then the priest begins a new ledger with a new
-   * birth.
-   */
+  /** Whether peers or the priest's own law may still detect a rollback, which makes the priest start a new ledger. */
   private mayBeDoubted = false
-  /** The present birth has had no seat yet. */
+  /** Whether the current ledger is still waiting for its first seat. */
   private hasNoSeat = false
   /**
-   * The snapshots from which the law starts may be damaged. Then the priest takes no part before it has one from
-   * others.
+   * Whether the law's snapshots may be damaged. If they are, the priest does not participate until it has fetched one.
    */
   private mayLackSnapshot = false
-  /** Decrees up to this number may have been damaged and not yet learnt again. */
+  /** Decrees up to this number may be damaged and not yet fetched again. */
   private holesTo = 0
 
-  /** Whether there is a ledger to which nothing was done since it was opened. */
+  /** Whether a ledger exists and has had no fault since it was opened. */
   get isUnharmed(): boolean {
     return this.birth !== null && this.harm === null
   }
 
-  /** Whether the ledger may be worse than its priest knows. A wiped one is not. */
+  /** Whether the ledger may have defects that its priest is unaware of. False for a wiped ledger. */
   get isFlawed(): boolean {
     if (this.harm !== null) return this.harm !== 'wipe'
     return this.mayBeDoubted || this.mayLackSnapshot || this.holesTo > 0
@@ -50,16 +46,17 @@ export class LedgerCondition {
     if (harm === 'return' || harm === 'wipe') this.isReturned = harm === 'return'
   }
 
-  /** A snapshot was damaged. What the priest has promised and voted is all there. */
+  /** Records damage to a snapshot, which leaves promises and votes intact. */
   snapshotDamaged(): void {
     this.mayLackSnapshot = true
   }
 
   /**
-   * The priest has opened its ledger.
-   * @param isWantedAgain whether the name of a ledger has left the roll and was wanted since. Then its priest begins
-   * anew.
-   * @returns what is wrong with the result; null if nothing is
+   * Checks a ledger that its priest has just opened against the faults it had.
+   *
+   * @param isWantedAgain whether a ledger's priest was removed from the roll and requested again, which makes it start
+   * a new ledger
+   * @returns what is wrong, or null
    */
   opened({ me, durableState }: LedgerReading, isWantedAgain: (birth: Birth) => boolean): string | null {
     const { harm, birth, mayBeDoubted, isReturned } = this
@@ -78,21 +75,22 @@ export class LedgerCondition {
       return hasHoles && harm === null && !hadHoles ? 'lacks decrees, though nothing harmed its ledger' : null
     }
     this.hasNoSeat = true
-    // If a returned ledger was damaged as well, its priest has already begun a new one, and there is nothing left to
-    // doubt.
+    // If a restored ledger was also damaged, its priest has already started a new one, so no rollback is left to
+    // detect.
     this.mayBeDoubted = isReturned && isOld
     if (harm !== null || mayBeDoubted || isWantedAgain(birth)) return null
     return `doubts its ledger, though nothing harmed it: ${durableState.doubted}`
   }
 
   /**
-   * Whether the parliament may have to do without the priest's vote, or without decrees that its ledger should hold.
+   * Whether the priest may be unable to vote, or its ledger may be missing decrees.
+   *
    * @param status null while the priest is down
    */
   isImpaired(status: PriestStatus | null): boolean {
     if (this.harm !== null || this.mayBeDoubted) return true
     if (this.hasNoSeat && status !== null && status.state === 'legislator') this.hasNoSeat = false
-    // A priest whose law has halted votes, although it may still lack the snapshot of a pause.
+    // A priest whose law has halted still votes, although it may lack the snapshot taken when the law was paused.
     if (this.mayLackSnapshot && status?.state === 'legislator' && !status.ownLaw?.halted) this.mayLackSnapshot = false
     if (this.holesTo > 0 && status !== null && status.applied >= this.holesTo) this.holesTo = 0
     return this.hasNoSeat || this.mayLackSnapshot || this.holesTo > 0
@@ -100,17 +98,20 @@ export class LedgerCondition {
 }
 
 const SECTOR_BYTES = 512
-/** Where a page has its header, its two seals and its restatement. A page cannot be read without them. */
+/**
+ * The offsets of a ledger page's header, two seals (commit records) and restatement (checkpoint). The page is
+ * unreadable without them.
+ */
 const VITAL_OFFSETS = [0, 4_096, 8_192, 12_288]
 const VITAL_BYTES = 400
 const FLIPS_MAX = 3
 
 export interface Damage {
-  /** What was done, for people. */
+  /** A description for the log. */
   readonly what: string
-  /** The last page is lost, so the ledger looks as it did earlier, and only peers can notice. */
+  /** Whether the last page was lost. The ledger then looks like an older one, which only peers can detect. */
   readonly isRollback: boolean
-  /** The last batch has a sector of zeros. After a power loss it looks like a batch that was never synced. */
+  /** Whether a sector of the last batch was zeroed. After a power loss, that batch looks as if it was never synced. */
   readonly isZeroed: boolean
 }
 
@@ -153,9 +154,10 @@ export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance):
 }
 
 /**
- * Damages one snapshot of a ledger whose priest is down: a bit is flipped, the end is cut off, or the file is lost. It
- * may also be one that is being written or received.
- * @returns what was done; null if there is none
+ * Damages one snapshot of a priest that is down, possibly an unfinished one, by flipping a bit, truncating it or
+ * deleting it.
+ *
+ * @returns a description; null if there is no snapshot
  */
 export function damageSnapshot(disk: SimulatedDisk, folder: string, chance: Chance): string | null {
   const names = disk.list(`${folder}/snapshots`) ?? []
@@ -168,14 +170,14 @@ export function damageSnapshot(disk: SimulatedDisk, folder: string, chance: Chan
     disk.wipe(path)
     return `${name}: lost`
   }
-  // Most of the first block is empty.
+  // Favor the first bytes, since the rest of the first block is empty.
   const at = chance.happens(0.3) ? chance.integer(0, Math.min(200, size - 1)) : chance.integer(0, size - 1)
   if (fault === 'flip') disk.flip(path, at, 1 << chance.integer(0, 7))
   else disk.cut(path, at)
   return `${name}: ${fault === 'flip' ? 'a bit flipped' : 'cut off'} at ${at}`
 }
 
-/** Where the records of the last batch begin; null if that batch has no records. */
+/** Returns where the last batch's records begin; null if it has none. */
 function lastBatch(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'page' | 'offset'> | null {
   const records: WrittenRecord[] = []
   const reading = readLedger(disk, folder, {
@@ -189,7 +191,7 @@ function lastBatch(disk: SimulatedDisk, folder: string): Pick<WrittenRecord, 'pa
   return first !== undefined && first.batch === reading?.batch ? first : null
 }
 
-/** An offset in a vital part of the page, or anywhere up to the last byte that was written. */
+/** Picks an offset near one of `VITAL_OFFSETS`, or anywhere up to the last written byte. */
 function drawOffset(disk: SimulatedDisk, path: string, chance: Chance): number {
   if (chance.happens(0.4)) return chance.pick(VITAL_OFFSETS) + chance.integer(0, VITAL_BYTES)
   const bytes = disk.read(path, 0, disk.size(path))

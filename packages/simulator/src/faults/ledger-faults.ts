@@ -3,7 +3,7 @@ import { majorityOf, namesText } from '../checkers/roll-model.js'
 import type { Chance } from '../world/chance.js'
 import type { GodHost, PriestHost, World } from '../world/hosts.js'
 
-/** Faults that take away a ledger or a part of it. */
+/** Faults that destroy all or part of a ledger. */
 const LEDGER_FAULTS = ['damage', 'snapshot damage', 'wipe', 'wipe of two', 'put back'] as const
 export type LedgerFault = (typeof LEDGER_FAULTS)[number]
 
@@ -11,14 +11,14 @@ export const isLedgerFault = (fault: string): fault is LedgerFault =>
   (LEDGER_FAULTS as readonly string[]).includes(fault)
 
 /**
- * Damages, wipes and rolls back ledgers. Fewer than half of the priests of each roll are impaired at a time, so that the
- * parliament must make progress once all faults have ended. With `mayLoseMajority` in the plan there may be more.
+ * Damages, wipes and rolls back ledgers. Fewer than half of the priests of each roll are impaired at a time, so that
+ * the parliament must make progress once all faults have ended. With `mayLoseMajority` in the plan there may be more.
  */
 export class LedgerFaults {
   private readonly world: World
   private readonly hosts: readonly PriestHost[]
   private readonly gods: readonly GodHost[]
-  /** The names of each roll that the parliament may still need, or may get by commands that were given. */
+  /** The names on each roll that the parliament may still need, or that pending commands may produce. */
   private rolls: readonly (readonly string[])[]
   private hadSeats = false
   private hasLost = false
@@ -32,30 +32,28 @@ export class LedgerFaults {
   }
 
   /**
-   * Whether all priests had seats at some time before the first of these faults. Before that none happens: if some
-   * priests have voted for the founding and others have not, the loss of one ledger can make it impossible to found any
-   * parliament.
+   * Whether all priests have had seats. No ledger fault is injected before that: if only some priests have voted for
+   * the founding, losing one ledger can make any founding impossible.
    */
   get allHadSeats(): boolean {
     return this.hadSeats
   }
 
-  /**
-   * Whether half of the priests or more were impaired at a time. Then the parliament need not make progress ever again.
-   */
+  /** Whether half of the priests or more were ever impaired together. If so, progress is not required. */
   get hasLostMajority(): boolean {
     return this.hasLost
   }
 
-  /** This roll is settled, and no command that was given can change it any more. */
+  /** Records that `names` is the settled roll, and that no pending command can change it. */
   rollIs(names: readonly string[]): void {
     this.rolls = [names]
     this.hadSeats = true
   }
 
   /**
-   * Whether these commands may be given. If so, faults respect each roll that they may lead to, in either order. The
-   * president must wait by itself for a priest that is down or wiped, but it cannot know of harm that nobody has noticed.
+   * Returns whether these roll changes are safe to request. If so, later faults take into account every roll they may
+   * produce, in either order. The president itself must wait for a priest that is down or wiped, but it cannot know of
+   * undetected damage.
    */
   rollMayChange(wishes: readonly RollWish[], seatsMin: number): boolean {
     const rolls = new Map(this.rolls.map((names) => [namesText(names), names]))
@@ -81,7 +79,7 @@ export class LedgerFaults {
     return this.rolls.every((names) => hasMajorityWithout(impaired, names))
   }
 
-  /** @returns the hosts that are down because of it; none if the parliament does not tolerate the fault now */
+  /** Injects a fault. @returns the hosts that it took down; none if the parliament cannot tolerate it */
   strike(fault: LedgerFault, chance: Chance): readonly PriestHost[] {
     const picked = this.pick(fault === 'wipe of two' ? 2 : 1, chance)
     return picked.filter((host) => this.harm(fault, host, chance))
@@ -126,9 +124,9 @@ export class LedgerFaults {
   }
 
   /**
-   * Whether these are all priests of a roll, so that no peer could notice what they have forgotten, or all that some god
-   * has to found. That god would rightly found a second parliament (seed 10400582, where a rival god had to found a
-   * single priest).
+   * Whether `impaired` includes a whole roll, so that no peer could notice what they forgot, or all founders of some
+   * god (supervisor). That god would rightly found a second parliament (seed 10400582, where a rival god had a single
+   * founder).
    */
   private areAllOfSomeRoll(impaired: readonly PriestHost[]): boolean {
     const areImpaired = (names: readonly string[]) =>
@@ -137,8 +135,8 @@ export class LedgerFaults {
   }
 
   /**
-   * A ledger was rolled back and no peer was there to notice. The protocol does not protect against that, so the priest
-   * loses its ledger altogether before it can say something that contradicts what it has forgotten.
+   * Wipes a ledger whose rollback no peer noticed, before its priest can contradict what it has forgotten. The protocol
+   * does not protect against that case.
    */
   private wipeUnnoticed(name: string): void {
     const host = this.hosts.find((each) => each.name === name)

@@ -3,8 +3,8 @@ import type { Scheduler } from '../world/scheduler.js'
 import type { MessengersPlan } from './plan.js'
 
 /**
- * The paper's messengers (section 3.1). They lose, repeat and delay single frames between priests, or single letters of
- * an acted-out Synod. A delayed frame may be overtaken by later ones. Messengers never change what a frame says.
+ * The paper's unreliable messengers (section 3.1). They lose, duplicate, delay and reorder single frames between
+ * priests, or letters in the Synod demo, but never corrupt them.
  */
 export class Messengers {
   private readonly scheduler: Pick<Scheduler, 'after'>
@@ -23,7 +23,7 @@ export class Messengers {
     this.isReliable = true
   }
 
-  /** @param deliver hands a frame to the connection, which may be closed by then */
+  /** @param deliver passes a frame to the connection, which may be closed by then */
   carry<T>(frame: T, deliver: (frame: T) => void): void {
     const { lose, repeat, delay } = this.plan
     if (this.isReliable || lose + repeat + delay === 0) return deliver(frame)

@@ -1,45 +1,49 @@
 import type { PriestOptions } from '@paxon/priest'
 import type { ProgramsPlan } from '../programs/services.js'
 
-/** Every parameter of a run. It is drawn from the seed and printed with a failure. */
+/** All parameters of a run. The plan is generated from the seed, and printed on failure. */
 export interface Plan {
   readonly seed: number
   readonly alpha: number
-  /** The size of a ledger's pages. */
+  /** The size of a ledger's pages (segment files). */
   readonly pageBytes: number
-  /** Those of the founding. */
+  /** The founding priests. */
   readonly priests: readonly PriestPlan[]
   /** Null if the names on the roll never change. Nothing else in the plan depends on it. */
   readonly rollChanges: RollChangesPlan | null
   readonly citizens: readonly CitizenPlan[]
   /** The secret that priests and citizens share; null for none. */
   readonly secret: string | null
-  /** Whether clients use an entry of the rights where they can, so that their sessions and leases have an owner. */
+  /**
+   * Whether clients authenticate with an entry of the rights file where possible, so that their sessions and leases
+   * have an owner.
+   */
   readonly usesRights: boolean
   /** The number of keys that citizens read and write. */
   readonly registers: number
   readonly counters: number
   /** Null if all values are small. */
   readonly largeValues: LargeValuesPlan | null
-  /** Null for the limits of the product. */
+  /** Null for the product's default limits. */
   readonly limits: LimitsPlan | null
   /** Null if nobody takes leases or locks. */
   readonly leases: LeasesPlan | null
   /**
-   * Programs that write keys that expire, and counters. Only runs with leases have any, and nothing depends on them.
+   * Programs that write expiring keys and counters. Only runs with leases have any, and nothing else in the plan
+   * depends on them.
    */
   readonly writers: readonly WriterPlan[]
-  /** Programs that limit prefixes, and write keys there. Only runs with leases have any. */
+  /** Programs that set size limits on prefixes and write under them. Only runs with leases have any. */
   readonly limiters: readonly WriterPlan[]
   /** More holders of the same locks, which also share, steal and free them. Only runs with leases have any. */
   readonly sharers: readonly HolderPlan[]
-  /** Null except in the run with programs, which some seeds have after their first one. */
+  /** Null except in the extra run that tests the client library with application programs. */
   readonly programs: ProgramsPlan | null
-  /** Null if all laws answer alike. */
+  /** Null if no law gives a wrong answer. */
   readonly lawError: LawErrorPlan | null
-  /** Null for the product's, which no run reaches: then no snapshot is saved, and no ledger is cut. */
+  /** Null for the product's default intervals, which are so long that no run saves a snapshot or truncates a ledger. */
   readonly snapshots: SnapshotsPlan | null
-  /** How likely each start of a priest in the safety phase runs an earlier release; 0 if all run this program. */
+  /** The probability that a priest starting during the faults runs an older release. */
   readonly olderReleaseShare: number
   readonly links: LinksPlan
   readonly messengers: MessengersPlan
@@ -50,18 +54,19 @@ export interface Plan {
   /** How long a fault lasts, for example how long a killed priest stays down or a link stays cut. */
   readonly faultMs: readonly [low: number, high: number]
   readonly pauseMs: readonly [low: number, high: number]
-  /** How long after the founding god stops for good; null if it never does. */
+  /** How long after the founding god (the supervisor) stops for good; null for never. */
   readonly godLeavesMs: number | null
-  /** Null if all faults end with the safety phase. */
+  /** Null if no faults outlast the safety phase (see `safetyMs`). */
   readonly lastingFaults: LastingFaultsPlan | null
-  /** Null if the run has no gray phase. */
+  /** Null if the run has no phase of gray failures (lasting faults under load). */
   readonly gray: GrayPlan | null
-  /** Null if all priests have the same timeouts. Otherwise the run has a phase of depositions. */
+  /** One priest with longer timeouts, which is deposed to provoke stale reads; null for none. */
   readonly patient: PatientPlan | null
-  /** A second god that founds at the same time; null if there is one god. */
+  /** A second god (supervisor) that races to found the parliament; null for none. */
   readonly rival: RivalPlan | null
   /**
-   * After how many calls into its code a god is killed, drawn again for each start. Null if only the fault kills it.
+   * The range for the number of calls into a god's code after which it is killed, chosen for each start. Null if only
+   * the 'god killed' fault kills it.
    */
   readonly godCalls: readonly [low: number, high: number] | null
   /**
@@ -75,57 +80,57 @@ export interface Plan {
 
 export interface PriestPlan {
   readonly name: string
-  /** By how many milliseconds its clock advances in one virtual millisecond. */
+  /** The priest's clock speed relative to virtual time. */
   readonly clockRate: number
-  /** How long a turn of its event loop takes. */
+  /** The duration of one event loop iteration. */
   readonly turnMs: number
-  /** Null for one that takes no time. */
+  /** Null if processing takes no time. */
   readonly processor: ProcessorPlan | null
   readonly disk: DiskPlan
-  /** The gods whose addresses it gets, in the order in which it tries them. */
+  /** The gods (supervisors) that the priest tries, in order. */
   readonly gods: readonly string[]
   readonly lastResort?: boolean
 }
 
-/** An operator gives commands that change the roll, during the faults. */
+/** How a simulated operator changes the roll during the faults. */
 export interface RollChangesPlan {
   /** Machines that are out of service at first. */
   readonly spares: readonly PriestPlan[]
-  /** The most commands, and the mean pause before each. */
+  /** The maximum number of commands, and the mean pause before each. */
   readonly commands: number
   readonly pauseMs: number
-  /** The range from which the deadline of each command is drawn. */
+  /** The range of the commands' deadlines. */
   readonly deadlineMs: readonly [low: number, high: number]
   /** The fewest seats that a roll may have. */
   readonly seatsMin: number
-  /** How likely a removed priest is destroyed at once. Otherwise it goes on as a learner. */
+  /** The probability that a removed priest is destroyed immediately instead of staying as a learner. */
   readonly destroyShare: number
-  /** By which factor faults are rarer than the plan says: with all of them few changes would get far. */
+  /** The factor by which faults are made rarer. At the full rate, few changes would get far. */
   readonly rarerFaults: number
-  /** How likely one more fault strikes right after a step of a change. */
+  /** The probability of an extra fault right after each step of a change. */
   readonly strikeShare: number
-  /** The safety phase is at least this long. */
+  /** The minimum length of the phase with faults. */
   readonly safetyMs: number
-  /** How many priests god meets after each start that never come back. */
+  /** How many transient priests register with god after each of its starts and never return. */
   readonly visitors: number
-  /** Whether newcomers get the addresses of destroyed priests, and have those of visitors. */
+  /** Whether new priests reuse the addresses of destroyed priests and of `visitors`. */
   readonly reusesAddresses: boolean
 }
 
-/** A slow processor of which a process gets only a share, like a container with a limit. */
+/** A slow processor with a CPU quota, as in a container. */
 export interface ProcessorPlan {
-  /** How long a call into the process takes. */
+  /** CPU time per call into the process. */
   readonly callMs: number
-  /** How long it takes for each KiB of a frame that has arrived. */
+  /** CPU time per KiB of a received frame. */
   readonly kibMs: number
-  /** The part of each 100 ms for which the process may run. */
+  /** The fraction of each 100 ms in which the process may run. */
   readonly share: number
 }
 
 export interface DiskPlan {
   /** How long a sync or a read takes on average: each takes 0.5 to 1.5 times as long. */
   readonly syncMs: number
-  /** How likely an operation takes `slowMs` instead. */
+  /** The probability that an operation takes `slowMs` instead. */
   readonly slowProbability: number
   readonly slowMs: number
   /** The throughput of reads and writes together; null if only the number of operations counts. */
@@ -135,17 +140,17 @@ export interface DiskPlan {
 
 export interface CitizenPlan {
   readonly name: string
-  /** The priests whose addresses it gets. */
+  /** The priests whose addresses the citizen starts with. */
   readonly at: readonly string[]
-  /** Whether it learns the addresses of the other priests. */
+  /** Whether the citizen discovers the other priests' addresses. */
   readonly learn: boolean
-  /** The number of calls that it makes at a time. */
+  /** The number of concurrent calls. */
   readonly inFlight: number
   /** The mean pause between two calls. */
   readonly thinkMs: number
-  /** The range from which the deadline of each call is drawn. */
+  /** The range of the calls' deadlines. */
   readonly deadlineMs: readonly [low: number, high: number]
-  /** The mean time after which it replaces its client; null for never. */
+  /** The mean time until the citizen replaces its client instance; null for never. */
   readonly reconnectMs: number | null
 }
 
@@ -156,19 +161,21 @@ export interface LeasesPlan {
 }
 
 export interface HolderPlan extends Pick<CitizenPlan, 'name' | 'at' | 'learn'> {
-  /** Whether the client library keeps its locks and leases. Otherwise it does so itself, and may forget them. */
+  /**
+   * Whether the holder uses the client library's lock API. Otherwise it sends raw requests, and may abandon its leases.
+   */
   readonly usesLibrary: boolean
-  /** How likely it takes a lock as a reader, steals it, or frees a holder instead. By default it does none of these. */
+  /** The probabilities that the holder takes a shared lock, steals a lock, or frees another's lock. Default: never. */
   readonly shares?: { readonly read: number; readonly steal: number; readonly free: number }
-  /** By how many milliseconds its clock advances in one virtual millisecond. */
+  /** The holder's clock speed relative to virtual time. */
   readonly clockRate: number
   readonly ttlMs: number
-  /** The mean time between two locks. */
+  /** The mean pause before taking the next lock. */
   readonly thinkMs: number
-  /** The mean time for which it waits for a lock, and for which it holds one. */
+  /** The mean times for which the holder waits for a lock, and holds it. */
   readonly patienceMs: number
   readonly holdMs: number
-  /** The mean time between two freezes of its process, null for never, and how long one takes. */
+  /** The mean time between freezes of the process (null for never), and the range of their length. */
   readonly freezeEveryMs: number | null
   readonly freezeMs: readonly [low: number, high: number]
 }
@@ -183,22 +190,22 @@ export interface WriterPlan
 /** Links between two hosts. */
 export interface LinksPlan {
   readonly latencyMs: number
-  /** The most that is added to the latency, drawn for each frame. */
+  /** The maximum random latency added to each frame. */
   readonly jitterMs: number
-  /** What is added to the latency of a few frames. */
+  /** The extra latency of a spike, which hits a few frames. */
   readonly spikeMs: number
   readonly spikeProbability: number
   /** The throughput of each direction of a connection. */
   readonly bytesPerMs: number
-  /** The same for clients and gods, where it differs. */
+  /** The throughput for clients and gods, if different. */
   readonly clientBytesPerMs?: number
-  /** How many bytes a kernel takes, so that the sender does not see them as buffered. */
+  /** The size of the kernel's send buffer, whose bytes the sender does not see as queued. */
   readonly kernelBytes?: number
-  /** By host, what is added to the latency of each frame that it sends or receives. */
+  /** Extra latency for each frame that a host sends or receives. */
   readonly distanceMs: Readonly<Record<string, number>>
 }
 
-/** How likely a messenger loses, repeats or delays a single frame between priests (the paper, section 3.1). */
+/** The probabilities that a frame between priests is lost, duplicated or delayed (the paper, section 3.1). */
 export interface MessengersPlan {
   readonly lose: number
   readonly repeat: number
@@ -210,7 +217,7 @@ export interface MessengersPlan {
 export interface LargeValuesPlan {
   /** The share of large values among all that are written to registers. */
   readonly share: number
-  /** The range from which the size of each is drawn. */
+  /** The range of their sizes. */
   readonly bytes: readonly [low: number, high: number]
   /** Once all large values together have this size, the rest are small. This keeps a run short. */
   readonly bytesInAll: number
@@ -219,35 +226,37 @@ export interface LargeValuesPlan {
 /** Limits so low that small decrees and few citizens reach them. */
 export type LimitsPlan = Required<Pick<PriestOptions, 'bounds' | 'requestLimits'>>
 
-/** Snapshots after a few decrees, and a history of a few pages, so that ledgers are cut many times in a run. */
+/** Frequent snapshots and a short history, so that ledgers are truncated many times in a run. */
 export type SnapshotsPlan = Required<Pick<PriestOptions, 'history'>> & {
   readonly snapshotIntervals: { readonly decrees: number; readonly bytes: number }
 }
 
-/** One priest's law answers one decree differently from the others, in a way that only the digest of answers shows. */
+/**
+ * One priest's law answers one decree differently from the others. Only the digest (checksum) of answers reveals it.
+ */
 export interface LawErrorPlan {
   readonly priest: string
-  /** The error is in the answer to the first decree with this number or a larger one. */
+  /** The law errs on the first decree at or after this number. */
   readonly from: number
 }
 
-/** After the safety phase fewer than half of the priests keep a fault, and decrees must pass nevertheless. */
+/** A phase after the random faults, in which a minority of the priests stays faulty and decrees must still pass. */
 export interface LastingFaultsPlan {
-  /** One for each priest that the parliament can do without. */
+  /** One fault per priest that the parliament can spare. */
   readonly faults: readonly LastingFault[]
   /** How many decrees must pass. */
   readonly puts: number
-  /** The pause between two of them. */
+  /** The pause between those decrees. */
   readonly pauseMs: number
 }
 
-/** Faults that strike a healthy parliament under load, and last. Each field is drawn independently of the others. */
+/** Gray failures: lasting faults injected into a healthy parliament under load. The fields are chosen independently. */
 export interface GrayPlan {
-  /** Each strikes another priest, as long as a majority is left. */
+  /** Each fault hits a different priest, as long as a majority is left. */
   readonly faults: readonly LastingFault[]
-  /** The first of them strikes the president. Otherwise it may strike any priest. */
+  /** Whether the first fault hits the president rather than a random priest. */
   readonly strikesPresident: boolean
-  /** How much longer the syncs of one priest of that majority take. */
+  /** Extra fsync latency for one priest of the remaining majority. */
   readonly slowSyncMs: number
   /** The throughput between priests. */
   readonly bytesPerMs: number
@@ -262,16 +271,13 @@ export interface PatientPlan {
   readonly roundTripMs: number
 }
 
-/** A second god, which is to found a parliament of these priests. */
+/** A second god (supervisor), which tries to found a parliament of `names`. */
 export interface RivalPlan {
   readonly names: readonly string[]
   readonly alpha: number
 }
 
-/**
- * Faults that happen again and again. Each name is also a purpose of the random numbers, so renaming one changes all
- * runs.
- */
+/** The recurring faults. Each name also seeds a random stream, so renaming one changes all runs. */
 export const FAULTS = [
   'kill',
   'power loss',
@@ -298,7 +304,7 @@ export const FAULTS = [
 ] as const
 export type Fault = (typeof FAULTS)[number]
 
-/** Faults that last while decrees must pass. */
+/** Faults that persist in a phase in which decrees must still pass. */
 export const LASTING_FAULTS = [
   'down',
   'killed again and again',
@@ -315,15 +321,18 @@ export const LASTING_FAULTS = [
 ] as const
 export type LastingFault = (typeof LASTING_FAULTS)[number]
 
-/** The names of the first god and of its rival, as hosts. */
+/** The host names of the first god (supervisor) and its rival. */
 export const GOD = 'god'
 export const RIVAL = 'rival'
-/** By how many milliseconds a clock may advance in one virtual millisecond. */
+/** The range of clock speeds relative to virtual time. */
 export const CLOCK_RATES = [0.9, 1.1] as const
 
-/** The secret of an entry that may write everything. */
+/** The secret of a rights entry that may write all keys. */
 export const ENTRY_SECRET = 'open sesame for clients'
 
-/** The secret with which clients connect. Priests of an older release would keep rights from working. */
+/**
+ * Returns the secret that clients connect with. Rights entries are not used with priests of an older release, which
+ * would break them.
+ */
 export const clientSecretOf = ({ secret, usesRights, olderReleaseShare }: Plan): string | null =>
   secret !== null && usesRights && olderReleaseShare === 0 ? ENTRY_SECRET : secret

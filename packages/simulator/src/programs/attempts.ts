@@ -4,14 +4,14 @@ import type { Replay } from './replay.js'
 
 export type Lock = NonNullable<WriteOptions['lock']>
 
-/** What must pass in one decree or not at all: a plain write, or one run of a function that reads and writes. */
+/** A unit that must pass in one decree or not at all: a plain write, or one run of a callback that reads and writes. */
 export class Attempt {
-  /** The value of all its puts. No other attempt has it. */
+  /** The unique value that all of this attempt's puts write. */
   readonly value: string
   readonly reads = new Map<string, string | null>()
-  /** Null deletes the key. */
+  /** The values written, by key; null for a deletion. */
   readonly writes = new Map<string, string | null>()
-  /** False until the function has returned. */
+  /** False until the callback has returned. */
   mayPass = false
   private hasFailedRead = false
   private readonly lock: Lock | undefined
@@ -41,12 +41,15 @@ export class Attempt {
     this.writes.set(key, null)
   }
 
-  /** The decrees that have any of its puts. */
+  /** Returns the decrees that contain any of this attempt's puts. */
   decreesIn(replay: Replay): number[] {
     return [...new Set([...this.writes].flatMap(([key, value]) => (value === null ? [] : replay.writesOf(key, value))))]
   }
 
-  /** If it has passed, then once, as a whole, under its lock, and while all that it had read was still true. */
+  /**
+   * Returns what is wrong, or null. An attempt may pass only once, atomically, with its lock held and its reads still
+   * current.
+   */
   objection(replay: Replay, [decree, again] = this.decreesIn(replay)): string | null {
     if (decree === undefined) return null
     const passed = `${this.value} has passed as decree ${decree}`
@@ -59,7 +62,7 @@ export class Attempt {
     return fenceObjection(replay, decree, this.lock)
   }
 
-  /** Whether all its reads were true at one moment, which is not before this decree. */
+  /** Whether all reads match the state after one decree, numbered `from` or later. */
   wereTrueTogether(replay: Replay, from: number): boolean {
     const reads = [...this.reads]
     const moments = reads.flatMap(([key]) => replay.changesOf({ key }).map(({ version }) => Math.max(from, version)))
@@ -75,7 +78,10 @@ export function fenceObjection(replay: Replay, decree: number, lock: Lock | unde
   return null
 }
 
-/** At most one attempt of a call passes: the last one if the call resolves, and none if its outcome is `none`. */
+/**
+ * Checks that at most one attempt of a call passed: the last one if the call resolved, and none if its outcome is
+ * `none`.
+ */
 export function objectionToAttempts(replay: Replay, call: Call, attempts: readonly Attempt[]): string | null {
   for (const attempt of attempts) {
     const [decree] = attempt.decreesIn(replay)

@@ -8,30 +8,33 @@ import type { Replay } from './replay.js'
 import { ORDERS, tolerating, writeOnce } from './writing.js'
 
 const NAME = 'consumer'
-/** Each batch reads and writes this key, as a sum would be. */
+/** Each batch reads and writes this key, like a running total. */
 const SUM = 'sum'
 const KEYS = { prefix: ORDERS }
-/** How likely a program ends at a batch that goes on with the decree of the last one. */
+/** The probability that a program exits during a batch that continues the previous batch's decree. */
 const END_WITHIN_SHARE = 0.75
-/** How likely the sum is overwritten during a batch, with a value that ends in `RIVAL`, and `end` is called. */
+/**
+ * The probabilities, per batch, of a conflicting write to `SUM` (with a value ending in `RIVAL`) and of a call to
+ * `end`.
+ */
 const [CONFLICT_SHARE, END_SHARE] = [0.05, 0.05]
 const RIVAL = '-rival'
 
 type OnGap = NonNullable<ConsumeOptions['onGap']>
 
-/** The key that a handler writes for a change. */
+/** Returns the key that a handler writes to mark a change as handled. */
 const markOf = ({ version, key }: KeyChange): string => `handled/${version}/${key.slice(ORDERS.length)}`
 
 /** The instances of one consumer. Together they must commit each change once, and in order. */
 export class Consumers {
-  /** The decrees of the states that `onGap` has got. */
+  /** The decree numbers of the states passed to `onGap`. */
   private readonly gaps: number[] = []
-  /** The decree that the cursor had to reach in the end. */
+  /** The decree that the cursor must reach by the end of the run. */
   private upTo = 0
-  /** How many calls had begun when the first instance was ready. */
+  /** The number of calls begun before the first instance was ready. */
   private readyAfter = Number.POSITIVE_INFINITY
 
-  /** The job of one instance. */
+  /** Starts one instance in `program`, and returns the check that it has caught up. */
   consume(program: Program, chance: Chance): Goal {
     void program.repeat(chance, () => this.callOnce(program, chance), { lasts: true })
     return async ({ citizen, decree }) => {
@@ -112,29 +115,29 @@ class GapError extends OwnError {}
 interface Run {
   readonly attempt: Attempt
   readonly lock: HeldLock
-  /** How many errors `onError` had got when it began. */
+  /** The number of `onError` calls before this run began. */
   readonly reports: number
-  /** It has thrown, or a step of its transaction has. */
+  /** Whether the handler or a step of its transaction has thrown. */
   hasFailed: boolean
 }
 
-/** The handler of one call of `consume`, with the flaws that it keeps for the whole call. */
+/** The handler for one call of `consume`. Its deliberate flaws are fixed for the whole call. */
 class Instance {
   readonly maxBatch: number | undefined
   consuming: Consuming | null = null
-  /** It has called `end`. */
+  /** Whether `end` was called. */
   isEnding = false
   private readonly program: Program
   private readonly chance: Chance
-  /** What it does with an error of the transaction. */
+  /** How the handler treats an error from the transaction. */
   private readonly atError: 'passes it on' | 'swallows it' | 'wraps it'
-  /** How many keys it writes for each change beside the mark. */
+  /** The number of extra keys written for each change. */
   private readonly copies: number
-  /** It throws at the changes of each decree whose number is a multiple of this. */
+  /** The handler throws on changes whose decree number is a multiple of this. */
   private readonly badEvery: number
   private batch: readonly KeyChange[] = []
   private batches = 0
-  /** By the mark of each change, the last run that has got it. */
+  /** The last run that received each change, keyed by `markOf`. */
   private readonly runs = new Map<string, Run>()
 
   constructor(program: Program, chance: Chance) {
@@ -160,7 +163,10 @@ class Instance {
     })
   }
 
-  /** A change comes again only after a loss, an abort, an error or a conflict, and `onError` has heard of that. */
+  /**
+   * Checks that a change is redelivered only after a lost lock, an abort, an error or a conflict, which was reported to
+   * `onError`.
+   */
   private checkRepeat(call: Call, { attempt, lock, reports, hasFailed }: Run): void {
     const what = `the changes of ${attempt.value} are handled again`
     if (call.reports.length === reports) this.program.wrong(call, `${what}, and onError has heard nothing`)
@@ -172,7 +178,7 @@ class Instance {
     this.program.check(call, (replay) => (hasConflict(replay) ? null : `${what} without a reason`))
   }
 
-  /** If `end` resolves, the batch that was under way has passed. */
+  /** Calls `end`, and checks that the batch in flight has passed if it resolves. */
   private async end(attempt: Attempt): Promise<void> {
     this.isEnding = true
     const call = await this.program.call('end', async () => await this.consuming?.end?.(), { lasts: true })
@@ -198,14 +204,15 @@ class Instance {
     await guarded(() => attempt.put(tx, SUM))
     for (const [at, change] of changes.entries()) {
       if (change.version % this.badEvery === 0) throw new OwnError('a bad change')
-      // A deletion needs no copies, so the size of a batch does not follow from that of the last ones.
+      // Deletions get no copies, so the library cannot predict a batch's size from earlier batches.
       const copies = change.value === null ? 0 : this.copies
       await guarded(() => {
         for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${at}/${copy}`)
         attempt.put(tx, markOf(change))
       })
     }
-    // A decree is split only for a moment, so ends at random times would seldom leave the rest to a successor.
+    // Exit on purpose between two batches of one decree. Random exits would seldom leave half a decree to the
+    // successor.
     if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
     const meets = (share: number) => !program.scene.isCalm && chance.happens(share)
     if (meets(CONFLICT_SHARE)) await program.citizen.put(SUM, attempt.value + RIVAL).catch(() => {})
@@ -228,7 +235,10 @@ class Instance {
     })
   }
 
-  /** The call only rejects for a single change that it has named: for its error, or since it is always too slow. */
+  /**
+   * Checks that `consume` was allowed to reject: only for a single change, named to `onError`, whose handler fails or
+   * is always too slow.
+   */
   objectionToEnd(error: ParliamentError | OwnError, reports: readonly string[]): string | null {
     const [change, second] = this.batch
     const isOfChange =
@@ -240,10 +250,13 @@ class Instance {
   }
 }
 
-/** A handler's own error around one of the transaction. Each single change fits, so none may end the call. */
+/**
+ * A handler's error that wraps a transaction error. Any single change fits in a transaction, so this error must never
+ * end `consume`.
+ */
 class WrappedError extends OwnError {}
 
-/** A batch has changes that happened, one after the other. */
+/** Checks that a batch consists of real, consecutive changes. */
 function objectionToBatch(replay: Replay, batch: readonly KeyChange[]): string | null {
   const all = replay.changesOf(KEYS)
   const begin = all.findIndex(({ key, version }) => key === batch[0]?.key && version === batch[0].version)

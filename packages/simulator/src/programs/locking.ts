@@ -4,16 +4,16 @@ import { LibraryLock } from '../world/library-holders.js'
 import { type Call, type Goal, OwnError, type Program } from './program.js'
 import { writeOnce } from './writing.js'
 
-/** The lock for which programs stand. */
+/** The lock that programs use for leader election. */
 export const OFFICE = 'office'
 export const NODES = 'nodes/'
-/** So many that each kind of write soon meets a lock that is gone. */
+/** Enough writes after a release that each kind of write soon meets a lost lock. */
 const LATE_WRITES = 3
 
-/** The work of `lead` that runs at present. */
+/** The `lead` callbacks that are running, by the lock they hold. */
 export type Terms = Map<HeldLock, Program>
 
-/** The job that stands for election. Most terms last until they are lost. */
+/** Starts the job that campaigns for leadership with `lead`. Most terms last until the lock is lost. */
 export function lead(program: Program, chance: Chance, terms: Terms): void {
   const term = async (lock: HeldLock) => {
     terms.set(lock, program)
@@ -32,7 +32,7 @@ export function lead(program: Program, chance: Chance, terms: Terms): void {
   void program.repeat(chance, stand, { lasts: true })
 }
 
-/** The job that takes lists of locks, in any order. */
+/** Starts the job that takes several locks at a time, in random order. */
 export function locks(program: Program, chance: Chance): void {
   const { scene, citizen } = program
   void program.repeat(chance, () => {
@@ -47,7 +47,7 @@ export function locks(program: Program, chance: Chance): void {
   })
 }
 
-/** Makes fenced writes. Work that ignores its signal goes on with them when the lock is long lost. */
+/** Makes fenced writes. With the flaw 'ignores its signal', it keeps writing long after the lock is lost. */
 async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks, staysOn = false): Promise<void> {
   const isDeaf = program.draws('ignores its signal', chance)
   const { signal } = held
@@ -61,12 +61,12 @@ async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks
     if (isDeaf) await program.wait(chance.logBetween(1, 2_000))
     await write()
   })
-  // Writes that nobody awaits may be sent after the release.
+  // Simulate unawaited writes, which may be sent after the release.
   for (let late = 0; isDeaf && late < LATE_WRITES; late++)
     void program.wait(chance.logBetween(1, 500)).then(() => (program.isEnding ? undefined : write()))
 }
 
-/** Tells the checker of locks for how long a program counts on them. */
+/** Runs `during`, and reports to the `LeaseChecker` that the program relies on these locks meanwhile. */
 async function holding<T>(
   program: Program,
   tokens: HeldLocks['tokens'],
@@ -86,7 +86,10 @@ async function holding<T>(
   }
 }
 
-/** The job that runs work once. All callers get the result that is noted, and no work begins after that note. */
+/**
+ * Starts the job that calls `runOnce`. All callers must get the recorded result, and no work may begin once it is
+ * recorded.
+ */
 export function runOnce(program: Program, chance: Chance): void {
   const { scene, citizen } = program
   const once = (name: string) => (call: Call<RanOnce<string>>) => {
@@ -123,7 +126,11 @@ export function runOnce(program: Program, chance: Chance): void {
   })
 }
 
-/** The job that keeps a key there, which its successor takes over. @param service the name that both have */
+/**
+ * Starts the job that keeps a key registered. A restarted program takes the key over.
+ *
+ * @param service the name shared across restarts
+ */
 export function register(program: Program, chance: Chance, service: string): Goal {
   const key = NODES + service
   let latest = ''

@@ -2,10 +2,10 @@ import { CLOCK_RATES, GOD, type Plan } from '../faults/plan.js'
 import { Chance } from '../world/chance.js'
 import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.js'
 
-/** So many seeds have a run with programs. It takes about half as long as the first run of a seed. */
+/** The fraction of seeds that have an extra run with programs. It takes about half as long as the main run. */
 const SHARE = 1 / 5
 const LONG_TTL_MS = 12_000
-/** In so many of the runs that cut their ledgers, the history is shorter than a program's absence. */
+/** Among runs that truncate ledgers, the fraction whose history is shorter than a program's disconnection. */
 const SHORT_HISTORY_SHARE = 3 / 4
 const SHORT_HISTORY = {
   alpha: 2,
@@ -16,18 +16,21 @@ const ABSENCE_MS = [2_500, 5_000] as const
 
 export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).split('has programs').happens(SHARE)
 
-/** The machines and faults of a plan, with the built-in store of this release and programs as its only clients. */
+/**
+ * Derives the plan for the run with programs: the same machines and faults, the current release's built-in store, and
+ * no other clients.
+ */
 export function planOfPrograms(plan: Plan): Plan {
   const chance = new Chance(`${plan.seed}`).split('plan of programs')
   const hasShortHistory = plan.snapshots !== null && chance.split('history').happens(SHORT_HISTORY_SHARE)
-  // Many decrees must pass for a history to be cut, so those runs have few faults.
+  // Runs with a short history have few faults, since many decrees must pass before a history is truncated.
   const rarer = chance.logBetween(hasShortHistory ? 10 : 1, 15)
   const programs = drawPrograms(plan, chance, hasShortHistory)
   const { afterMs = 0, forMs = 0 } = programs.outage ?? {}
   return {
     ...plan,
     programs,
-    // Each new seat costs α olive-days, which would take most of the time.
+    // Each new seat costs α no-op decrees, so a large α would dominate the run time.
     alpha: Math.min(plan.alpha, 64),
     ...(hasShortHistory && SHORT_HISTORY),
     citizens: [],
@@ -58,13 +61,14 @@ export function planOfPrograms(plan: Plan): Plan {
 }
 
 function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance, hasShortHistory: boolean): ProgramsPlan {
-  // A write may be forwarded, so it takes three round trips. The manual asks for a TTL of ten writes.
+  // A forwarded write takes three round trips. The manual recommends a TTL of ten write latencies.
   const writeMs = 6 * (links.latencyMs + links.jitterMs) + 3 * Math.max(...priests.map(({ disk }) => disk.syncMs))
   const hasOutage = chance.happens(0.3) && !hasShortHistory
-  // Only a long TTL shows whether somebody has waited for a lease to run out. Most are short, since runs wait for them.
+  // Only a long TTL reveals whether somebody waited for a lease to expire. Most TTLs are short, since runs wait them
+  // out.
   const wishedTtlMs = hasOutage && chance.happens(0.4) ? LONG_TTL_MS : chance.logBetween(1_000, 5_000)
   const ttlMs = Math.round(Math.max(10 * writeMs, wishedTtlMs))
-  // With few kinds of jobs in a run, several programs have the same ones and get in each other's way.
+  // Use few kinds of jobs per run, so that programs share jobs and contend.
   const jobs = JOBS.filter((job) => job === 'write' || chance.happens(0.5))
   const names = priests.map(({ name }) => name)
   const services = Array.from({ length: chance.integer(2, 4) }, (_, i): ServicePlan => {
@@ -102,7 +106,10 @@ function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance, hasSh
   }
 }
 
-/** The first service writes without a break, and the second one is cut off until its mirror's changes are gone. */
+/**
+ * Makes the first service write steadily, and disconnects the second until the changes its mirror needs have left the
+ * history.
+ */
 function withAbsence(service: ServicePlan, index: number): ServicePlan {
   const steady = { ...service, freezeEveryMs: null, cutEveryMs: null, lifeMs: 600_000, thinkMs: 150 }
   if (index === 0) return { ...steady, flaws: { ...service.flaws, 'is slow': 0 } }

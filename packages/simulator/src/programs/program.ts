@@ -8,19 +8,21 @@ import { SimulatedProgram } from '../world/programs.js'
 import type { Replay } from './replay.js'
 import type { Flaw, ServicePlan } from './services.js'
 
-/** What the programs of a run share. Only the checks use it: programs talk to each other through the parliament. */
+/** State shared by the programs of a run, for checking only. Programs communicate through the parliament. */
 export class Scene {
   readonly world: World
   readonly ttlMs: number
-  /** The faults have ended. Functions that begin now have no flaws, and only the calls that last are made again. */
+  /**
+   * Whether the faults have ended. From then on, new callbacks have no flaws, and only long-running calls are repeated.
+   */
   isCalm = false
-  /** The last decree of which any program was told, so a call that begins now must see it. */
+  /** The highest decree number returned to any program. Later calls must see that decree. */
   told = 0
   /** How many calls have begun. */
   calls = 0
-  /** The prefixes that `putAll` has written and nobody has begun to delete, the oldest first. */
+  /** The prefixes that `putAll` has written and nobody has begun to delete, oldest first. */
   readonly prefixes: string[] = []
-  /** Each returns what is wrong, or null. They are asked when the run is over. */
+  /** Checks to run at the end. Each returns what is wrong, or null. */
   readonly checks: ((replay: Replay) => string | null)[] = []
 
   constructor(world: World, ttlMs: number) {
@@ -28,37 +30,40 @@ export class Scene {
     this.ttlMs = ttlMs
   }
 
-  /** Whether every priest can still tell every change. Damage may show only when somebody reads the file. */
+  /**
+   * Whether every priest certainly still has every change. False if the plan damages files, since damage may go
+   * unnoticed until a read.
+   */
   get hasWholeHistory(): boolean {
     const { plan, histories } = this.world
     return (plan.faults.damage ?? plan.faults['snapshot damage']) === undefined && histories.look() === 0
   }
 }
 
-/** The last write of a run, which gives `tag` to the key `last` among the cells and the orders. */
+/** The final write of a run, which puts `tag` at `cells/last` and `orders/last`. */
 interface LastWrite {
   readonly citizen: Citizen
   readonly tag: string
   readonly decree: number
 }
 
-/** What a job must reach once the faults have ended. @returns what is still missing, or null */
+/** Checks that a job has caught up after the faults. @returns what is still missing, or null */
 export type Goal = (last: LastWrite) => Promise<string | null>
 
-/** What a function of a program throws by itself. */
+/** An error that a program's callback throws on purpose. */
 export class OwnError extends Error {}
 
-/** One call of the library. */
+/** One call to the client library. */
 export class Call<T = unknown> {
   readonly number: number
-  /** No other call has it, so values that begin with it show in the decrees who wrote them. */
+  /** The call's unique id. Written values begin with it, which links decrees to calls. */
   readonly tag: string
   readonly what: string
-  /** The last decree of which any program had been told when it began. */
+  /** The highest decree number returned to any program before this call began. */
   readonly after: number
-  /** The messages that its `onError` has got. */
+  /** The messages passed to the call's `onError`. */
   readonly reports: string[] = []
-  /** Null while it is open, and for ever if its program was killed. */
+  /** Null while the call is pending, and forever if its program was killed. */
   ending: { readonly result: T } | { readonly error: ParliamentError | OwnError } | null = null
 
   constructor(scene: Scene, by: string, what: string) {
@@ -76,14 +81,14 @@ export class Call<T = unknown> {
     return this.ending !== null && 'error' in this.ending ? this.ending.error : undefined
   }
 
-  /** What the program may conclude about its writes. */
+  /** What the program may conclude about the call's writes. */
   get outcome(): 'done' | 'none' | 'unknown' {
     const { ending } = this
     if (ending === null) return 'unknown'
     return 'result' in ending ? 'done' : ending.error instanceof ParliamentError ? ending.error.outcome : 'none'
   }
 
-  /** The trace covers this, so it has no text of an error. */
+  /** Omits error messages, because this string is part of the trace hash. */
   toString(): string {
     const { ending, error, tag, what } = this
     const failure = error instanceof ParliamentError ? `${error.code} (${error.outcome})` : 'its own error'
@@ -95,29 +100,32 @@ export class Call<T = unknown> {
 /** The number of the call that has written a value. */
 export const callOf = (value: string): number => Number(value.split('-')[1])
 
-/** How a program ends. After `abort` it stays there with an open citizen; the last two first wait for all its calls. */
+/**
+ * The ways a program ends. After `abort`, its process and citizen stay alive. The last two wait for all calls to settle
+ * first.
+ */
 export const ENDS = ['kill', 'close', 'dispose', 'abort', 'abort and close', 'abort and exit'] as const
 export type End = (typeof ENDS)[number]
 
-/** A slow function takes up to this long, which is more than most deadlines and TTLs. */
+/** The duration of a slow callback, which can exceed most deadlines and TTLs. */
 const SLOW_MS = [10, 6_000] as const
 
-/** How much later than its deadline a call may settle, or tell `onError` why it does not. */
+/** The grace period after its deadline for a call to settle, or to report to `onError` why it waits. */
 const LATE_MS = 1_000
 
-/** One process of a service, from its start to its end. Its jobs make their calls through it. */
+/** One process of a service, from start to exit. Its jobs make their library calls through it. */
 export class Program extends SimulatedProgram<ServicePlan> {
   declare readonly plan: ServicePlan
   declare readonly process: SimulatedProcess
   declare readonly citizen: Citizen
   readonly scene: Scene
-  /** The calls that have not settled, and whether each is one that lasts until the program ends. */
+  /** The pending calls, each mapped to whether it runs until the program ends. */
   readonly open = new Map<Call, boolean>()
-  /** Its end has begun. */
+  /** Whether shutdown has begun. */
   isEnding = false
-  /** It is killed or its citizen is closed, so it can give nothing back any more. */
+  /** Whether the program was killed or closed its citizen, so that it cannot release locks. */
   isGone = false
-  /** Has it ended now, unless the faults are over. Its successor is started as after any other end. */
+  /** Ends the program immediately, unless the faults are over. It is restarted as usual. */
   endEarly: () => void = () => {}
   private readonly shutdown = new AbortController()
   private onSettled = () => {}
@@ -127,7 +135,10 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.scene = scene
   }
 
-  /** The options of `lead`, `register` and `consume`. While no parliament exists, they must say why they wait. */
+  /**
+   * Returns options for `lead`, `register` and `consume`. Before the founding, these calls must report to `onError` why
+   * they wait.
+   */
   lasting(call: Call): LastingOptions {
     const { monitor } = this.world
     const onError = ({ code, message }: ParliamentError) => {
@@ -139,7 +150,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     return { ttlMs: this.scene.ttlMs, signal: this.shutdown.signal, onError }
   }
 
-  /** The options of any other call. Some have a signal that aborts at any moment. */
+  /** Returns options for a short call. Some get a signal that aborts at a random time. */
   limits(chance: Chance): CallOptions {
     if (this.scene.isCalm || !chance.happens(0.1)) return { signal: this.shutdown.signal }
     const own = new AbortController()
@@ -147,7 +158,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     return { signal: own.signal }
   }
 
-  /** Makes a call, and notes how it ends. It never rejects. */
+  /** Makes a call and records how it ends. Never rejects. */
   async call<T>(what: string, make: (call: Call<T>) => Promise<T>, { lasts = false } = {}): Promise<Call<T>> {
     const call = new Call<T>(this.scene, this.plan.name, what)
     this.open.set(call, lasts)
@@ -164,12 +175,12 @@ export class Program extends SimulatedProgram<ServicePlan> {
     return call
   }
 
-  /** Demands that a call settles by its deadline. */
+  /** Fails the run unless the call settles by its deadline. */
   mustSettle(call: Call): void {
     this.atDeadline(call, () => 'it has not settled at its deadline')
   }
 
-  /** A frozen program cannot keep to a deadline. */
+  /** Checks `objection` if the call is still pending after its deadline. Programs that get frozen are exempt. */
   private atDeadline(call: Call, objection: () => string | null): void {
     if (this.plan.freezeEveryMs !== null) return
     this.process.clock.after(this.plan.deadlineMs + LATE_MS, () => {
@@ -178,7 +189,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     })
   }
 
-  /** Repeats a step with pauses until the program ends, and unless it `lasts` only until the faults have ended. */
+  /** Repeats `step` with pauses until the program ends or, unless `lasts` is set, the faults end. */
   async repeat(chance: Chance, step: () => Promise<unknown>, { lasts = false } = {}): Promise<void> {
     while (!this.isEnding && (lasts || !this.scene.isCalm)) {
       await step()
@@ -186,12 +197,12 @@ export class Program extends SimulatedProgram<ServicePlan> {
     }
   }
 
-  /** Draws whether the function that begins now has a flaw. */
+  /** Decides at random whether the current callback has this flaw. */
   draws(flaw: Flaw, chance: Chance): boolean {
     return !this.scene.isCalm && chance.happens(this.plan.flaws[flaw])
   }
 
-  /** What any function may do on its way: take long, and throw. */
+  /** Makes a callback misbehave at random: it may be slow, and may throw. */
   async stumble(chance: Chance, signal?: AbortSignal): Promise<void> {
     const throws = this.draws('throws', chance)
     if (this.draws('is slow', chance))
@@ -212,14 +223,14 @@ export class Program extends SimulatedProgram<ServicePlan> {
     })
   }
 
-  /** Adds to the trace what the program has seen. @param remark only for the log */
+  /** Adds `text` to the trace hash and the log. @param remark is logged but not hashed */
   note(text: string, remark?: string): void {
     const { trace, scheduler } = this.world
     trace.addText(text)
     trace.log(scheduler.now, this.plan.name, remark === undefined ? text : `${text}: ${remark}`)
   }
 
-  /** Has a call judged when the run is over. @param objection says what is wrong with it, or null */
+  /** Registers a check of `call` for the end of the run. @param objection returns what is wrong, or null */
   check(call: Call, objection: (replay: Replay) => string | null): void {
     this.scene.checks.push((replay) => {
       const why = objection(replay)
@@ -227,7 +238,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     })
   }
 
-  /** Notes a rare case. @param isShown is asked when the run is over */
+  /** Records a rare case as reached if `isShown` holds at the end of the run. */
   reaches(name: RareCase, isShown: (replay: Replay) => boolean = () => true): void {
     const { reached } = this.world
     this.scene.checks.push((replay) => {
@@ -240,7 +251,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.world.verdict.wrong(`${call}: ${why}`)
   }
 
-  /** A frozen program only ends when it goes on. */
+  /** Ends the program. A frozen program ends only once it resumes. */
   end(how: End): void {
     this.process.run(async () => {
       this.isEnding = true

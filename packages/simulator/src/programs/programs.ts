@@ -12,21 +12,24 @@ import { Replay } from './replay.js'
 import type { Job, ProgramsPlan, ServicePlan } from './services.js'
 import { CELLS, ORDERS, write } from './writing.js'
 
-/** For how long nobody may lead, unless old work still runs or the lock is with a program that is gone. */
+/**
+ * The longest allowed time without a leader, excluding time in which an old leader's callback still runs or a dead
+ * program holds the lock.
+ */
 const LEADERLESS_MS = 8_000
-/** The time for a call to settle, or for a job to get nearer to its goal, beside the leases of those that are gone. */
+/** The time allowed for a call to settle or a job to progress, in addition to waiting out dead programs' leases. */
 const SETTLING_MS = 60_000
 /** How much later than its TTL a lease may end. */
 const LEASE_END_MS = 2_000
 const LOOK_MS = 250
 
-/** Starts and ends the programs of a run, and judges them. Its own citizen is used once the faults have ended. */
+/** Starts, ends and checks the programs of a run. Its own citizen is used after the faults. */
 export class Programs extends SimulatedProgram<ProgramPlan> {
   private readonly scene: Scene
   private readonly services: readonly ServicePlan[]
   private readonly hosts: readonly PriestHost[]
   private readonly started: Program[] = []
-  /** By service, the program that has not been told to end, with its goals. */
+  /** Each service's current program, with the checks that its jobs have caught up. */
   private readonly running = new Map<ServicePlan, { readonly program: Program; readonly goals: readonly Goal[] }>()
   private readonly consumers = new Consumers()
   private readonly repairs: (() => void)[] = []
@@ -45,7 +48,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     for (const service of this.services) this.start(service)
   }
 
-  /** No program is frozen, is cut off or ends from now on, and each service runs. */
+  /** Stops freezing, disconnecting and ending programs, and starts every service that is down. */
   override finish(): void {
     this.scene.isCalm = true
     for (const repair of this.repairs) repair()
@@ -76,7 +79,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     program.endEarly = end
   }
 
-  /** Stalls the connections of a program. If only the answers stall, its writes pass without its knowing. */
+  /** Stalls a program's connections at random times. If only replies stall, its writes pass without its knowledge. */
   private cutNowAndThen(program: Program, chance: Chance): void {
     const { scheduler, links, trace } = this.world
     const { name, cutEveryMs, cutMs } = program.plan
@@ -89,7 +92,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
       this.repairs.push(repair)
       scheduler.after(chance.logBetween(...cutMs), () => {
         if (this.scene.isCalm) return
-        // What has stalled is lost with its connection, or arrives late.
+        // Either reset the connections, losing the stalled frames, or let those frames arrive late.
         if (chance.happens(0.5)) for (const host of this.hosts) links.hub.reset(name, host.hostname)
         repair()
         this.cutNowAndThen(program, chance)
@@ -106,7 +109,10 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     return undefined
   }
 
-  /** Demands progress of the programs, ends them, and waits until nothing may be left of them. Decrees pass by now. */
+  /**
+   * Checks that the programs make progress, ends them, and waits until their leases must have expired. Call it once
+   * decrees pass again.
+   */
   async conclude(): Promise<void> {
     const { scene, citizen, world } = this
     const leaseMs = scene.ttlMs / CLOCK_RATES[0] + LEASE_END_MS
@@ -128,13 +134,13 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     for (const { program } of this.running.values()) program.end(this.chance.pick(ENDS))
     await this.wait(0)
     await this.until(withinMs, async () => this.openCall(true))
-    // Each new president counts the time of a lease anew.
+    // Each new president restarts the lease timers, so wait again if the president has changed.
     const presidents = () => this.hosts.map(({ status }) => JSON.stringify(status?.ballot)).join()
     for (let before = ''; before !== presidents(); await this.wait(leaseMs)) before = presidents()
     world.trace.log(world.scheduler.now, '*', 'all programs have ended a TTL ago')
   }
 
-  /** @returns a call that is open in a program that was not killed; null if there is none */
+  /** @returns a description of a pending call in a live program; null if there is none */
   private openCall(evenIfItLasts: boolean): string | null {
     for (const { open, process, isEnding } of this.started)
       for (const [call, lasts] of open)
@@ -142,7 +148,9 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     return null
   }
 
-  /** @param leaseMs for how long the lease of a program that is gone may last */
+  /**
+   * Fails the run unless some program becomes leader in time. @param leaseMs how long a dead program's lease may last
+   */
   private async somebodyLeads(leaseMs: number): Promise<void> {
     const { scheduler, verdict, trace } = this.world
     if (!this.services.some(({ jobs }) => jobs.includes('lead'))) return
@@ -161,7 +169,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     })
   }
 
-  /** Asks again and again what is missing, until nothing is. The time begins anew with each new answer. */
+  /** Polls `missing` until it returns null. Each new answer counts as progress and restarts the `withinMs` timeout. */
   private async until(withinMs: number, missing: () => Promise<string | null>): Promise<void> {
     const { scheduler, verdict } = this.world
     const answers = new Set<string>()
@@ -182,7 +190,7 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     return new Promise((resolve) => this.process.clock.after(ms, resolve))
   }
 
-  /** @param decrees all that had passed when {@link conclude} ended @param level the feature level of the founding */
+  /** @param decrees the decrees passed when {@link conclude} returned @param level the feature level of the founding */
   check(decrees: readonly Decree[], level: number): void {
     const { verdict, leases } = this.world
     const replay = new Replay(decrees, level)

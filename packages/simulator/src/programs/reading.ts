@@ -5,7 +5,7 @@ import { type Call, type Goal, OwnError, type Program } from './program.js'
 import type { Keys } from './replay.js'
 import { CELLS, drawCell, ORDERS } from './writing.js'
 
-/** The job that keeps a mirror. Each state that it shows must be that of its decree, and at last the present one. */
+/** Starts the job that keeps a mirror. Each state it shows must match its decree, and it must catch up in the end. */
 export function mirror(program: Program, chance: Chance): Goal {
   const keys = { prefix: chance.happens(0.25) ? CELLS : ORDERS }
   let latest: Mirror | null = null
@@ -19,7 +19,7 @@ export function mirror(program: Program, chance: Chance): Goal {
       program.note(`${call.tag} shows ${shown.size} keys as of decree ${decree}`)
       if (decree < before) program.wrong(call, `it shows decree ${decree}, after it has shown decree ${before}`)
       const [from, hasDeletion] = [before, changes.some(({ value }) => value === null)]
-      // Only a new state brings the changes of several decrees at once.
+      // One event covers several decrees only if the mirror has reloaded its state.
       if (hasDeletion)
         program.reaches('a mirror starts over after a deletion', (replay) =>
           replay.changesOf(keys).some(({ version }) => version > from && version < decree),
@@ -45,7 +45,7 @@ export function mirror(program: Program, chance: Chance): Goal {
   return async ({ tag }) => (latest?.get(`${keys.prefix}last`) === tag ? null : 'its mirror is behind')
 }
 
-/** The job that reads histories, which must have each change within their reach once and in order. */
+/** Starts the job that calls `history`, which must return each change in its range once and in order. */
 export function history(program: Program, chance: Chance): void {
   const read = async (call: Call<HistoryReach | null>) => {
     const keys: Keys = chance.pick([{ prefix: CELLS }, { prefix: ORDERS }, { key: drawCell(chance) }])
@@ -61,7 +61,7 @@ export function history(program: Program, chance: Chance): void {
         .changesOf(keys)
         .filter(({ version }) => version > (after ?? from - 1) && version <= to)
         .map(({ version, key, value }) => `${version} ${key} ${value}`)
-      // Without `after`, only its reach says where a history begins.
+      // Without `after`, an unfinished history has no known start, so compare from its first change.
       const begin = after === undefined && !call.result ? all.indexOf(got[0] ?? '') : 0
       const expected = call.result ? all : all.slice(begin, begin + got.length)
       return expected.join() === got.join() ? null : `it gave [${got}] instead of [${expected}]`
@@ -78,7 +78,7 @@ export function history(program: Program, chance: Chance): void {
   void program.repeat(chance, async () => checkGone(program, await program.call('history', read)))
 }
 
-/** The job that reads earlier states. It gets the whole state, or the first keys of it and an error. */
+/** Starts the job that calls `past`, which must return the whole earlier state, or its first keys and then an error. */
 export function past(program: Program, chance: Chance): void {
   const read = async (call: Call<number>) => {
     const keys: Keys = chance.pick([{ prefix: '' }, { prefix: CELLS }, { prefix: ORDERS }, { key: drawCell(chance) }])
@@ -87,7 +87,7 @@ export function past(program: Program, chance: Chance): void {
     const { signal } = program.limits(chance)
     const got: string[] = []
     program.check(call, (replay) => {
-      // No transaction of a program has two branches, so each lifetime is known.
+      // The programs' transactions have only one branch, so `past` knows each key's `lifetime`.
       const all = [...replay.stateAfter(before - 1, keys).values()]
         .sort((a, b) => (a.key < b.key ? -1 : 1))
         .map((write) => `${write.key} ${write.value} ${write.version} ${replay.lifetimeOf(write)}`)
@@ -103,7 +103,7 @@ export function past(program: Program, chance: Chance): void {
   void program.repeat(chance, async () => checkGone(program, await program.call('past', read)))
 }
 
-/** Changes may only be called gone if some priest has let them go. */
+/** Checks that a call fails with STATE_GONE only if some priest may have dropped history. */
 export function checkGone(program: Program, call: Call): void {
   const isGone = call.error instanceof ParliamentError && call.error.code === 'STATE_GONE'
   if (isGone && program.scene.hasWholeHistory) program.wrong(call, 'each history has all changes')

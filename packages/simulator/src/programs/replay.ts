@@ -9,7 +9,7 @@ export type Keys = { readonly key: string } | { readonly prefix: string }
 export const isWithin = (keys: Keys, key: string): boolean =>
   'key' in keys ? key === keys.key : key.startsWith(keys.prefix)
 
-/** What really happened to keys and locks, by carrying all decrees out once more. */
+/** The true history of keys and locks, obtained by replaying all decrees. */
 export class Replay {
   readonly last: number
   private readonly changes: KeyChange[] = []
@@ -41,7 +41,7 @@ export class Replay {
     this.last = decrees.length
   }
 
-  /** The oldest first. */
+  /** Returns the changes of `keys`, oldest first. */
   changesOf(keys: Keys): readonly KeyChange[] {
     if ('key' in keys) return this.byKey.get(keys.key) ?? []
     const changes = this.byKeys.get(keys.prefix) ?? this.changes.filter(({ key }) => isWithin(keys, key))
@@ -49,7 +49,7 @@ export class Replay {
     return changes
   }
 
-  /** The decrees that gave a key this value, or with null deleted it. */
+  /** Returns the decrees that set `key` to `value`, or deleted it if `value` is null. */
   writesOf(key: string, value: string | null): number[] {
     return this.changesOf({ key }).flatMap((change) => (change.value === value ? [change.version] : []))
   }
@@ -58,7 +58,7 @@ export class Replay {
     return this.changesOf({ key }).findLast(({ version }) => version <= decree)?.value ?? null
   }
 
-  /** By key, the write that it had after a decree. */
+  /** Returns the last write of each key that exists after `decree`. */
   stateAfter(decree: number, keys: Keys): Map<string, KeyChange> {
     const state = new Map<string, KeyChange>()
     for (const change of this.changesOf(keys)) {
@@ -73,7 +73,7 @@ export class Replay {
     return this.lifetimes.get(write)
   }
 
-  /** Whether exactly these entries were there after a decree. */
+  /** Whether `keys` had exactly these entries after `decree`. */
   hadState(decree: number, keys: Keys, entries: ReadonlyMap<string, string>): boolean {
     const state = this.stateAfter(decree, keys)
     return state.size === entries.size && [...state].every(([key, { value }]) => entries.get(key) === value)

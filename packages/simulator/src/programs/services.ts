@@ -1,37 +1,37 @@
 /** The programs of a run, and what happens to them. */
 export interface ProgramsPlan {
   readonly services: readonly ServicePlan[]
-  /** Of all locks and registrations. */
+  /** The TTL of all locks and registrations. */
   readonly ttlMs: number
-  /** For how long the programs run before the priests are started. */
+  /** How long the programs run before the priests start. */
   readonly aheadMs: number
   /** The priest whose disk is so full that it keeps as little history as it can; null for none. */
   readonly shortOfRoom: string | null
-  /** When no priest can be reached, counted from the founding, and for how long; null for never. */
+  /** An outage of all priests, starting `afterMs` after the founding; null for none. */
   readonly outage: { readonly afterMs: number; readonly forMs: number } | null
 }
 
-/** A program that is started again some time after each of its ends. */
+/** A program that is restarted some time after each exit. */
 export interface ServicePlan {
   readonly name: string
-  /** The priests whose addresses it gets, and whether it learns the others. */
+  /** The priests whose addresses the service starts with, and whether it discovers the others. */
   readonly at: readonly string[]
   readonly learn: boolean
   readonly clockRate: number
-  /** The mean time between two freezes of its process, null for never, and how long one takes. */
+  /** The mean time between freezes of the process (null for never), and the range of their length. */
   readonly freezeEveryMs: number | null
   readonly freezeMs: readonly [low: number, high: number]
-  /** The mean time between two faults of its own connections, null for never, and how long one lasts. */
+  /** The mean time between stalls of the service's connections (null for never), and the range of their length. */
   readonly cutEveryMs: number | null
   readonly cutMs: readonly [low: number, high: number]
-  /** What it does, all at the same time and with one citizen. */
+  /** The jobs, which run concurrently and share one citizen. */
   readonly jobs: readonly Job[]
-  /** How likely each of its functions has a flaw. */
+  /** The probability of each flaw in a callback. */
   readonly flaws: Readonly<Record<Flaw, number>>
   /** The mean pause between two calls of a job. */
   readonly thinkMs: number
   readonly deadlineMs: number
-  /** The mean times for which it runs, and for which it stays away. */
+  /** The mean uptime and downtime. */
   readonly lifeMs: number
   readonly awayMs: number
 }

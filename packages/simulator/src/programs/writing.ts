@@ -9,21 +9,21 @@ export const CELLS = 'cells/'
 /** Keys that are written once. The consumer handles their changes. */
 export const ORDERS = 'orders/'
 
-/** More updates than one chain takes. */
+/** More updates of one key than the client library can combine into one chain. */
 const BURST_MAX = 36
 
 export const drawCell = (chance: Chance): string => `${CELLS}${chance.integer(1, 3)}`
 
 type Write = (program: Program, chance: Chance, options: WriteOptions, lock: Lock | undefined) => Promise<unknown>
 
-/** The job that writes. Two tasks share the citizen, so that its updates have to take turns. */
+/** Starts the job that writes. Two tasks share one citizen, so that their updates contend. */
 export function write(program: Program, chance: Chance): void {
   for (const task of [chance.split(1), chance.split(2)]) void program.repeat(task, () => writeOnce(program, task))
 }
 
-/** Makes one of the calls that write. */
+/** Makes one randomly chosen write call. */
 export async function writeOnce(program: Program, chance: Chance, lock?: HeldLock | HeldLocks): Promise<void> {
-  // The lock itself in the place of the options fences a write too.
+  // The lock itself may be passed as the options, which also fences the write.
   const options =
     lock !== undefined && chance.happens(0.3) ? lock : { ...program.limits(chance), ...(lock && { lock }) }
   const writes = [plain, plain, plain, update, update, updates, atomically, atomically, atomically, bulk]
@@ -50,7 +50,7 @@ const plain: Write = (program, chance, options, lock) => {
 
 const update: Write = (program, chance, options, lock) => updateOf(drawCell(chance), program, chance, options, lock)
 
-/** Updates of one key that begin at about the same time, and so form chains. Each may be aborted by itself. */
+/** Starts many updates of one key almost together, so that the library chains them. Each may be aborted separately. */
 const updates: Write = (program, chance, options, lock) => {
   const key = drawCell(chance)
   const count = Math.round(chance.logBetween(2, BURST_MAX))
@@ -101,7 +101,7 @@ const atomically: Write = (program, chance, options, lock) => {
   const reads = Array.from({ length: chance.integer(1, 3) }, () => drawCell(chance))
   const [put, deleted] = [drawCell(chance), chance.happens(0.2) ? drawCell(chance) : null]
   const onlyReads = chance.happens(0.2)
-  // A transaction takes 128 reads and writes.
+  // 130 exceeds a transaction's limit of 128 reads and writes.
   const orders = program.draws('writes too much', chance) && chance.happens(0.1) ? 130 : chance.integer(0, 4)
   const catches = program.draws('catches everything', chance)
   const attempts: Attempt[] = []
@@ -136,7 +136,7 @@ const atomically: Write = (program, chance, options, lock) => {
   })
 }
 
-/** Makes a step of a function that may have `try` and `catch` around everything. */
+/** Runs `step`. If `catches` is set, swallows its errors as a careless callback would. */
 export async function tolerating(catches: boolean, step: () => unknown): Promise<void> {
   try {
     await step()
@@ -145,7 +145,7 @@ export async function tolerating(catches: boolean, step: () => unknown): Promise
   }
 }
 
-/** Writes the keys of a new prefix, and may delete an earlier one, whose keys mirrors have had time to see. */
+/** Writes keys under a new prefix, and may delete an earlier prefix, whose keys mirrors have had time to see. */
 const bulk: Write = async (program, chance, options, lock) => {
   const size = Math.round(chance.logBetween(1, 30))
   const prefixOf = ({ tag }: Call) => `${ORDERS}${tag}/`

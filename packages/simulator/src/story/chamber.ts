@@ -22,7 +22,7 @@ import { Messengers } from '../faults/message-faults.js'
 import type { Chance } from '../world/chance.js'
 import type { StoryEvent } from './events.js'
 
-/** A letter on its way. When a messenger repeats it, the second one is a letter of its own. */
+/** A message in flight. A duplicate is a separate letter with its own `id`. */
 export interface Letter {
   readonly id: number
   readonly from: Name
@@ -30,62 +30,56 @@ export interface Letter {
   readonly message: Message
 }
 
-/** What happens in the Chamber, with its whole content, for those who draw it. Messages of elections are left out. */
+/** An event in the {@link Chamber} with its full content, for visualizations. Election messages are left out. */
 export type ChamberEvent =
-  /** `passedTo`: the priest knows the decrees up to here to have passed. It has forgotten what its ledger lacks. */
+  /** The priest has started with only what its ledger holds. It knows the decrees up to `passedTo` to have passed. */
   | { readonly type: 'entered'; readonly priest: Name; readonly passedTo: number }
   | { readonly type: 'left'; readonly priest: Name }
   | { readonly type: 'sent'; readonly letter: Letter }
   | { readonly type: 'arrived'; readonly letter: Letter }
   | { readonly type: 'lost'; readonly letter: Letter }
-  /** By hand. */
+  /** Caused by calls to `hold` and `release`. */
   | { readonly type: 'held' | 'released'; readonly letter: Letter }
   | { readonly type: 'wrote'; readonly priest: Name; readonly record: LedgerRecord }
   | { readonly type: 'passed'; readonly priest: Name; readonly number: number; readonly decree: Decree }
   | { readonly type: 'noticed'; readonly priest: Name; readonly notice: Notice }
 
-/**
- * Messages that the story leaves out. They serve to choose a president and to keep it, and here the lot chooses the
- * president.
- */
+/** Messages that elect and keep a president. The story omits them, since it picks the president at random. */
 const ELECTION_MESSAGES: ReadonlySet<Message['type']> = new Set(['Ask', 'AskAnswer', 'Beat', 'BeatAnswer'])
 
 export interface ChamberOptions {
   readonly names: readonly Name[]
   readonly chronicle: Chronicle
   readonly tell: (event: StoryEvent) => void
-  /** How likely a messenger loses a letter. It repeats and delays letters with the same probability. */
+  /** The probability that a letter is lost. Letters are duplicated and delayed with the same probability. */
   readonly unreliable: number
   readonly chance: Chance
-  /** Is told everything that happens, also during steps that the story leaves out. */
+  /** Called with every event, even during steps that the story leaves out. */
   readonly watch?: (event: ChamberEvent) => void
-  /**
-   * How many priests each priest takes for a majority. Fewer than half break condition B2. By default it is what it has
-   * to be.
-   */
+  /** How many priests count as a quorum. Default: a majority. Half or fewer break condition B2 (quorums intersect). */
   readonly quorum?: number | null
 }
 
 /**
- * The Chamber in which priests act out ballots. It executes the effects of the legislators' steps, as the main loop of
- * a priest does. Each write is synced at once. The simulator's messengers carry the letters; without faults they keep
- * the order. Letters to absent priests are lost.
+ * An in-memory parliament for demonstrating ballots step by step. It executes each `LegislatorCore`'s effects as a
+ * priest's main loop does, but syncs writes immediately. Letters (messages) arrive in order unless a fault delays them,
+ * and letters to absent priests are lost.
  */
 export class Chamber {
   /** Monotonic time in milliseconds, the same for all priests. */
   now = 0
   readonly priests: ReadonlyMap<Name, StoryPriest>
-  /** The priests that hear a BeginBallot and do not vote. */
+  /** The priests that ignore BeginBallot instead of voting. */
   noVoters: ReadonlySet<Name> = new Set()
-  /** The decree that a citizen asks for in this ballot. Its number is null until it was proposed. */
+  /** The decree that a citizen asks for in this ballot. `number` is null until it is proposed. */
   petition: { readonly decree: Uint8Array; number: number | null } | null = null
   private readonly options: ChamberOptions
   private readonly messengers: Messengers
-  /** In the order in which they will arrive. */
+  /** The letters in flight, in order of arrival. */
   private readonly letters: Letter[] = []
-  /** Letters that a messenger has delayed. They arrive once no other letter is on its way. */
+  /** Delayed letters, which arrive once `letters` is empty. */
   private readonly delayed: Letter[] = []
-  /** Letters that somebody holds back by hand. They stay there until they are released. */
+  /** Letters held back by {@link hold} until {@link release}. */
   private readonly held: Letter[] = []
   private lastLetter = 0
   private isSilent = false
@@ -107,7 +101,7 @@ export class Chamber {
     return priest
   }
 
-  /** Runs steps that the story leaves out. */
+  /** Runs `act` without reporting story events. */
   silently(act: () => void): void {
     const before = this.isSilent
     this.isSilent = true
@@ -115,7 +109,7 @@ export class Chamber {
     this.isSilent = before
   }
 
-  /** The messenger delivers at once, and the letter is put with those that come later. */
+  /** Calls `deliver` immediately, and moves the letter that it queues to `delayed`. */
   private delay(deliver: () => void): () => void {
     const before = this.letters.length
     deliver()
@@ -123,18 +117,18 @@ export class Chamber {
     return () => {}
   }
 
-  /** All priests enter, meet each other, and wait for a president as long as they can. */
+  /** Starts and connects all priests, with the longest election timeouts. */
   enterAll(): void {
     this.loseAll()
     for (const priest of this.priests.values()) this.open(priest)
     for (const one of this.priests.values()) {
       for (const other of this.priests.values()) if (one !== other) this.meet(one, other)
-      // A priest that is alone on the roll would stand for president at once.
+      // Skip the tick for a sole priest, which would stand for president immediately.
       if (this.priests.size > 1) this.tick(one, PATIENT)
     }
   }
 
-  /** One priest enters, and those who are present meet it. */
+  /** Starts one priest, and connects it to those present. */
   enter(name: Name): void {
     const priest = this.priest(name)
     this.open(priest)
@@ -168,8 +162,8 @@ export class Chamber {
   }
 
   /**
-   * Delivers letters until none is on its way. Messages that belong to elections are dropped. The generator stops after
-   * each letter, so that its caller may hold, lose or repeat others.
+   * Delivers letters until none is in flight, dropping election messages. Yields after each letter, so that the caller
+   * may hold, lose or repeat others.
    */
   *deliverAll(): Generator<void> {
     do {
@@ -191,12 +185,12 @@ export class Chamber {
     if (letter !== undefined) this.watch({ type: 'lost', letter })
   }
 
-  /** All letters that have neither arrived nor got lost, in the order in which they will arrive; the held ones last. */
+  /** All letters in flight, in order of arrival, with the held ones last. */
   get onTheWay(): readonly Letter[] {
     return [...this.letters, ...this.delayed, ...this.held]
   }
 
-  /** By hand: the letter stays with its messenger until it is released. */
+  /** Holds a letter back until it is released. */
   hold(id: number): void {
     const letter = this.take(id)
     if (letter === null) return
@@ -204,7 +198,7 @@ export class Chamber {
     this.watch({ type: 'held', letter })
   }
 
-  /** By hand: the letter is the next one that arrives. */
+  /** Makes a letter the next one to arrive. */
   release(id: number): void {
     const letter = this.take(id)
     if (letter === null) return
@@ -212,12 +206,12 @@ export class Chamber {
     this.watch({ type: 'released', letter })
   }
 
-  /** By hand: the letter is lost. */
+  /** Drops a letter. */
   lose(id: number): void {
     this.drop(this.take(id) ?? undefined)
   }
 
-  /** By hand: the messenger delivers the letter twice. */
+  /** Duplicates a letter. */
   repeat(id: number): void {
     for (const list of [this.letters, this.delayed, this.held]) {
       const at = list.findIndex((letter) => letter.id === id)
@@ -242,8 +236,8 @@ export class Chamber {
   }
 
   /**
-   * Replaces the election of a president (the paper, section 3.3.1): all others answer this priest that they hear no
-   * president, so that it stands.
+   * Fakes the election (the paper, section 3.3.1): all other priests answer that they know no live president, so that
+   * `asker` begins a ballot.
    */
   answerAsks(asker: StoryPriest): void {
     const ask = this.letters.find(({ from, message }) => from === asker.seat.name && message.type === 'Ask')?.message
@@ -270,9 +264,7 @@ export class Chamber {
     })
   }
 
-  /**
-   * The time between two heartbeats goes by. A president sends again what was not answered, and learns who follows it.
-   */
+  /** Runs one heartbeat exchange. The president resends unanswered messages, and learns who follows it. */
   beat(president: StoryPriest): void {
     this.tick(president, 0)
     for (const type of ['Beat', 'BeatAnswer']) {
@@ -283,16 +275,16 @@ export class Chamber {
     }
   }
 
-  /** All letters on their way are lost, but for those that are held by hand. */
+  /** Drops all letters in flight, except held ones. */
   loseAll(): void {
     for (const letter of [...this.letters.splice(0), ...this.delayed.splice(0)]) this.drop(letter)
   }
 
   /**
-   * Time goes by until this priest stands for president because it hears none. The others answer that they hear none
-   * either.
-   * @param whose all clocks go on, or only that of this priest, so that others go on hearing their president
-   * @throws Error if it does not stand in time
+   * Advances time until this priest's election timeout expires and it begins a ballot, with the others' consent.
+   *
+   * @param whose 'all' advances every clock; 'own' only this priest's, so that the others still trust their president
+   * @throws Error if the priest does not begin a ballot in time
    */
   stand(name: Name, whose: 'all' | 'own'): void {
     const priest = this.priest(name)
@@ -371,7 +363,7 @@ export class Chamber {
     for (const event of lost) this.tell(event)
   }
 
-  /** Messages to itself and election messages do not need a messenger. @returns false if the letter is lost */
+  /** Queues a letter. Messages to self and election messages bypass the faults. @returns false if the letter is lost */
   private send(letter: Omit<Letter, 'id'>): boolean {
     const onTheWay = () => this.letters.length + this.delayed.length
     const before = onTheWay()
@@ -397,16 +389,17 @@ export class Chamber {
   }
 }
 
-/** The random number with which a priest waits longest before it asks for a president. */
+/** The random value for a Tick that gives a priest its longest election timeout. */
 const PATIENT = 0.99
 
 /**
- * Long enough that only the priest that the lot chose stands for president, and short enough that a ballot fails soon.
+ * The election timeout: long enough that only the chosen priest stands for president, and short enough that a ballot
+ * fails soon.
  */
 export const ELECTION_MS = 600
-/** The steps in which time passes until a priest stands for president. */
+/** The clock step while waiting for a priest to stand for president. */
 const STEP_MS = 10
-/** Within this time a priest that is to stand for president must have done so. */
+/** The longest wait for a priest to stand for president. */
 const WAIT_MS_MAX = 20 * ELECTION_MS
 const TIMING = { electionMs: ELECTION_MS, rankMs: 1 }
 const ALPHA = 64
@@ -415,18 +408,18 @@ const rollOf = (names: readonly Name[]): Seat[] =>
   names.map((name, index) => ({ name, incarnation: 1, birth: birthOf(`${index + 1}`.padStart(16, '0')), weight: 1 }))
 
 /**
- * The roll as a priest sees it that takes `quorum` priests for a majority, itself included. It gives its own seat more
- * weight than the others have, because a legislator counts more than half of the weight as a majority.
+ * Returns a roll in which `me` sees any `quorum` priests, itself included, as a majority. Majorities are counted by
+ * weight, so this raises the weight of `me`.
  */
 const rollFor = (me: Seat, roll: readonly Seat[], quorum: number): Seat[] =>
   roll.map((seat) => (seat === me ? { ...seat, weight: Math.max(1, roll.length + 2 - 2 * quorum) } : seat))
 
-/** A priest of a story: the real legislator with a ledger in memory. The ledger survives when the priest leaves. */
+/** A priest in a story: the real `LegislatorCore` with an in-memory ledger, which survives when the priest leaves. */
 export class StoryPriest {
   readonly seat: Seat
   /** All decrees from number 1 that this priest knows to have passed. */
   law: Decree[] = []
-  /** How far its clock is ahead of the others'. */
+  /** How far this priest's clock is ahead of the others. */
   aheadMs = 0
   private readonly roll: readonly Seat[]
   private readonly records: LedgerRecord[] = []
@@ -444,7 +437,7 @@ export class StoryPriest {
     return this.legislator
   }
 
-  /** The priest enters with what its ledger holds. @param now monotonic time in milliseconds */
+  /** Starts the priest from its ledger. @param now monotonic time in milliseconds */
   enter(now: number): void {
     const durableState = emptyDurableState()
     for (const record of this.records) applyRecord(durableState, record)
@@ -471,12 +464,12 @@ export class StoryPriest {
     })
   }
 
-  /** The priest leaves the Chamber and forgets everything that is not in its ledger. */
+  /** Stops the priest, which forgets everything that is not in its ledger. */
   leave(): void {
     this.legislator = null
   }
 
-  /** Writes and syncs records. @returns the event that tells the legislator */
+  /** Writes and syncs records. @returns the Synced event for the core */
   write(records: readonly LedgerRecord[]): {
     readonly type: 'Synced'
     readonly position: number

@@ -3,7 +3,7 @@ import type { Message } from '@paxon/synod'
 /** One decree in a ledger: its number and its text. */
 export type LedgerLine = readonly [number: number, decree: string]
 
-/** One step of an acted-out Synod. `synod --json` prints each as one line. */
+/** One step of the Synod demo. `synod --json` prints each as one line. */
 export type StoryEvent =
   | {
       readonly event: 'opens'
@@ -15,7 +15,8 @@ export type StoryEvent =
       readonly unreliable: number
     }
   /**
-   * The lots for the next ballot are drawn. `number` counts the ballots of the story, and `no` lists who will not vote.
+   * The roles for the next ballot were chosen at random. `number` counts the story's ballots, and `no` lists who will
+   * not vote.
    */
   | {
       readonly event: 'ballot'
@@ -27,7 +28,7 @@ export type StoryEvent =
     }
   /** A priest stands for president, presides, is refused, resigns or catches up. */
   | { readonly event: 'notices'; readonly priest: string; readonly text: string }
-  /** A priest writes in its ledger. The record is durable before the priest says anything that depends on it. */
+  /** A priest writes to its ledger. The record is durable before the priest sends anything that depends on it. */
   | { readonly event: 'writes'; readonly priest: string; readonly text: string }
   | { readonly event: 'says'; readonly priest: string; readonly to: readonly string[]; readonly text: string }
   | { readonly event: 'loses'; readonly from: string; readonly to: string; readonly text: string }
@@ -38,7 +39,7 @@ export type StoryEvent =
       readonly type: Message['type']
       readonly text: string
     }
-  /** A priest hears a BeginBallot and does not vote, as it may (the paper, section 2.3). */
+  /** A priest receives a BeginBallot and declines to vote, which is allowed (the paper, section 2.3). */
   | { readonly event: 'votes no'; readonly priest: string; readonly from: string; readonly text: string }
   | { readonly event: 'petition'; readonly priest: string; readonly decree: string }
   | { readonly event: 'passed'; readonly priest: string; readonly number: number; readonly decree: string }
@@ -50,7 +51,7 @@ export type StoryEvent =
       readonly why: string | null
       readonly ledgers: Readonly<Record<string, readonly LedgerLine[]>>
     }
-  /** `broken` lists which of I1 to I7 do not hold for everything that was said and written. Any entry is a bug. */
+  /** `broken` lists the violations of the paper's invariants I1 to I7. Any entry is a bug. */
   | {
       readonly event: 'closes'
       readonly succeeded: number
@@ -59,7 +60,7 @@ export type StoryEvent =
       readonly broken: readonly string[]
     }
 
-/** One event as lines of text. Lines about the consequences of an event are indented further than the event. */
+/** Formats an event as lines of text. Consequences are indented further than their cause. */
 export function storyText(event: StoryEvent): string[] {
   switch (event.event) {
     case 'opens':
@@ -111,7 +112,7 @@ export function storyText(event: StoryEvent): string[] {
   }
 }
 
-/** The same without letters, ledgers and figures: who presides, what is asked for, what passes, and how it ends. */
+/** Like {@link storyText}, but without messages, ledgers and figures. */
 export function shortStoryText(event: StoryEvent): string[] {
   switch (event.event) {
     case 'writes':

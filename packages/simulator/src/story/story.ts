@@ -20,12 +20,12 @@ export interface StoryOptions {
   readonly voteYes: number
   /** How likely a priest is present at a ballot, 0 to 1. The priest that conducts it always is. */
   readonly present: number
-  /** How likely a messenger loses a letter, repeats it, or delays it so that others overtake it, 0 to 1 for each. */
+  /** The probability, 0 to 1, that a message is lost, and likewise that it is duplicated or delayed. */
   readonly unreliable: number
   readonly seed: number
   /** Called with each event of the story. */
   readonly tell: (event: StoryEvent) => void
-  /** Called with everything that happens in the Chamber, for those who draw it. */
+  /** Called with every event in the {@link Chamber}, for visualizations. */
   readonly watch?: (event: ChamberEvent) => void
 }
 
@@ -41,18 +41,17 @@ const PETITIONS = [
 ]
 /** How long a president waits before it sends Success without another message to attach it to. */
 const SUCCESS_MS = 25
-/** How long priests wait before they write in their ledgers that decrees have passed. */
+/** How long priests wait before they record in their ledgers that decrees have passed. */
 const NOTED_MS = 75
-/** After this time a priest asks another one for a Page that the first one lacks. */
+/** After this time without an answer, a priest requests missing decrees from another peer. */
 const PAGE_MS = 200
 const BEAT_MS = 50
 
 /**
- * Acts out the paper's Synod: priests hold a number of ballots. For each ballot, lots decide who conducts it, who is
- * absent, and who does not vote. Every step is a step of the real legislator. The same options always tell the same
- * story.
+ * Demonstrates the paper's Synod protocol with the real `LegislatorCore`. For each ballot it chooses at random who
+ * conducts it, who is absent and who does not vote. The same options always produce the same events.
  *
- * @returns whether I1 to I7 of the paper's appendix held for everything that was said and written
+ * @returns whether invariants I1 to I7 of the paper's appendix held
  */
 export function tellStory(options: StoryOptions): boolean {
   const steps = new Story(options).steps()
@@ -62,7 +61,7 @@ export function tellStory(options: StoryOptions): boolean {
   }
 }
 
-/** A story that is told step by step, so that its caller may interfere with the Chamber between them. */
+/** {@link tellStory} in single steps, so that the caller can interfere through `chamber` between them. */
 export class Story {
   private readonly options: StoryOptions
   private readonly names: readonly Name[]
@@ -89,7 +88,7 @@ export class Story {
     })
   }
 
-  /** @returns whether I1 to I7 held */
+  /** Runs the story, yielding after each step. @returns whether invariants I1 to I7 held */
   *steps(): Generator<void, boolean> {
     const { tell, priests: _, watch: __, ...settings } = this.options
     tell({ event: 'opens', ...settings, priests: this.names })
@@ -136,7 +135,7 @@ export class Story {
     return succeeded
   }
 
-  /** All priests enter, the chosen one stands for president, and then the absent ones leave. */
+  /** Starts all priests, makes `president` begin a ballot, and then stops the absent ones. */
   private elect(president: Name, absent: readonly Name[]): void {
     const { chamber } = this
     chamber.silently(() => {
@@ -148,7 +147,7 @@ export class Story {
     for (const name of absent) chamber.leave(name)
   }
 
-  /** A president that lacks decrees asks one priest after another for them, once it has noticed who is absent. */
+  /** Lets a president that is behind notice who is absent, and fetch its missing decrees from the others. */
   private *catchUp(leader: StoryPriest): Generator<void> {
     const { chamber } = this
     const passedTo = ({ core }: StoryPriest) => core?.passedTo ?? 0
@@ -162,7 +161,7 @@ export class Story {
     }
   }
 
-  /** A citizen asks for a decree, if the president is ready to propose one. */
+  /** Submits the citizen's decree, if the president is ready to propose. */
   private *petition(leader: StoryPriest): Generator<void> {
     const { chamber } = this
     const { petition } = chamber
@@ -178,7 +177,7 @@ export class Story {
     return number !== null && (leader.core?.passedTo ?? 0) >= number
   }
 
-  /** If the decree has passed, all priests get to know it. If not, time passes until the president gives up. */
+  /** Advances time until all priests learn that the decree has passed, or the president gives up. */
   private *finish(leader: StoryPriest): Generator<void> {
     const { chamber } = this
     if (!this.hasPassed(leader)) {

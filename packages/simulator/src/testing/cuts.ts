@@ -8,14 +8,14 @@ import type {
   Network,
 } from '@paxon/messenger'
 
-/** The links between the priests of a test, which can be cut. Only priests that dial each other are told apart. */
+/** Lets a test cut the links between priests. Only connections that one priest opens to another are affected. */
 export class Cuts {
-  /** By address, `host:port`: the priest that listens there. */
+  /** The priest that listens at each `host:port`. */
   private readonly listeners = new Map<string, string>()
   private readonly links = new Set<{ readonly ends: string; readonly connection: Connection }>()
   private readonly counts = new Map<string, number>()
 
-  /** @returns a function that repairs the link, unless something else cuts it too */
+  /** Cuts the link between two priests. @returns a function that undoes this cut, but not others of the same link */
   cut(a: string, b: string): () => void {
     const ends = endsOf(a, b)
     this.add(ends, 1)
@@ -27,7 +27,7 @@ export class Cuts {
     }
   }
 
-  /** The network as a priest sees it. */
+  /** Wraps a priest's network so that cuts apply to it. */
   networkOf(name: string, inner: Network): Network {
     return {
       dial: (options, done) => this.dial(name, inner, options, done),

@@ -11,9 +11,9 @@ import {
 import { Leftovers } from '@paxon/priest'
 
 /**
- * The same law, in whose commands the clock and random numbers throw. All priests of a test share one clock, so a
- * command that reads it would mostly pass there, and fail only in production. A command that leaves asynchronous
- * work behind is refused too.
+ * Wraps a law so that its commands are refused if they use the clock or random numbers, or leave asynchronous work
+ * behind. All priests of a test share one clock, so such a command would usually work in tests and diverge only in
+ * production.
  */
 export function guardedLaw(law: Law | DefinedLaw): Law | DefinedLaw {
   if (!isDefinedLaw(law)) return law
@@ -26,7 +26,7 @@ export function guardedLaw(law: Law | DefinedLaw): Law | DefinedLaw {
 }
 
 function guarded(command: string, work: () => unknown): unknown {
-  // The caller gets only the text of a refusal, and the author of the test needs to read this one.
+  // Throw `Refused`, because only a refusal's message reaches the caller, and the test's author needs to read it.
   const refuse = (what: string, instead: string): never => {
     throw new Refused(`The command ${command} uses ${what}, which differs between priests: use ${instead}.`)
   }

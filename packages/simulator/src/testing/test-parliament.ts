@@ -12,17 +12,17 @@ export interface TestParliamentOptions {
   /** How many priests there are, 1 to 7, or their names. Default: 3. */
   readonly priests?: number | readonly string[] | undefined
   /**
-   * The result of `defineLaw`, in whose commands `Date.now`, `new Date()` and `Math.random` then throw; or a function
-   * that makes a `Law` for each start of each priest. Default: the built-in key-value law.
+   * The result of `defineLaw`, or a function that creates a `Law` for each start of each priest. In the commands of a
+   * defined law, `Date.now`, `new Date()` and `Math.random` throw. Default: the built-in key-value law.
    */
   readonly law?: DefinedLaw | (() => Law) | undefined
-  /** Gets what the priests log. Default: nobody. */
+  /** Receives the priests' logs. Default: they are discarded. */
   readonly log?: Log | undefined
 }
 
 const OPTIONS: OptionNames<TestParliamentOptions> = { priests: true, law: true, log: true }
 const PRIESTS = 3
-/** How long the founding may take, and a restarted priest until it listens, ms. */
+/** The time allowed for a priest to become ready, or for a roll change. */
 const READY_MS = 20_000
 
 /**
@@ -72,7 +72,7 @@ export class TestParliament {
     }
   }
 
-  /** The addresses of all priests, also of those that are dead, for `Citizen` and for programs. */
+  /** The addresses of all priests, including killed ones, for `Citizen` and for programs. */
   get at(): readonly string[] {
     return [...this.priests.values()].map(({ url }) => url)
   }
@@ -86,10 +86,10 @@ export class TestParliament {
     return [...this.priests.keys()]
   }
 
-  /** The name of the priest that presides, as most of the running priests see it; null when nobody does. */
+  /** The president's name according to most running priests; null if there is none. */
   get president(): string | null {
     const told = [...this.priests.values()].flatMap((priest) => priest.status()?.president ?? [])
-    // The others need a moment to notice that a president was killed.
+    // Ignore a killed president, since the others need a moment to notice its death.
     const heard = told.filter((name) => this.status(name) !== null)
     const count = (name: string) => heard.filter((other) => other === name).length
     return heard.toSorted((a, b) => count(b) - count(a))[0] ?? null
@@ -100,7 +100,7 @@ export class TestParliament {
     return this.priest(name).status()
   }
 
-  /** A citizen that is closed when the parliament stops. */
+  /** Connects a citizen, which is closed when the parliament stops. */
   async connect(options: Omit<CitizenOptions, 'at'> = {}): Promise<Citizen> {
     const citizen = await Citizen.connect({ ...options, at: this.at })
     this.citizens.add(citizen)
@@ -115,7 +115,7 @@ export class TestParliament {
     await Promise.all(priests.map((priest) => priest.ready(READY_MS)))
   }
 
-  /** Takes the seats of these priests away, and ends them once they are not needed any more. */
+  /** Removes these priests from the roll, and stops them once the change is complete. */
   async remove(...names: string[]): Promise<void> {
     const priests = names.map((name) => this.priest(name))
     await this.changeRoll({ remove: names })
@@ -134,12 +134,12 @@ export class TestParliament {
     return priest
   }
 
-  /** Ends a priest as `kill -9` does. What its ledger holds stays. */
+  /** Kills a priest as `kill -9` does. Its ledger survives. */
   async kill(name: string | null): Promise<void> {
     await this.priest(name).kill()
   }
 
-  /** Starts a priest that was killed, at the same address, and waits until it takes part again. */
+  /** Restarts a killed priest at the same address, and waits until it is ready. */
   async restart(name: string): Promise<void> {
     await this.priest(name).start()
     await this.priest(name).ready(READY_MS)
@@ -167,7 +167,7 @@ export class TestParliament {
     }
   }
 
-  /** Ends everything: citizens, priests and ports. */
+  /** Closes all citizens and ports, and stops all priests. */
   async stop(): Promise<void> {
     for (const citizen of this.citizens) citizen.close()
     await Promise.all([...this.priests.values()].map((priest) => priest.kill()))
@@ -197,7 +197,7 @@ function namesFrom(priests: number | readonly string[]): readonly Name[] {
   throw badRequest(`priests is ${nameValue(priests)}: give a number from 1 to ${ISLAND_NAMES.length}, or names.`)
 }
 
-/** @returns a god that listens, and a promise that it has founded the parliament */
+/** @returns a listening god (supervisor), and a promise that resolves at the founding */
 async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded: Promise<void> }> {
   let onFounded = () => {}
   let onStopped = (_why: string) => {}
@@ -205,7 +205,7 @@ async function foundingGod(names: readonly Name[]): Promise<{ god: God; founded:
     onFounded = resolve
     onStopped = (why) => reject(new ParliamentError('USAGE', why))
   })
-  // The priests may fail first. Then nobody waits for this promise.
+  // Avoid an unhandled rejection: if the priests fail first, nobody awaits this promise.
   founded.catch(() => {})
   const god = new God({
     names,

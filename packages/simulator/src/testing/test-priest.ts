@@ -34,13 +34,13 @@ interface Running {
   readonly priest: Priest
 }
 
-/** A priest in the process of a test, that can be killed and paused. Its ledger is in memory. */
+/** A priest inside the test's process, with an in-memory ledger. It can be killed and paused. */
 export class TestPriest {
   readonly name: Name
   private readonly options: TestPriestOptions
   private readonly disk: SimulatedDisk
   private running: Running | null = null
-  /** Drawn at the first start, and the same afterwards. */
+  /** Assigned by the OS at the first start, and reused afterwards. */
   private port = 0
 
   constructor(options: TestPriestOptions) {
@@ -56,7 +56,7 @@ export class TestPriest {
     return `ws://${HOST}:${this.port}`
   }
 
-  /** Resolves when it listens. */
+  /** Starts the priest, and resolves once it listens. */
   async start(): Promise<void> {
     if (this.running !== null) return
     const { name, god, cuts, law, log } = this.options
@@ -73,7 +73,7 @@ export class TestPriest {
       stoppedNote: new MemoryNote(),
       environment: {
         clock: process.clock,
-        // Errors keep their texts, since programs read them here.
+        // Keep error messages, which seeded runs strip, since tests read them.
         network: new ProcessNetwork(cuts.networkOf(name, network), process, null, (frame) => frame),
         disk: this.disk,
         chance: Math.random,
@@ -97,7 +97,7 @@ export class TestPriest {
     return this.running?.priest.status() ?? null
   }
 
-  /** Resolves when its port is free again. */
+  /** Kills the priest, and resolves once its port is free. */
   async kill(): Promise<void> {
     const { running } = this
     if (running === null) return
@@ -117,7 +117,7 @@ export class TestPriest {
   }
 }
 
-/** The timers of a process that can be killed. If they went on, the program of the test could not end before them. */
+/** Real timers that `kill` cancels, since pending timers would keep the test's process alive. */
 class KillableTimers implements Timers {
   private readonly cancels = new Set<() => void>()
 
@@ -149,7 +149,7 @@ const soon = (call: () => void): (() => void) => {
   return () => realTime().clearImmediate(immediate)
 }
 
-/** The sockets of a process that can be killed. */
+/** A real network whose sockets `kill` closes. */
 class KillableNetwork implements Network {
   private readonly inner = new WebSocketNetwork()
   private readonly listeners = new Set<Listener>()

@@ -8,10 +8,10 @@ import { Chance } from './chance.js'
 import type { PriestHost, World } from './hosts.js'
 import { type ProgramPlan, SimulatedProgram } from './programs.js'
 
-/** One seed in six has a further run, in which accounts are added, narrowed, rotated and removed under its faults. */
+/** One seed in six has an extra run, in which accounts are added, narrowed, rotated and removed under faults. */
 export const drawsAccounts = (seed: number): boolean => new Chance(`${seed}`).split('accounts').happens(1 / 6)
 
-/** The plan of that run has the built-in store of this release, a secret, and no other clients. */
+/** Derives the plan for the accounts run: the current release's built-in store, a secret, and no other clients. */
 export const planOfAccounts = (plan: Plan): Plan => ({
   ...planOfPrograms(plan),
   programs: null,
@@ -23,7 +23,7 @@ const CALL_MS = 2_000
 /** The deadline of calls after the end of the faults. */
 const LAST_CALL_MS = 30_000
 const LEASE_TTL_MS = 5_000
-/** The oldest client is closed when there are more. */
+/** Beyond this many clients, the oldest is closed. */
 const CLIENTS_MAX = 6
 const CALLS = ['put', 'put', 'linearizable', 'decree', 'local', 'renew', 'history'] as const
 
@@ -36,17 +36,17 @@ const steady = (name: string): ProgramPlan => ({
   freezeMs: [0, 0],
 })
 
-/** @returns null if the call has failed as a call may */
+/** Awaits a call, and returns null if it fails with a `ParliamentError`. */
 const attempt = <T>(call: Promise<T>): Promise<T | null> =>
   call.catch((error: unknown) => {
     if (error instanceof ParliamentError) return null
     throw error
   })
 
-/** What the administrator has tried with the account of one name. */
+/** The administrator's record of one account. */
 interface Team {
   readonly name: string
-  /** The prefixes `NAME/N/` from `from` to `to` are meant to be allowed. Both numbers only rise. */
+  /** The account is meant to allow the prefixes `NAME/N/` for N from `from` to `to`. Neither number decreases. */
   from: number
   to: number
   /** The secrets that were handed out, the oldest first. */
@@ -55,13 +55,13 @@ interface Team {
 
 const prefixOf = ({ name }: Team, number: number): string => `${name}/${number}/`
 
-/** Changes accounts, and gives each secret to clients that go on using it whatever has become of it. */
+/** Changes accounts, and gives each secret to clients that keep using it even after it is revoked. */
 export class Administrator extends SimulatedProgram<ProgramPlan> {
   private readonly hosts: readonly PriestHost[]
   private readonly checker: AccountChecker
   private readonly teams: readonly Team[] = ['billing', 'shop'].map((name) => ({ name, from: 1, to: 2, secrets: [] }))
   private readonly clients: TeamClient[] = []
-  /** By key, the access of the put that has tried to write it. */
+  /** The secret and prefix with which each key was put. */
   private readonly puts = new Map<string, UsedAccess>()
   private count = 0
 
@@ -81,7 +81,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
     for (const client of this.clients) client.finish()
   }
 
-  /** After the faults, a new URL must work at once at each priest. Then all that has happened is judged. */
+  /** Checks after the faults that a new account works immediately at each priest, and then runs the checker. */
   async conclude(): Promise<void> {
     const { citizen, checker, world } = this
     const options = { deadlineMs: LAST_CALL_MS }
@@ -91,7 +91,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
       this.newClient(team, 'last', secret, [host]).put(prefixOf(team, 1), options),
     )
     if ((await Promise.all(writes)).includes(null)) world.verdict.wrong('the URL of a new account does not work')
-    // This also finds the writes whose clients were told nothing.
+    // List all keys, to also find writes whose clients got no reply.
     for await (const { key, version } of citizen.list({ prefix: '' }, options)) {
       const access = this.puts.get(key)
       if (access !== undefined) checker.used(access, `the write of ${key}`, version)
@@ -113,7 +113,8 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
         const list = await attempt(this.citizen.accounts.list({ deadlineMs: CALL_MS }))
         isThere = list?.accounts.some(({ name }) => name === team.name) ?? isThere
       } else isThere = step !== 'remove'
-      // The followers do not know of the change yet, and watchers must not hear of what follows it.
+      // Call immediately, while followers do not know of the change yet. Then write keys that revoked watchers must not
+      // see.
       for (const client of this.clients) client.call()
       for (const number of [team.from - 1, team.from])
         void attempt(this.citizen.put(`${prefixOf(team, number)}news`, `news-${++this.count}`, { deadlineMs: CALL_MS }))
@@ -178,7 +179,7 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
 
 interface ClientSite {
   readonly team: Team
-  /** What the checker calls its secret. */
+  /** The checker's label for the client's secret. */
   readonly name: string
   readonly checker: AccountChecker
   readonly puts: Map<string, UsedAccess>
@@ -190,7 +191,7 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
   private calls = 0
 
   override begin(): void {
-    // A priest with a watcher hears of each decree at once, so most clients do not watch.
+    // Most clients do not watch, because a priest with a watcher learns each decree immediately, and so hardly lags.
     if (this.chance.happens(0.3)) void attempt(this.watch(prefixOf(this.plan.site.team, this.plan.site.team.from)))
     this.callOn()
   }
@@ -248,7 +249,7 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
       checker.used({ secret, prefix }, `the history of ${prefix}`, decree)
   }
 
-  /** @param call has begun just now */
+  /** Awaits a call and reports its success to the checker. @param call must have just begun */
   private async judged<T extends { readonly decree: number }>(
     what: string,
     prefix: string,

@@ -1,6 +1,6 @@
 /**
- * A random number generator that is split by purpose. Each purpose has its own sequence, so a draw that is added in one
- * place does not change the draws in any other. The generator is sfc32; its state is hashed from the path of purposes.
+ * A seeded random number generator (sfc32) that splits into named streams. Each stream's state is hashed from its path
+ * of names, so using one more number in one stream does not affect any other.
  */
 export class Chance {
   private readonly path: string
@@ -18,7 +18,7 @@ export class Chance {
     for (let i = 0; i < 12; i++) this.word()
   }
 
-  /** The generator of a purpose within this one. This does not draw from the present generator. */
+  /** Returns an independent stream named `purpose`, without consuming numbers from this one. */
   split(purpose: string | number): Chance {
     return new Chance(`${this.path}/${purpose}`)
   }
@@ -83,7 +83,7 @@ export class Chance {
   }
 }
 
-/** Versions of Node differ in the last bit of powers and logarithms, so these are rounded to fewer bits. */
+/** Rounds a power or logarithm to fewer bits, since Node versions differ in the last bit. */
 export const portable = Math.fround
 
 /** The xmur3 hash of a text, as a sequence of 32-bit words. */

@@ -18,10 +18,10 @@ import {
 } from './law.js'
 import { SimulatedProcess } from './process.js'
 
-/** By register, the value that any citizen read last: a cas that expects it has a good chance to match. */
+/** The last value that any citizen read from each register. A cas that expects it is likely to match. */
 export type LastRead = Map<string, { readonly value: string; readonly version: number }>
 
-/** One citizen of the plan. It makes one call after another through the real client library and records the answers. */
+/** A simulated client. It makes random calls through the real client library, and records the answers. */
 export class SimulatedCitizen {
   private readonly world: World
   private readonly plan: CitizenPlan
@@ -32,15 +32,15 @@ export class SimulatedCitizen {
   private readonly process: SimulatedProcess
   private readonly network: MemoryNetwork
   private citizen: Citizen
-  /** How many instances of the library there were. */
+  /** How many client instances have been created. */
   private instances = 1
-  /** The largest decree number in any answer to the present instance of the library. */
+  /** The highest decree number in any answer to the current client instance. */
   private seen = 0
   private tokens = 0
   private open = 0
   private isFinished = false
 
-  /** @param urls the addresses of priests that it knows at first */
+  /** @param urls the priests' addresses that the citizen starts with */
   constructor(
     world: World,
     plan: CitizenPlan,
@@ -72,7 +72,7 @@ export class SimulatedCitizen {
     if (reconnectMs !== null) this.reconnectLater(reconnectMs)
   }
 
-  /** Makes no further calls. Those under way go on. */
+  /** Stops making calls. Calls in flight continue. */
   finish(): void {
     this.isFinished = true
   }
@@ -86,7 +86,7 @@ export class SimulatedCitizen {
     this.call({ kind: 'put', key, token: this.valueToken() }, deadlineMs)
   }
 
-  /** The same with a value of a given size. @param bytes 0 for a small value */
+  /** Like {@link put}, with a value of a given size. @param bytes 0 for a small value */
   putSized(key: string, bytes: number, deadlineMs: number, onAnswered: () => void): void {
     const token = bytes === 0 ? this.token() : enlarged(this.token(), bytes)
     this.call({ kind: 'put', key, token }, deadlineMs, ({ kind }) => {
@@ -99,7 +99,7 @@ export class SimulatedCitizen {
     this.call({ kind: 'get', key, level: 'linearizable' }, deadlineMs)
   }
 
-  /** Asks for another president, and does not mind if it is refused. */
+  /** Asks that `name` become president, ignoring a refusal. */
   askToPreside(name: string, deadlineMs: number): void {
     this.citizen.preside(name, { deadlineMs }).catch((error: unknown) => {
       if (!(error instanceof ParliamentError)) throw error
@@ -211,13 +211,15 @@ export class SimulatedCitizen {
     return `${this.plan.name}-${this.tokens}`
   }
 
-  /** A token for the value of a register, which may be a large value. */
+  /** Returns a unique token that stands for a register's value, which may be large. */
   private valueToken(): string {
     const token = this.world.largeValues.maybeEnlarge(this.token())
     return this.hasStore && !isLarge(token) && this.tokens % 3 === 0 ? enlarged(token, QUOTED_BYTES) : token
   }
 
-  /** Whether the priests have the built-in law itself, which reads both forms of a request. */
+  /**
+   * Whether the priests run the plain built-in law, which accepts both the current and the older JSON request format.
+   */
   private get hasStore(): boolean {
     return this.world.plan.leases !== null
   }
@@ -252,7 +254,7 @@ async function perform(citizen: Citizen, wish: Wish, deadlineMs: number): Promis
   }
 }
 
-/** Puts and gets as a client before 0.7 does. */
+/** Like `perform`, but sends puts and gets as plain JSON, as clients before 0.7 do. */
 async function performInJson(citizen: Citizen, wish: Wish, deadlineMs: number): Promise<Reply> {
   if (wish.kind === 'put') {
     const { decree, answer } = await citizen.propose(putBody(wish.key, valueOfToken(wish.token)), { deadlineMs })

@@ -10,7 +10,10 @@ import { type ProgramPlan, SimulatedProgram } from './programs.js'
  */
 export const drawsDeploys = (seed: number): boolean => new Chance(`${seed}`).split('deploys').happens(1 / 8)
 
-/** The plan of that run. The programs of the store cannot talk to such a law, and older releases cannot protect it. */
+/**
+ * Derives the plan for the deploys run. Key-value clients cannot talk to a custom law, and older releases cannot
+ * protect it.
+ */
 export const planOfDeploys = (plan: Plan): Plan => ({
   ...plan,
   citizens: [],
@@ -24,19 +27,19 @@ export const planOfDeploys = (plan: Plan): Plan => ({
   olderReleaseShare: 0,
 })
 
-/** A release of the law. Another `fee` is an edit, and another number of `commands` adds or removes some. */
+/** A release of the law. Changing `fee` edits the commands' behaviour, and changing `commands` adds or removes some. */
 interface Release {
   readonly fee: number
   readonly commands: number
-  /** Each revision keeps its keys under another prefix. */
+  /** Each revision stores its keys under a different prefix. */
   readonly revision: number
   readonly flaw?: 'migrate throws' | 'differs'
 }
 
-/** The token of the call to which a law that `differs` gives another result. */
+/** The token of the call for which a law with the flaw 'differs' returns a different result. */
 const ODD = 'odd'
 
-/** Each call notes its result, which depends on the fee of its own time and on all calls before it. */
+/** Builds a release's law. Each call stores its result, which depends on the current fee and on all earlier calls. */
 function lawOf({ fee, commands, revision, flaw }: Release): DefinedLaw {
   const keyOf = (name: string) => `${revision}/${name}`
   const entriesOf = (state: State, of: number) =>
@@ -71,9 +74,9 @@ const END_MS = 90_000
 export class Deploys extends SimulatedProgram<ProgramPlan> {
   private readonly hosts: readonly PriestHost[]
   private release: Release = { fee: 1, commands: 1, revision: 1 }
-  /** These stay down, also after the faults have ended. */
+  /** Priests that stay down even after the faults have ended. */
   private away: readonly PriestHost[] = []
-  /** By token: the result of a call, or undefined if it was said to have no effect. */
+  /** Each call's result by token; undefined if the call was reported to have no effect. */
   private readonly told = new Map<string, unknown>()
   private calls = 0
 
@@ -118,7 +121,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
       this.world.trace.log(this.world.scheduler.now, 'team', `deploy: ${step}`)
       if (step === 'add') await this.deploy({ ...release, commands: commands + 1 })
       else if (step === 'roll back') {
-        // If the last command is in force, the priests halt, and only the way forward helps.
+        // If the removed command is already enabled, the priests halt their laws, and only redeploying it helps.
         await this.deploy({ ...release, commands: Math.max(1, commands - 1) })
         await this.deploy(release)
       } else {
@@ -128,14 +131,17 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
         if (step === 'migrate') await this.migrate({ ...release, revision: release.revision + chance.integer(1, 2) })
         await this.insist(
           () => this.citizen.resumeLaw(),
-          // A fault has restarted some priests, so the others have to follow.
+          // A fault has restarted only some priests with the release, so deploy it to all.
           ({ code }) => code === 'BAD_REQUEST' && this.deploy(this.release),
         )
       }
     }
   }
 
-  /** The first `migrate` may fail, and one priest may come back with the old law while the others resume. */
+  /**
+   * Deploys a new revision. The first `migrate` may fail, and one priest may restart with the old law while the others
+   * resume.
+   */
   private async migrate(release: Release): Promise<void> {
     const { chance, citizen, hosts, world } = this
     if (chance.happens(1 / 3)) {
@@ -159,7 +165,10 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     await this.deploy(release, [late])
   }
 
-  /** A bare majority runs, of which one law differs. No faults happen by now, so all of them must find that out. */
+  /**
+   * Runs a bare majority in which one priest's law differs. The faults are over, so all of them must detect the
+   * disagreement.
+   */
   private async differ(): Promise<void> {
     const { chance, hosts, release, world } = this
     world.trace.log(world.scheduler.now, 'team', 'deploy: a law that differs')
@@ -180,7 +189,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     await this.check()
   }
 
-  /** A priest that is down gets the law at its next start. */
+  /** Restarts `hosts` with a release, one by one. A priest that is down gets it at its next start. */
   private async deploy(release: Release, hosts = this.hosts): Promise<void> {
     this.release = release
     for (const host of hosts) {
@@ -193,7 +202,10 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     await this.wait(CALL_MS / 2)
   }
 
-  /** It proposes, since the library would not send a name that its priest lacks. */
+  /**
+   * Keeps calling random commands. It uses raw `propose`, since the library would not send a command that its priest
+   * lacks.
+   */
   private async callOn(): Promise<void> {
     while (!this.isFinished) {
       await this.wait(this.chance.waitMs(60))
@@ -215,7 +227,7 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
     }
   }
 
-  /** The last command must come into force, and every priest must come to a state that fits all answers. */
+  /** Checks that the newest command becomes enabled, and that all priests reach a state that matches all answers. */
   private async check(): Promise<void> {
     const { hosts, citizen, world } = this
     while ((await this.insist(() => this.call(this.release.commands - 1))) === undefined) await this.wait(100)

@@ -1,8 +1,6 @@
 import type { ParliamentError } from '@paxon/wire'
 
-/**
- * What a citizen asks for. A `token` is the value that is written, or names the addition; no two calls have the same.
- */
+/** A citizen's request. `token` is unique to the call: it is the value written, or identifies an addition. */
 export type Wish =
   | { readonly kind: 'put'; readonly key: string; readonly token: string }
   /** `expected` is the value that the register must have, null if it must be absent. */
@@ -18,10 +16,7 @@ export type Wish =
   | { readonly kind: 'add'; readonly key: string; readonly amount: number; readonly token: string }
   | { readonly kind: 'total'; readonly key: string; readonly level: 'linearizable' | 'decree' | 'local' }
 
-/**
- * The answer to a call. `decree` is the number of a petition's decree, or the last decree that an inquiry's answer
- * includes.
- */
+/** The answer to a call. `decree` is a write's decree number, or the last decree that a read reflects. */
 export interface Reply {
   readonly decree: number
   /** The value of the register or counter after the call. Replies to put and delete do not contain it. */
@@ -35,12 +30,12 @@ export type Ended =
   | { readonly kind: 'answered'; readonly reply: Reply }
   /** The call failed and certainly had no effect. */
   | { readonly kind: 'none'; readonly error: ParliamentError }
-  /** The call may have had an effect, or may still get one. */
+  /** The call may have taken effect, or may still do so. */
   | { readonly kind: 'unknown'; readonly error: ParliamentError }
 
 /**
- * One call of a citizen. `began` and `ended.at` number the beginnings and ends of all calls in the order in which they
- * happened: a call precedes another if its `ended.at` is below the other's `began`.
+ * One call by a citizen. `began` and `ended.at` are logical times, shared by all calls: a call precedes another if its
+ * `ended.at` is below the other's `began`.
  */
 export interface Call {
   readonly wish: Wish
@@ -89,7 +84,7 @@ export function wishText(wish: Wish): string {
   }
 }
 
-/** One line about a call. The trace hash covers it, so another wording would change the hash of every seed. */
+/** Formats a call as one line. The line is part of the trace hash, so rewording it changes every seed's hash. */
 export function callText(call: Call): string {
   const { wish, by, began, ended } = call
   const how = ended?.how

@@ -7,27 +7,27 @@ import { bodyOf, readJson } from './law.js'
 import type { SimulatedProcess } from './process.js'
 import { SimulatedProgram } from './programs.js'
 
-/** The part of its TTL for which a holder may rely on a lease after it has sent the last renewal that was answered. */
+/** The fraction of the TTL for which a holder relies on a lease, counted from sending the last answered renewal. */
 const SAFE_PART = 4 / 5
 /** A lease is renewed this many times in its TTL. */
 const RENEWALS = 4
-/** How often a holder that waits looks whether it got the lock. */
+/** How often a waiting holder checks whether it got the lock. */
 const LOOK_MS = 20
 
-/** What a holder is told about a lease when it renews it; null once the lease has ended. */
+/** The reply to a renewal. An entry is null if its lease has ended. */
 interface Renewed {
   readonly leases: readonly ({ readonly locks: readonly { lock: string; token: number }[] } | null)[]
 }
 
 /**
- * A program that takes one lock after another, each under a lease of its own. Its process has a clock with its own rate
- * and is frozen now and then.
+ * A program that takes one lock after another with raw requests, each under its own lease. Its clock drifts, and its
+ * process may be frozen.
  */
 export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
   private readonly locks: number
   private uses = 0
 
-  /** @param urls the addresses of the priests that it knows at first @param locks how many locks there are */
+  /** @param urls the priests' addresses that the holder starts with @param locks the number of locks */
   constructor(world: World, plan: HolderPlan, urls: readonly string[], locks: number, chance: Chance) {
     super(world, plan, urls, chance)
     this.locks = locks
@@ -45,7 +45,7 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
     }
   }
 
-  /** Takes a lease and a lock, works for a while, and gives the lock back, ends the lease, or forgets both. */
+  /** Takes a lease and a lock, holds them for a while, and then unlocks, ends the lease, or abandons both. */
   private async takeOne(): Promise<void> {
     const { plan, chance } = this
     const lock = `lock${chance.integer(1, this.locks)}`
@@ -63,7 +63,7 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
     while (held.token === null && held.isSafe && this.process.clock.now() < patience) await this.pass(LOOK_MS)
     if (held.token !== null) await this.pass(chance.waitMs(plan.holdMs))
     held.giveUp()
-    // A holder that only stops to renew its lease is like one that has died.
+    // 'nothing' simulates a dead holder, which just stops renewing.
     const end = chance.pick(['unlock', 'unlock', 'unlock', 'end', 'end', 'nothing'] as const)
     if (end === 'nothing' || this.isFinished) return
     await this.propose(end === 'end' ? { op: end, lease: held.lease } : { op: end, lock, lease: held.lease })
@@ -103,7 +103,7 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
     return proposed === null ? null : readJson<Answer>(proposed.answer)
   }
 
-  /** Null where the call failed: the holder goes on as if it had no answer. */
+  /** Awaits a call, and returns null if it fails with a `ParliamentError`. */
   private async settled<T>(call: Promise<T>): Promise<T | null> {
     try {
       return await call
@@ -118,11 +118,11 @@ export class SimulatedHolder extends SimulatedProgram<HolderPlan> {
   }
 }
 
-/** A lease by the reckoning of its owner. Once it counts as lost, no later answer brings it back. */
+/** A lease as its owner sees it. Once considered lost, no later answer revives it. */
 class HeldLease implements OwnLease {
   readonly lease: number
   readonly owner: string
-  /** That of the lock; null until it is granted. */
+  /** The lock's fencing token; null until the lock is granted. */
   token: number | null = null
   private readonly safeMs: number
   private readonly clock: SimulatedProcess['clock']
@@ -141,7 +141,7 @@ class HeldLease implements OwnLease {
     return !this.isGivenUp && this.clock.now() < this.safeUntil
   }
 
-  /** @param sentAt when the renewal that was answered was sent */
+  /** @param sentAt when the successful renewal was sent */
   renewed(sentAt: number): void {
     if (this.isSafe) this.safeUntil = Math.max(this.safeUntil, sentAt + this.safeMs)
     else this.giveUp()

@@ -62,40 +62,43 @@ interface RunningPriest {
   readonly priest: Priest
 }
 
-/** A machine with a disk and a priest, which is started again and again. */
+/** A simulated machine with a disk, on which a priest is started and restarted. */
 export class PriestHost {
   readonly name: string
-  /** Its name in the network. */
+  /** The machine's network name, which may differ from the priest's `name`. */
   hostname: string
   readonly disk: SimulatedDisk
   readonly ledger = new LedgerCondition()
   readonly diskLatency: DiskLatency
-  /** Called when the priest has left or stopped by itself. */
+  /** Called when the priest has shut down or stopped by itself. */
   onDown: () => void = () => {}
   private readonly world: World
   private readonly plan: PriestPlan
   private readonly chance: Chance
   private readonly log: Log
-  /** The priest's note about why it stopped. It survives the process, as a file does. */
+  /** Stands in for the file in which the priest records why it stopped. It survives restarts. */
   private readonly stoppedNote = new MemoryNote()
   private running: RunningPriest | null = null
   private inService: boolean
-  /** In a run with deploys, the law of the next start. */
+  /** The law to use at the next start, in a run with deploys. */
   deployed: DefinedLaw | null = null
   starts = 0
   private hasAnsweredWrongly = false
-  /** The highest feature level that the priest's program supports. Earlier releases support lower ones. */
+  /** The highest feature level (cluster version) that the running release supports. */
   private latestLevel = LATEST_LEVEL
   private mayBeOlder = true
-  /** A fault of the disk may make the priest stop by itself. */
+  /** Whether a disk fault was injected that may make the priest stop. */
   private mayStopByItself = false
-  /** The folder as it was at the last few starts. */
+  /** Copies of the priest's folder from the last few starts. */
   private backups: FolderCopy[] = []
-  /** The folder as it was before it was wiped, like a volume that is found again later. */
+  /** A copy of the folder from before a wipe, like a lost volume that may turn up again. */
   private wiped: { readonly birth: Birth; readonly copy: FolderCopy } | null = null
   /** A sector of the ledger was overwritten with zeros since the ledger was last opened. */
   private hasZeroedSector = false
-  /** The first page that is kept, by the last page that this process has made; null before one says so. */
+  /**
+   * The oldest retained ledger page, according to the newest page header that this process wrote; null until a header
+   * names one.
+   */
   private keptPage: number | null = null
   /** The boot id at the time when the ledger was last opened. */
   private openedInBoot: string | null = null
@@ -131,24 +134,22 @@ export class PriestHost {
     return `${DIR}/${this.name}`
   }
 
-  /** False for a spare machine and for one that was destroyed. Nothing starts a priest there. */
+  /** False for a spare or destroyed machine, on which no priest is started. */
   get isInService(): boolean {
     return this.inService
   }
 
-  /** Whether the priest has a seat now. Then the founding is in its ledger for good. */
+  /** Whether the priest has a seat, which implies that the founding is durable in its ledger. */
   get isSeated(): boolean {
     return this.status?.role === 'legislator'
   }
 
-  /**
-   * Whether the parliament may have to do without this priest's vote, or without decrees that its ledger should hold.
-   */
+  /** Whether the priest may be unable to vote, or its ledger may be missing decrees. */
   get isImpaired(): boolean {
     return this.ledger.isImpaired(this.status)
   }
 
-  /** Who the priest says it is; null while it is down. */
+  /** The identity that the priest reports; null while it is down. */
   get identity(): Identity | null {
     const { status, ledger } = this
     return status && ledger.birth && { name: nameOf(status.name), incarnation: status.incarnation, birth: ledger.birth }
@@ -164,7 +165,7 @@ export class PriestHost {
     this.start()
   }
 
-  /** The machine and its disk are gone. If the name comes back, it is on an empty disk. */
+  /** Destroys the machine and its disk. If the priest is added again, it starts with an empty disk. */
   destroy(): void {
     this.wipe()
     this.inService = false
@@ -238,7 +239,7 @@ export class PriestHost {
     return reportingKeyValueLaw(onExecuted, (ended, number) => leases.expired(ended, number), onSwept, isWrongAt)
   }
 
-  /** From now on only this program runs here. */
+  /** Upgrades the priest to the current release for the rest of the run. */
   upgrade(): void {
     this.mayBeOlder = false
     if (this.latestLevel === LATEST_LEVEL || this.running === null) return
@@ -246,7 +247,7 @@ export class PriestHost {
     this.start()
   }
 
-  /** Whether the law has to answer this decree wrongly, which it does once in a run. */
+  /** Whether the law should answer this decree wrongly, which happens at most once per run. */
   private isWrongAt(number: number): boolean {
     const { lawError } = this.world.plan
     if (lawError === null || this.hasAnsweredWrongly || lawError.priest !== this.name || number < lawError.from)
@@ -273,11 +274,12 @@ export class PriestHost {
     return {
       carry: (hello, frame, deliver) => {
         monitor.frameSent(hello, frame)
-        // The monitor may have killed the priest to keep it from saying this. See RollbackChecker.
+        // `frameSent` may have killed the priest to suppress this frame. See `RollbackChecker`.
         if (process.isAlive) messengers.carry(frame, deliver)
       },
       onHelloSent: (hello) => {
-        // A priest whose ledger is in doubt begins a new ledger by itself, which has another birth.
+        // A priest that distrusts its ledger starts a new one without a restart, which shows as a new birth (storage
+        // id).
         if (monitor.helloSent(hello) !== this.ledger.birth && process === this.running?.process)
           this.ledgerOpened(this.running)
       },
@@ -294,19 +296,17 @@ export class PriestHost {
     this.stopProcess()
   }
 
-  /** The machine goes down: any part of what was not synced is lost. */
+  /** Simulates a power loss: any unsynced data may be lost. */
   losePower(): void {
-    // A ledger cannot tell a last batch with a zeroed sector from one that a power loss cut short (seed 8000497). The
-    // two faults together would make it forget what it had synced, so the process is only killed.
+    // A ledger cannot distinguish a last batch with a zeroed sector from one torn by a power loss (seed 8000497). Both
+    // faults together would make it forget synced data, so only kill the process.
     if (this.hasZeroedSector) return this.kill()
     this.disk.crash()
     this.stopProcess()
     this.world.messagebooks.losePower(this.name)
   }
 
-  /**
-   * The disk executes a few more operations, and then none, as if the machine had gone down in the middle of a write.
-   */
+  /** Stops the disk after this many more operations, as if the machine went down during a write. */
   stopInWrite(operations: number): void {
     // A disk that has already stopped must stay stopped, because the callbacks of its operations are lost (seed
     // 9107427).
@@ -329,7 +329,7 @@ export class PriestHost {
 
   freeDiskSpace(): void {
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
-    // The failure of an earlier write may be reported only after this (seed 3002154).
+    // An earlier write's failure may still be reported after the space is freed (seed 3002154).
     this.mayStopByItself = true
   }
 
@@ -354,8 +354,8 @@ export class PriestHost {
     const damage = damagePage(this.disk, this.folder, chance)
     if (damage === null) return null
     this.hasZeroedSector ||= damage.isZeroed
-    // If the machine has gone down since the ledger was opened, zeros in the last batch look as if the power loss had
-    // cut that batch short, so the ledger goes back to the batch before (seed 10463275).
+    // If the machine lost power since the ledger was opened, zeros in the last batch look like a torn write, so the
+    // ledger rolls back by one batch (seed 10463275).
     const isCutShort = damage.isZeroed && this.disk.bootId !== this.openedInBoot
     if (damage.isRollback || isCutShort) this.ledgerRolledBack()
     else this.ledger.harmed('damage')
@@ -389,8 +389,8 @@ export class PriestHost {
   }
 
   /**
-   * A wiped ledger that returns has forgotten nothing, so the checkers still expect it to hold all that its priest
-   * said.
+   * Restores a wiped ledger. It has forgotten nothing, so the checkers still expect it to hold all its promises and
+   * votes.
    */
   private restoreWiped({ birth, copy }: NonNullable<PriestHost['wiped']>): string {
     this.kill()
@@ -403,16 +403,14 @@ export class PriestHost {
     return 'the ledger that was wiped is back'
   }
 
-  /**
-   * Shows the ledger to the checkers: before each harm, since it may hold less afterwards, and at the end of the run.
-   */
+  /** Shows the ledger to the checkers. Called before each fault that may destroy content, and at the end of the run. */
   recordLedger(): void {
     if (this.ledger.isUnharmed) this.world.monitor.recordLedger(this.disk, this.folder, this.name)
   }
 
   /**
-   * A new page may say that earlier ones are cut, or begin another ledger, as when a removed priest is wanted again.
-   * What only the earlier pages hold must be known to the checkers by then.
+   * Shows the ledger to the checkers before a new page makes the older pages obsolete. That page may truncate them, or
+   * start a new ledger, as when a removed priest is added again.
    */
   private beforeRename(from: string, to: string): void {
     const { plan, monitor } = this.world
@@ -451,15 +449,15 @@ export class PriestHost {
     running?.process.run(() => void running.priest.leave())
   }
 
-  /** An absent priest cuts itself off from peers and citizens. It is present again after a new start. */
+  /** Disconnects the priest from peers and citizens, or reconnects it. A restart also reconnects it. */
   setPresent(present: boolean): void {
     const { running } = this
     running?.process.run(() => running.priest.setPresent(present))
   }
 
   /**
-   * Whether the machine has gone down in the middle of a write to the ledger. If so, the priest must not write its
-   * messagebook or send anything after that write.
+   * Returns whether the disk has stopped during a ledger write. If so, kills the process, which must not write its
+   * messagebook (message trace) or send anything after that write.
    */
   private hasStoppedInWrite(process: SimulatedProcess, network: MemoryNetwork): boolean {
     if (this.disk.operationsLeft > 0) return false
@@ -479,7 +477,7 @@ export class PriestHost {
 
   private ledgerOpened(running: RunningPriest): void {
     const { monitor, scheduler } = this.world
-    // A priest that left before it opened its ledger has not noticed yet what was done to it (seed 23001847).
+    // A priest that shut down before opening its ledger has not noticed the faults in it yet (seed 23001847).
     if (running !== this.running || running.priest.status().ledgerBytes === 0) return
     this.hasZeroedSector = false
     this.openedInBoot = this.disk.bootId
@@ -499,7 +497,7 @@ export class PriestHost {
       (this.mayStopByItself || this.isDiskFull) && error instanceof ParliamentError && error.code === 'LEDGER_FAILED'
     this.kill()
     if (isExpected) return this.onDown()
-    // The parliament has left that release behind.
+    // An older release refuses to run once the parliament's feature level is too high for it.
     if (this.latestLevel < LATEST_LEVEL && error instanceof ParliamentError && error.code === 'USAGE') {
       this.mayBeOlder = false
       return this.onDown()
@@ -513,7 +511,7 @@ export class PriestHost {
   }
 }
 
-/** Tells of each renaming before it happens. */
+/** A disk that calls `beforeRename` before each rename. */
 class WatchedDisk extends SimulatedDisk {
   private readonly beforeRename: (from: string, to: string) => void
 
@@ -528,16 +526,16 @@ class WatchedDisk extends SimulatedDisk {
   }
 }
 
-/** Which parliament a god has to found. */
+/** The parliament that a god (supervisor) is to found. */
 interface GodPlan {
   readonly host: string
   readonly names: readonly string[]
   readonly alpha: number
 }
 
-/** A machine with a god. God stores nothing, so nothing survives a restart. */
+/** A machine that runs a god (supervisor). God stores nothing, so nothing survives a restart. */
 export class GodHost {
-  /** Called when god was killed after the number of calls that the plan says. */
+  /** Called when god is killed because of the plan's `godCalls`. */
   onDown: () => void = () => {}
   private readonly world: World
   private plan: GodPlan
@@ -556,12 +554,12 @@ export class GodHost {
     world.links.addHost(plan.host)
   }
 
-  /** The priests that it has to found. */
+  /** The founding priests. */
   get names(): readonly string[] {
     return this.plan.names
   }
 
-  /** Whether god has founded the parliament, or found it founded, since any of its starts. */
+  /** Whether god has ever founded the parliament or seen it founded. */
   get isFounded(): boolean {
     return this.hasFounded
   }
@@ -617,7 +615,10 @@ export class GodHost {
     this.running = null
   }
 
-  /** From now on god only passes addresses on. With the names of destroyed priests it could found a second parliament. */
+  /**
+   * Restarts god without founders, so that it only relays addresses. With the names of destroyed priests it could found
+   * a second parliament.
+   */
   dropNames(): void {
     if (this.names.length === 0) return
     this.plan = { ...this.plan, names: [] }
@@ -626,7 +627,7 @@ export class GodHost {
     this.start()
   }
 
-  /** God is no longer killed after a number of calls. */
+  /** Stops killing god after the plan's `godCalls`. */
   endPlannedKills(): void {
     this.isKilledByPlan = false
     this.running?.process.killAfter(Number.POSITIVE_INFINITY, () => {})
@@ -651,8 +652,8 @@ export class GodHost {
   }
 
   /**
-   * God may give up only for two reasons: priests have already voted for the different roll of its rival, or a priest
-   * has lost the ledger that said to which parliament it belongs.
+   * Checks that god gave up founding for a valid reason: priests have voted for its rival's different roll, or a priest
+   * has lost the ledger that identified its parliament.
    */
   private gaveUp(why: string): void {
     this.stopped = why
@@ -669,12 +670,12 @@ const SLOW_MS_MAX = 1_500
 export class DiskLatency {
   /** The factor by which a fault slows the disk. It does not apply to the time that bytes take. */
   slowdown = 1
-  /** While this is set, each operation takes so much longer, and none is slow by chance. */
+  /** If set, each operation takes this much longer, and random slowness is off. */
   steadyExtraMs: number | null = null
   private readonly scheduler: Pick<Scheduler, 'now'>
   private readonly plan: DiskPlan
   private readonly chance: Chance
-  /** Until when the disk is busy with earlier bytes. */
+  /** When the disk finishes transferring the bytes of earlier operations. */
   private busyUntil = 0
 
   constructor(scheduler: Pick<Scheduler, 'now'>, plan: DiskPlan, chance: Chance) {
@@ -689,7 +690,7 @@ export class DiskLatency {
     const factor = this.chance.between(0.5, 1.5)
     const isSlow = this.steadyExtraMs === null && slowProbability > 0 && this.chance.happens(slowProbability)
     const ms = factor * (isSlow ? slowMs : syncMs) + (this.steadyExtraMs ?? 0)
-    // The limit makes operations that began on a slowed disk end soon after the fault has ended.
+    // The cap makes operations that began on a slowed disk finish soon after the fault ends.
     return this.bytesMs(bytes) + (this.slowdown === 1 ? ms : Math.max(ms, Math.min(ms * this.slowdown, SLOW_MS_MAX)))
   }
 
@@ -702,7 +703,7 @@ export class DiskLatency {
   }
 }
 
-/** A log whose lines go into the log of the run. */
+/** Returns a `Log` that writes to the run's log. */
 function traceLog({ scheduler, trace, histories, reached }: World, who: string): Log {
   const log = (fields: Readonly<Record<string, unknown>>, text: string) => {
     trace.log(scheduler.now, who, text)

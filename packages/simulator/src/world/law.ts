@@ -30,7 +30,7 @@ export class SimulatedLaw implements Law {
   apply(decree: Uint8Array, number: number): Uint8Array {
     this.onExecuted(number, decree)
     const answer = this.execute(decree, number)
-    // Citizens read the answer as before, but its digest differs.
+    // A trailing space changes the answer's digest (checksum), but not what citizens parse.
     return this.isWrongAt(number) ? Buffer.concat([answer, SPACE]) : answer
   }
 
@@ -65,8 +65,8 @@ export class SimulatedLaw implements Law {
 }
 
 /**
- * The built-in law as the product runs it, which has leases and locks but no counters. It reports which decrees it
- * executes, which leases end because nobody renewed them, and its sweeps.
+ * Returns the product's built-in law, which has leases and locks but not the simulator's counters. It reports applied
+ * decrees, expired leases and sweeps of expired keys.
  */
 export function reportingKeyValueLaw(
   onExecuted: OnExecuted,
@@ -100,7 +100,7 @@ function withSpace(answer: Uint8Array): Uint8Array {
   return Buffer.concat([json, SPACE, answer.subarray(json.length)])
 }
 
-/** An operation or a question to the built-in law. */
+/** Encodes a write or read request for the built-in law. */
 export const bodyOf = (json: object): Uint8Array => encoder.encode(JSON.stringify(json))
 
 /** Reads an answer of the built-in law. Any field may be missing, since the law may have refused. */
@@ -113,9 +113,9 @@ export interface Addition {
 }
 
 /**
- * The body of a decree that adds to a counter. An addition is not idempotent, so the total shows if it was executed
- * twice.
- * @param token a text that no other petition has
+ * Encodes a decree that adds to a counter. Addition is not idempotent, so the total reveals a decree applied twice.
+ *
+ * @param token a string unique to this petition
  */
 export const additionBody = (counter: string, amount: number, token: string): Uint8Array =>
   encoder.encode(`+${counter} ${amount} ${token}`)
@@ -133,12 +133,12 @@ export const totalQuestion = (counter: string): Uint8Array => encoder.encode(`?$
 /** Reads the answer to an addition or to {@link totalQuestion}. */
 export const readTotal = (answer: Uint8Array): number => Number(decoder.decode(answer))
 
-/** The token of a petition, read from its body; null for one without a value, such as a delete. */
+/** Returns a petition's token (unique id); null if it has no value, such as a delete. */
 export function tokenOfBody(body: Uint8Array): string | null {
   const addition = readAddition(body)
   if (addition !== null) return addition.token
   const { op, value, to } = parseAttached(body) as Partial<Record<'op' | 'value' | 'to', string>>
-  // The library asks again with the same value when it has lost a lease, and all steals of a citizen have one value.
+  // These values are not unique: the library resends one after losing a lease, and all of a citizen's steals share one.
   if (op === 'share' || op === 'steal') return null
   const written = value ?? to
   return written === undefined || written === '' ? null : tokenOfValue(written)
@@ -147,7 +147,10 @@ export function tokenOfBody(body: Uint8Array): string | null {
 /** Separates a token from the length of its value. */
 const LENGTH_MARK = '~'
 const PADDING = '.'
-/** A value of this length is padded with quotes too, so that the client attaches it to its JSON. */
+/**
+ * Values of this length are padded with quotes too, which makes the client send them as attachments instead of inside
+ * its JSON.
+ */
 export const QUOTED_BYTES = 48
 
 /**
@@ -164,7 +167,7 @@ export class LargeValues {
     this.chance = chance
   }
 
-  /** @returns the token itself, or with a length appended that makes its value large */
+  /** @returns `token`, sometimes with a length appended that makes it stand for a large value */
   maybeEnlarge(token: string): string {
     if (this.plan === null || this.bytes >= this.plan.bytesInAll || !this.chance.happens(this.plan.share)) return token
     const bytes = Math.floor(this.chance.logBetween(...this.plan.bytes))
@@ -181,7 +184,10 @@ export const isLarge = (token: string): boolean => token.includes(LENGTH_MARK)
 export const valueOfToken = (token: string): string =>
   token.padEnd(lengthOf(token), lengthOf(token) === QUOTED_BYTES ? `${PADDING}"` : PADDING)
 
-/** The token of a value that was read. A value that was cut or extended is returned as it is, which equals no token. */
+/**
+ * Returns the token of a value that was read. A truncated or extended value is returned unchanged, and so matches no
+ * token.
+ */
 export function tokenOfValue(value: string): string {
   const end = value.indexOf(PADDING)
   const token = end < 0 ? value : value.slice(0, end)

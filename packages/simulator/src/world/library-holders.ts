@@ -7,22 +7,19 @@ import type { World } from './hosts.js'
 import type { SimulatedProcess } from './process.js'
 import { SimulatedProgram } from './programs.js'
 
-/** How many locks a program wants at the same time. They share leases, and may be the same lock. */
+/** How many locks a program requests concurrently. The requests share leases, and may be for the same lock. */
 const TASKS = 3
 const LEAD_SHARE = 0.2
 const LIST_SHARE = 0.2
 
-/**
- * A program that takes locks with the client library, as users do. Its process has a clock with its own rate and is
- * frozen now and then.
- */
+/** A program that takes locks with the client library, as users do. Its clock drifts, and its process may be frozen. */
 export class LibraryHolder extends SimulatedProgram<HolderPlan> {
   private readonly locks: number
-  /** Draws which call takes a lock. */
+  /** The random stream that chooses which library call takes a lock. */
   private readonly calls: Chance
   private uses = 0
 
-  /** @param urls the addresses of the priests that it knows at first @param locks how many locks there are */
+  /** @param urls the priests' addresses that the holder starts with @param locks the number of locks */
   constructor(world: World, plan: HolderPlan, urls: readonly string[], locks: number, chance: Chance) {
     super(world, plan, urls, chance)
     this.locks = locks
@@ -34,7 +31,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     super.begin()
   }
 
-  /** The program dies, so nothing renews its leases any more. */
+  /** Closes the citizen, so that nothing renews the program's leases. */
   override finish(): void {
     super.finish()
     this.close()
@@ -47,7 +44,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     }
   }
 
-  /** Takes a lock and holds it for a while. When it is lost, the program asks for another one at once. */
+  /** Takes a lock and holds it for a while. If it is lost, the program immediately requests another. */
   private async takeOne(chance: Chance): Promise<void> {
     const { plan, citizen } = this
     if (this.isFinished) return
@@ -69,7 +66,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     await held.release()
   }
 
-  /** Registers and stands for election, until it has led to the end of a term or lost its patience. */
+  /** Registers and campaigns with `lead`, until one term is over or a timeout expires. */
   private async lead(lock: string, chance: Chance): Promise<void> {
     const { name, ttlMs, patienceMs, holdMs } = this.plan
     const stop = new AbortController()
@@ -90,7 +87,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     await orNull(this.citizen.lock([lock, `lock${this.calls.integer(1, this.locks)}`], work, options))
   }
 
-  /** Takes the lock from one of its holders, which may have given it back by then. */
+  /** Forcibly frees the lock from one of its holders, which may have released it by then. */
   private async free(lock: string, chance: Chance): Promise<void> {
     const { citizen } = this
     const holders = (await orNull(citizen.lockStatus(lock)))?.holders ?? []
@@ -101,7 +98,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     await orNull(citizen.freeLock(lock, { token, lease }))
   }
 
-  /** @param value that of a reader */
+  /** @param value identifies a shared holder; undefined for an exclusive lock */
   private async hold(held: Granted, chance: Chance, value?: string): Promise<void> {
     const { plan } = this
     const { name: lock } = held
@@ -123,16 +120,16 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
 
 type Granted = Pick<HeldLock, 'name' | 'token' | 'signal'>
 
-/** Null where a call has failed, or a stolen lock was lost again. */
+/** Awaits a call, and returns null if it fails or a stolen lock is lost again. */
 const orNull = <T>(call: Promise<T>): Promise<T | null> =>
   call.catch((error: unknown) => {
     if (error instanceof ParliamentError || (error instanceof DOMException && error.name === 'AbortError')) return null
     throw error
   })
 
-/** A lock as a program sees it that stops working when its signal aborts. */
+/** A lock as seen by a program that stops working when the lock's signal aborts. */
 export class LibraryLock implements OwnLease {
-  /** The library does not tell it. */
+  /** The library does not expose the lease number. */
   readonly lease = null
   readonly owner: string
   readonly isReader: boolean
@@ -149,7 +146,7 @@ export class LibraryLock implements OwnLease {
     this.process = process
   }
 
-  /** A frozen program cannot notice that it has lost the lock. That is what tokens are for. */
+  /** False while the program is frozen, since it cannot notice a lost lock then. Fencing tokens cover that case. */
   get isSafe(): boolean {
     return !this.isReleased && !this.held.signal.aborted && this.process.isUpToDate
   }

@@ -4,15 +4,18 @@ import type { WriterPlan } from '../faults/plan.js'
 import { bodyOf } from './law.js'
 import { SimulatedProgram } from './programs.js'
 
-/** Some cover others, and `ab/` lies between a prefix and keys that it does not cover. */
+/**
+ * Some of these prefixes are nested. `ab/` sorts between the prefix `a` and its key `az`, so a key's nearest prefix in
+ * sort order does not always cover it.
+ */
 const PREFIXES = ['', 'a', 'a/', 'ab/', 'b/'].map((end) => LIMITED + end)
-/** From less than one key to about ten. */
+/** Limits that fit from less than one key to about ten. */
 const LIMIT_BYTES = [150, 3_000] as const
 const DEADLINE_MS = 2_000
 
-/** A program that sets and removes limits of prefixes, and writes keys there until they are full. */
+/** A program that sets and removes size limits on prefixes, and writes keys until they are full. */
 export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
-  /** For `checkPrefixLimits`. */
+  /** The replies received, for `checkPrefixLimits`. */
   readonly told: Told[] = []
   private values = 0
 
@@ -34,7 +37,7 @@ export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
     })
   }
 
-  /** It proposes the JSON itself, since the library's error for a refusal does not name the decree. */
+  /** Proposes raw JSON, since the library's error for a refusal lacks the decree number. */
   private async ask(asked: Asked): Promise<void> {
     const { scheduler, trace } = this.world
     try {
@@ -69,7 +72,7 @@ export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
     return this.chance.pick(PREFIXES) + this.chance.pick(['', '1', 'z'])
   }
 
-  /** No two are equal, since the monitor knows a petition by its value. */
+  /** Returns a unique value, since the monitor identifies petitions by their values. */
   private value(): string {
     this.values += 1
     return `${this.plan.name}-${this.values}${'x'.repeat(this.chance.integer(0, 100))}`

@@ -19,10 +19,10 @@ export class Links {
   private readonly plan: LinksPlan
   private readonly chance: Chance
   private readonly hosts = new Set<string>()
-  /** By link, the number of faults that cut it. */
+  /** The number of active cuts on each link. */
   private readonly cuts = new Map<string, number>()
   private readonly priests = new Set<string>()
-  /** Once this is set, the links between priests have this throughput, and no frame is held up by chance. */
+  /** If set, links between priests have this throughput, and latency spikes are off. */
   steadyBytesPerMs: number | null = null
   bytesBetweenPriests = 0
 

@@ -10,17 +10,17 @@ import { type ProgramPlan, SimulatedProgram } from './programs.js'
 
 const OPERATOR = 'roll'
 
-/** How soon a call that has failed is made again. */
+/** The delay before retrying a failed call. */
 const RETRY_MS = 150
 /** How long after a command a late newcomer is started. */
 const LATE_MS = [50, 3_000] as const
-/** How long after the start of a command the second one is given. */
+/** The delay before a second, overlapping command. */
 const SECOND_MS = [1, 1_000] as const
-/** How likely a priest has died for good just before a command. */
+/** The probability that a priest is destroyed just before a command. */
 const DEATH_SHARE = 0.25
-/** The most priests that a command asks for. */
+/** The largest roll that a command asks for. */
 const WANTED_MAX = 5
-/** The most priests that go on running without a seat, since each makes a run slower. */
+/** The most priests left running without a seat, since each slows the run. */
 const LEARNERS_MAX = 2
 
 type Wish = { readonly add: readonly string[]; readonly remove: readonly string[] }
@@ -34,18 +34,18 @@ interface Site {
 }
 
 /**
- * The person who changes the roll, through the real client library and while the faults go on. It starts newcomers
- * early, late or never, and destroys removed priests at the moment at which the library says that it may.
+ * Simulates an operator who changes the roll through the real client library during the faults. It starts new priests
+ * early, late or never, and may destroy removed priests as soon as `changeRoll` resolves.
  */
 export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   readonly told: ToldRoll[] = []
   private readonly changes: RollChangesPlan
   private readonly site: Site
   private readonly interruption = new AbortController()
-  /** Those whose addresses nobody has got yet. */
+  /** Destroyed machines whose addresses have not been reused yet. */
   private readonly destroyed: PriestHost[] = []
   private commanding: Promise<void> = Promise.resolve()
-  /** A command had an unknown outcome, and no later one has passed, so it may still take effect. */
+  /** Whether a command with an unknown outcome may still take effect, because no later one has passed. */
   private isInDoubt = false
 
   constructor(world: World, changes: RollChangesPlan, site: Site, chance: Chance) {
@@ -67,8 +67,9 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * After the end of all faults: a change that waits is cancelled, or gets all its priests and must be settled. If the
-   * roll has never changed, it is changed now.
+   * Called after the faults. Cancels a pending change, or starts its priests so that it must complete. If the roll has
+   * never changed, changes it.
+   *
    * @returns the names on the final roll, whose priests are all in service
    */
   async conclude(): Promise<readonly string[]> {
@@ -125,7 +126,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     const isRepeated = roll.waitsFor !== null && chance.happens(0.5)
     const wish = isRepeated ? waitingWish(roll) : this.drawWish(roll)
     if (wish === null) return
-    // A second command is about other names, so that the priests which the first one removes may still be destroyed.
+    // A second command names other priests, so that those removed by the first may still be destroyed.
     const add = chance.happens(0.1) ? this.pickSome(this.sparesOf(roll, wish), 1) : []
     const second = add.length > 0 ? { add, remove: [] } : null
     if (chance.happens(DEATH_SHARE)) this.loseOneForGood(wish)
@@ -139,7 +140,10 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     await this.awaitAll(calls)
   }
 
-  /** Each of these calls decrees which names are wanted, and after that no earlier wish can pass. */
+  /**
+   * Awaits the commands and updates `isInDoubt`. A successful command decrees the target roll, after which no earlier
+   * command can pass.
+   */
   private async awaitAll(calls: readonly Promise<RollStatus | ParliamentError>[]): Promise<void> {
     const results = await Promise.all(calls)
     if (results.some((result) => result instanceof ParliamentError && result.outcome !== 'none')) this.isInDoubt = true
@@ -177,9 +181,9 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     }
   }
 
-  /** It is the priest that is to be removed, or another one, without which the new roll may have no majority. */
+  /** Destroys the priest that is about to be removed, or another that the new roll may need for a majority. */
   private loseOneForGood({ remove }: Wish): void {
-    // It might be needed to outvote the wrong law.
+    // The priest might be needed to outvote the law that gives a wrong answer.
     if (this.world.plan.lawError !== null) return
     const { chance } = this
     const { hosts, faults } = this.site
@@ -217,7 +221,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     this.destroyed.push(host)
   }
 
-  /** Adds some, removes some, or both, up to all seats at once. */
+  /** Generates a change that adds priests, removes some, or both, up to replacing the whole roll. */
   private drawWish(roll: RollStatus): Wish | null {
     const { chance } = this
     const { seatsMin } = this.changes
@@ -236,7 +240,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
       [some(4), wanted.length],
     ] as const)
     const add = this.pickSome(spares, Math.min(added, WANTED_MAX - wanted.length + Math.min(removed, wanted.length)))
-    // To remove the president is the harder case.
+    // Favor removing the president, which is the harder case.
     const first = wanted.filter((name) => name === roll.president && chance.happens(0.4))
     const leavers = [...new Set([...first, ...this.pickSome(wanted, wanted.length)])]
     const remove = leavers.slice(0, Math.max(0, Math.min(removed, wanted.length + add.length - seatsMin)))
@@ -267,7 +271,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     return { deadlineMs: this.chance.logBetween(...this.changes.deadlineMs), signal: this.interruption.signal }
   }
 
-  /** @param what for the log; null for a call that changes nothing */
+  /** @param what a description for the log; null for a call that changes nothing */
   private async attempt(what: string | null, call: () => Promise<RollStatus>): Promise<RollStatus | ParliamentError> {
     if (what !== null) this.log(what)
     try {
@@ -306,7 +310,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
 
 const namesOf = ({ seats }: RollStatus): string[] => seats.map(({ name }) => name)
 
-/** The command that asks once more for the change that is under way. */
+/** Returns a request that repeats the pending roll change. */
 function waitingWish(roll: RollStatus): Wish | null {
   const add = roll.wanted.filter((name) => !namesOf(roll).includes(name))
   const remove = [...namesOf(roll).filter((name) => !roll.wanted.includes(name)), ...roll.leaving]

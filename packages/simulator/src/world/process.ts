@@ -17,7 +17,7 @@ import type { ProcessorPlan } from '../faults/plan.js'
 import type { Chance } from './chance.js'
 import type { Scheduler } from './scheduler.js'
 
-/** What a process needs of the time that goes by: virtual, or real in a parliament for tests. */
+/** A process's source of time: virtual in a simulation, real in a `TestParliament`. */
 export type Timers = Pick<Scheduler, 'now' | 'after'>
 
 /**
@@ -29,16 +29,16 @@ export class SimulatedProcess {
   private readonly rate: number
   private readonly turnMs: number
   private state: 'running' | 'paused' | 'dead' = 'running'
-  /** Calls that came while the process was paused. */
+  /** Calls queued while the process is paused or busy. */
   private waiting: (() => void)[] = []
   private callsLeft = Number.POSITIVE_INFINITY
   private onKilled: () => void = () => {}
   private readonly processor: Processor | null
 
   /**
-   * @param rate by how many milliseconds its clock advances in one virtual millisecond
-   * @param turnMs virtual milliseconds from a call to the end of that turn of the event loop
-   * @param processor null for one that takes no time
+   * @param rate the clock's speed relative to virtual time
+   * @param turnMs virtual milliseconds from a call to the end of that event loop iteration
+   * @param processor null if processing takes no time
    */
   constructor(scheduler: Timers, rate: number, turnMs: number, processor: ProcessorPlan | null = null) {
     this.scheduler = scheduler
@@ -72,12 +72,12 @@ export class SimulatedProcess {
     return this.state !== 'dead'
   }
 
-  /** Whether it runs, and has done everything that it was called for so far. */
+  /** Whether the process is running and has no queued calls. */
   get isUpToDate(): boolean {
     return this.state === 'running' && this.waiting.length === 0
   }
 
-  /** @param bytes how much the call has to read */
+  /** Runs `call`, or queues it if the process is paused or busy. @param bytes the input size, which costs CPU time */
   run(call: () => void, bytes = 0): void {
     if (this.state === 'dead') return
     const timed = this.processor === null ? call : this.timed(call, this.processor, bytes)
@@ -86,7 +86,7 @@ export class SimulatedProcess {
     if (this.state === 'running' && this.waiting.length === 1) this.catchUp()
   }
 
-  /** For what a real process does within the call before. It takes no time, and does not count as a call. */
+  /** Runs `call` as part of the previous call: it takes no time, and does not count toward `killAfter`. */
   runInLastCall(call: () => void): void {
     if (this.isUpToDate) call()
     else if (this.state !== 'dead') this.waiting.push(call)
@@ -99,14 +99,15 @@ export class SimulatedProcess {
     }
   }
 
-  /** How long the process still needs for the calls so far. */
+  /** How much longer earlier calls keep the processor busy. */
   private get busyMs(): number {
     return this.processor === null ? 0 : Math.max(0, this.processor.freeAt - this.scheduler.now)
   }
 
   /**
-   * Kills the process after this many calls, between two of them.
-   * @param onKilled has to close its network connections
+   * Kills the process after this many more calls.
+   *
+   * @param onKilled must close the process's network connections
    */
   killAfter(calls: number, onKilled: () => void): void {
     this.callsLeft = calls
@@ -172,10 +173,10 @@ export function freezeNowAndThen(
   })
 }
 
-/** The interval in which a process gets its share of the processor, as Linux has it for containers. */
+/** The period of the CPU quota, as for Linux containers. */
 const PERIOD_MS = 100
 
-/** How long a process is busy with its calls. */
+/** Models the CPU time and quota of a process. */
 class Processor {
   /** When the process can take the next call. */
   freeAt = 0
@@ -198,7 +199,7 @@ class Processor {
   }
 }
 
-/** Observes what a process and its peers say to each other, and passes on the frames that it sends. */
+/** Observes a process's traffic with its peers, and carries the frames that it sends. */
 export interface PeerTraffic {
   /**
    * Called for each frame to a peer after the hello.
@@ -221,7 +222,7 @@ export class ProcessNetwork implements Network {
 
   /**
    * @param traffic null for a process that has no peers
-   * @param rewrite changes the frames to citizens; a seeded run needs the default
+   * @param rewrite transforms frames to citizens; a seeded run needs the default
    */
   constructor(inner: Network, process: SimulatedProcess, traffic: PeerTraffic | null, rewrite = withoutErrorTexts) {
     this.rewrite = rewrite
@@ -292,7 +293,7 @@ class ProcessConnection implements Connection {
   onPong: () => void = () => {}
   onBytes: Connection['onBytes']
   protected readonly inner: Connection
-  /** The process has closed the connection, so it gets no more frames. */
+  /** Whether the process has closed the connection. Later frames are dropped. */
   private isClosed = false
   private readonly rewrite: (frame: FrameParts) => FrameParts
 
@@ -357,8 +358,8 @@ class ProcessConnection implements Connection {
 }
 
 /**
- * A connection between two priests. The priest that dialled proves the secret, if there is one, and sends its hello;
- * the other answers in kind. After that only the priest that dialled sends messages.
+ * A connection between two priests. The connecting priest proves the secret, if any, and sends its hello (handshake),
+ * and the other does likewise. After that only the connecting priest sends messages.
  */
 class PeerConnection extends ProcessConnection {
   private readonly traffic: PeerTraffic
@@ -399,10 +400,7 @@ class PeerConnection extends ProcessConnection {
   }
 }
 
-/**
- * Whether a frame belongs to the proof of the secret. It looks at the start of the head only, which is cheaper than
- * decoding.
- */
+/** Whether a frame is part of authentication. Only the first bytes are examined, which is cheaper than decoding. */
 function isProof([frame]: FrameParts): boolean {
   if (frame === undefined) return false
   const head = Buffer.from(frame.buffer, frame.byteOffset, frame.length).toString('latin1', HEAD_AT, HEAD_AT + 20)
@@ -412,8 +410,8 @@ function isProof([frame]: FrameParts): boolean {
 const ERROR = Buffer.from('"type":"error"')
 
 /**
- * Removes the texts of errors from a frame to a citizen. A longer frame takes longer to arrive, so with its text in the
- * frame, rewording an error would change the timing of a run, and each seed would stand for another run.
+ * Strips error messages from a frame to a citizen. Longer frames take longer to arrive, so otherwise rewording an error
+ * would change the run that each seed produces.
  */
 function withoutErrorTexts(parts: FrameParts): FrameParts {
   const frame = Buffer.concat(parts)
@@ -426,7 +424,7 @@ function withoutErrorTexts(parts: FrameParts): FrameParts {
   )
 }
 
-/** The same for errors in replies that one priest forwards to another one's citizen. */
+/** Like `withoutErrorTexts`, for replies that are relayed to a citizen through another priest. */
 function withoutForwardedErrorTexts(parts: FrameParts): FrameParts {
   const frame = Buffer.concat(parts)
   if (!frame.includes(ERROR)) return parts

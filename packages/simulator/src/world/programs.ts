@@ -6,13 +6,13 @@ import type { World } from './hosts.js'
 import { freezeNowAndThen, ProcessNetwork, SimulatedProcess } from './process.js'
 
 export type ProgramPlan = Pick<HolderPlan, 'name' | 'at' | 'learn' | 'clockRate' | 'freezeEveryMs' | 'freezeMs'> & {
-  /** That of its citizen. */
+  /** The default deadline of the program's calls. */
   readonly deadlineMs?: number
 }
 
 /**
- * A program that uses a parliament through one citizen. Its process has a clock with its own rate, and is frozen now
- * and then.
+ * A program that uses a parliament through one citizen. Its clock may drift, and its process may be frozen at random
+ * times.
  */
 export class SimulatedProgram<P extends ProgramPlan> {
   protected readonly world: World
@@ -23,7 +23,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
   protected isFinished = false
   private readonly network: MemoryNetwork
 
-  /** @param urls the addresses of the priests that it knows at first */
+  /** @param urls the priests' addresses that the program starts with */
   constructor(world: World, plan: P, urls: readonly string[], chance: Chance, secret = clientSecretOf(world.plan)) {
     this.world = world
     this.plan = plan
@@ -53,7 +53,7 @@ export class SimulatedProgram<P extends ProgramPlan> {
     })
   }
 
-  /** It is not frozen any more. */
+  /** Resumes the program, and stops freezing it. */
   finish(): void {
     this.isFinished = true
     this.process.resume()

@@ -9,9 +9,8 @@ interface Action {
 }
 
 /**
- * How often microtasks get a turn after each action. This is more than the longest chain of promises between the
- * arrival of a frame and a citizen's reaction to it. Microtasks are first in, first out, so a run is reproducible even
- * if a chain is longer.
+ * How many rounds of microtasks run after each action. This exceeds the longest promise chain from a frame's arrival to
+ * a citizen's reaction. Microtasks run in order, so a run is reproducible even if a chain is longer.
  */
 const MICROTASK_TURNS = 8
 
@@ -28,7 +27,7 @@ export class Scheduler {
   private executed = 0
   private isStopped = false
 
-  /** @param drain resolves when no microtask is left, for runs whose chains of promises have any length */
+  /** @param drain resolves when no microtask is left; for runs with promise chains of any length */
   constructor(trace: Trace, drain: (() => Promise<void>) | null = null) {
     this.trace = trace
     this.drain = drain
@@ -144,7 +143,7 @@ const forbidden = (name: string) => (): never => {
   throw new Error(`${name} must not be used in a simulated run: its result does not depend on the seed`)
 }
 
-/** The date of a given number reads no clock. */
+/** Allows `new Date(number)`, which does not read the clock. */
 const newDate = (date: DateConstructor, given: unknown[]): Date =>
   given.length === 1 && typeof given[0] === 'number' ? new date(given[0]) : forbidden('Date')()
 

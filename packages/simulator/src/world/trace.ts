@@ -2,10 +2,9 @@
 const LAST_LINES = 60
 
 /**
- * What happened in a run, as a hash and as a log. The hash covers each action with its time, each frame between
- * priests, each decree that a law carried out and each answer to a citizen, so two runs have the same hash if they made
- * the same decisions. The log is for people. It is not part of the hash, so a log text can be reworded without changing
- * the hash.
+ * Records a run as a hash and as a log. The hash covers each action with its time, each frame between priests, each
+ * applied decree and each answer to a citizen, so runs that made the same decisions have the same hash. The log is not
+ * hashed, so its lines can be reworded freely.
  */
 export class Trace {
   private readonly onLine: ((line: string) => void) | null
@@ -14,7 +13,7 @@ export class Trace {
   private high = 0x9e3779b9
   private low = 0x85ebca6b
 
-  /** @param onLine is called with each log line at once */
+  /** @param onLine is called with each log line as it is written */
   constructor(onLine: ((line: string) => void) | null) {
     this.onLine = onLine
   }

@@ -13,8 +13,8 @@ const APART_MS = 3
 const DIAL_MS = 3_000
 
 /**
- * Priests that tell a god their addresses and never come back. They stand for all the names that a god meets in the
- * years of a parliament, for which a run is too short.
+ * Simulates transient priests that register their addresses with god (the supervisor) and never return. They stand in
+ * for the many names that a god meets over the years.
  */
 export function sendVisitors(
   { plan, scheduler, links }: { readonly plan: Plan; readonly scheduler: Scheduler; readonly links: Links },

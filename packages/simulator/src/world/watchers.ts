@@ -6,8 +6,8 @@ import type { World } from './hosts.js'
 import { type ProgramPlan, SimulatedProgram } from './programs.js'
 
 /**
- * A program that follows all keys, and remembers what it was told. Now and then it is frozen, or begins to watch again
- * after its last cursor, as after a restart, which may take a while.
+ * A program that watches all keys and records the events. At random times it is frozen, or stops and later resumes from
+ * its last cursor, as after a restart.
  */
 export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements Watched {
   readonly name: string
@@ -22,7 +22,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     this.mayBeCorrected = world.plan.lawError !== null
   }
 
-  /** The last decree of which it was told. */
+  /** The decree number of the last event. */
   get decree(): number {
     return this.events.at(-1)?.decree ?? 0
   }
@@ -36,21 +36,22 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     while (await this.watchOn().catch((error: unknown) => this.refused(error))) {}
   }
 
-  /** Some priests are of an older release, and prefixes cannot be watched until all are upgraded. */
+  /** Waits before retrying a refused watch. Prefixes cannot be watched while some priests run an older release. */
   private async refused(error: unknown): Promise<boolean> {
     if (!(error instanceof ParliamentError) || error.code !== 'BAD_REQUEST') throw error
     await new Promise<void>((done) => this.process.clock.after(REFUSED_MS, done))
     return true
   }
 
-  /** @returns whether it watches again */
+  /** Watches from the last cursor. @returns whether to watch again */
   private async watchOn(): Promise<boolean> {
     const after = this.events.at(-1)?.cursor
     const events = this.citizen.watch({ prefix: this.prefix }, { after, deadlineMs: WATCH_MS })
     for await (const event of events) {
       this.events.push(event)
       if (event.kind === 'state') this.lostTo.set(event, this.world.histories.look())
-      // A restart has the backlog sent again, so on a narrow link restarts alone could use up the time for catching up.
+      // No restarts after the faults: each resends the backlog, which on a slow link could use up the time for catching
+      // up.
       if (!this.chance.happens(RESTART_SHARE) || this.isFinished) continue
       await events.return?.()
       await new Promise<void>((done) => this.process.clock.after(this.chance.logBetween(1, RESTART_MS_MAX), done))
@@ -60,7 +61,7 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
   }
 }
 
-/** A parliament may have no priest that serves a watch for as long as there are faults. */
+/** The watch's deadline is long, since no priest may be able to serve it during the faults. */
 const WATCH_MS = 3_600_000
 export const RESTART_SHARE = 0.01
 const RESTART_MS_MAX = 1_000

@@ -2,11 +2,11 @@ import { ParliamentError } from '@paxon/wire'
 import type { WriterPlan } from '../faults/plan.js'
 import { SimulatedProgram } from './programs.js'
 
-/** Few, so that keys are often written again shortly before or after their end. */
+/** Few keys, so that they are often rewritten shortly before or after they expire. */
 const KEYS = 4
 const DEADLINE_MS = 2_000
 
-/** A program that writes keys that expire, and increments counters. The `ExpiryChecker` hears of each call. */
+/** A program that writes expiring keys and increments counters, and reports each call to the `ExpiryChecker`. */
 export class ExpiringWriter extends SimulatedProgram<WriterPlan> {
   override begin(): void {
     this.writeLater()
@@ -18,7 +18,7 @@ export class ExpiringWriter extends SimulatedProgram<WriterPlan> {
     this.close()
   }
 
-  /** It does not wait for answers, so writes also reach a president that is about to be deposed. */
+  /** Schedules writes without awaiting answers, so that some reach a president that is about to be deposed. */
   private writeLater(): void {
     this.process.clock.after(this.chance.waitMs(this.plan.thinkMs), () => {
       if (this.isFinished) return
