@@ -1,6 +1,31 @@
 /**
- * The chamber page: Paxos, drawn. `scene/` is what can be seen at a moment and how events change it, `acting/` acts the
- * Synod out with the real legislator, `replay/` reads a messagebook, and `page/` draws all of them in a browser.
+ * Package chamber is the browser UI. Its console monitors and edits a running parliament. Its tours page teaches Paxos
+ * by stepping through simulations and recorded message traces. Both use one drawing of priests (replicas), their
+ * ledgers (logs) and letters (messages).
+ *
+ * A `Scene` is everything drawn at one moment, and `after(scene, event)` applies a `SceneEvent` to it. A `Recording`
+ * holds one `Frame` of events per step. To use them without a browser:
+ *
+ * 1. Call `perform(play, acts)` to simulate a `Play` (scenario) with the real protocol code. Each `Act` is a user's
+ *    intervention, such as losing a message. Or call `replayBook` with a messagebook (message trace).
+ * 2. Call `recording.sceneAt(step)`.
+ * 3. Call `verdicts(scene)` to check the paper's safety conditions.
+ *
+ * The console records no steps: its `Follower` polls each priest as an ordinary client, and scenes are built from the
+ * answers. Servers find the built page at `SITE`.
+ *
+ * - scene/: the data model, safety checks and explanations
+ * - acting/: simulations and tour scripts
+ * - replay/: message traces as recordings
+ * - live/: the console's logic, without the DOM
+ * - page/: the drawing and the tours page, with the console's views in page/console/
+ *
+ * Read scene/scene.ts first, then acting/perform.ts and page/acted.ts for the tours, or live/follower.ts and
+ * page/console/page.ts for the console. See also:
+ *
+ * - docs/operations/CHAMBER.md: the user's guide
+ * - docs/internals/MESSAGEBOOK.md: the trace format
+ * - packages/chamber/README.md: an example, building and browser tests
  */
 export { type Act, actText, parseAct } from './acting/acts.js'
 export { type Play, perform } from './acting/perform.js'

@@ -1,5 +1,5 @@
 /**
- * The folder of the page's files, once `scripts/build-chamber.js` has run. Empty in a bundle that is CommonJS.
- * It is not made with `new URL`, which webpack would take for an import of that folder.
+ * The URL of the folder into which `scripts/build-chamber.js` builds the page. Empty in a CommonJS bundle. It avoids
+ * `new URL`, which webpack would treat as an import of that folder.
  */
 export const SITE: string = import.meta.url ? `${import.meta.url.slice(0, import.meta.url.lastIndexOf('/'))}/site/` : ''

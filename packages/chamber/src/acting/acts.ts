@@ -1,4 +1,4 @@
-/** What somebody does by hand. It happens when `at` steps have been shown. */
+/** A user's intervention in a play, applied after `at` steps have been shown. */
 export type Act = { readonly at: number } & (
   | { readonly do: 'hold' | 'release' | 'lose' | 'repeat'; readonly letter: number }
   | { readonly do: 'stand' | 'leave' | 'enter'; readonly priest: string }
@@ -6,7 +6,7 @@ export type Act = { readonly at: number } & (
   | { readonly do: 'wait' }
 )
 
-/** An act as a part of an address: `12.lose.34`, `15.ask.alpha.no goats`. */
+/** Encodes an act for the page's URL: `12.lose.34`, `15.ask.alpha.no goats`. */
 export const actText = (act: Act): string => {
   const rest = 'letter' in act ? [act.letter] : 'priest' in act ? [act.priest] : []
   return [act.at, act.do, ...rest, ...(act.do === 'ask' ? [act.decree] : [])].join('.')
@@ -15,7 +15,7 @@ export const actText = (act: Act): string => {
 const ACT =
   /^(\d{1,6})\.(?:(hold|release|lose|repeat)\.(\d{1,6})|(stand|leave|enter)\.([a-z]+)|ask\.([a-z]+)\.(.+)|wait)$/s
 
-/** Reads {@link actText} back; null for any other text. */
+/** Parses the output of {@link actText}. Returns null for any other string. */
 export function parseAct(text: string): Act | null {
   const parts = ACT.exec(text)
   if (parts === null) return null

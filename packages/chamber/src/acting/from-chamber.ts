@@ -2,7 +2,7 @@ import type { ChamberEvent, Letter } from '@paxon/simulator'
 import { type Decree, isOliveDay, legislatorText, messageText, type Name, type Run } from '@paxon/synod'
 import type { LetterInScene, SceneEvent } from '../scene/events.js'
 
-/** What the acted-out Synod tells, as events of a scene. */
+/** Converts a simulator event to scene events. */
 export function fromChamber(event: ChamberEvent): SceneEvent[] {
   switch (event.type) {
     case 'entered':

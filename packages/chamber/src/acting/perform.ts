@@ -8,22 +8,22 @@ import { fromChamber } from './from-chamber.js'
 import { Stage } from './stage.js'
 import { TOURS, type TourName } from './tours.js'
 
-/** What is acted out. */
+/** A scenario for {@link perform} to simulate. */
 export type Play =
-  /** The story of `parliament synod` with these options. */
+  /** The random run of `parliament synod` with these options. */
   | ({ readonly kind: 'story' } & Omit<StoryOptions, 'tell' | 'watch'>)
   | { readonly kind: 'tour'; readonly tour: TourName }
-  /** Nothing happens but what is done by hand. */
+  /** A manual run, driven only by the user's acts. */
   | { readonly kind: 'stage'; readonly priests: number; readonly quorum: number | null }
 
 const NONE: readonly BrokenInvariant[] = []
 
-/** A play that goes on for longer is cut. */
+/** Longer plays are truncated. */
 const FRAMES_MAX = 5_000
 
 /**
- * Acts a play out to its end. The same play with the same acts is always the same, so a step back needs no more than
- * the recording, and somebody who does something at an earlier step gets another end.
+ * Simulates a play to its end and returns the recording. The same play and acts always give the same result, so to
+ * intervene at an earlier step, perform the play again with the new act.
  */
 export function perform(play: Play, acts: readonly Act[] = []): Recording {
   return new Performance(play, acts).record()
@@ -36,7 +36,7 @@ class Performance {
   private readonly lines: string[] = []
   private caption: string | null = null
   private ideas: readonly Idea[] = IDEAS
-  /** Which invariants do not hold for each decree number. */
+  /** The broken invariants, by decree number. */
   private readonly judged = new Map<number, readonly BrokenInvariant[]>()
   private readonly chamber: Chamber
   private readonly chronicle: Chronicle
@@ -79,7 +79,8 @@ class Performance {
         this.acts.shift()
         this.act(act)
         this.ideas = IDEAS
-        // Who interferes with a tour goes on alone. A story goes on by its lots.
+        // A user's intervention ends a guided tour's script, so clear the caption. A story (random run) continues
+        // afterwards.
         if (this.events.length > 0) this.caption = ''
         this.closeFrame()
         if (this.stage !== null || isOver) this.steps = this.stage?.deliverAll() ?? this.chamber.deliverAll()
@@ -93,7 +94,7 @@ class Performance {
     return this.recording
   }
 
-  /** A step in which nothing happened has no frame. */
+  /** Records the current step as a frame, unless nothing happened. */
   private closeFrame(): void {
     if (this.events.length === 0 && this.lines.length === 0 && this.caption === null) return
     const { caption, ideas } = this
@@ -103,8 +104,8 @@ class Performance {
   }
 
   /**
-   * I1 to I7 for all decree numbers. Only those are judged again of which the step tells something, and the last two,
-   * about which every new promise speaks.
+   * Returns the violations of invariants I1 to I7. Rechecks only the decree numbers that this step touched, and the
+   * last two, which every new promise affects.
    */
   private brokenInvariants(): readonly BrokenInvariant[] {
     const { numbers } = this.chronicle
@@ -129,7 +130,7 @@ class Performance {
     return stage?.[act.do](priest)
   }
 
-  /** Null where an address names somebody who is not in the play. */
+  /** Returns null if `text`, which comes from the URL, names no priest in the play. */
   private nameOf(text: string): Name | null {
     return isName(text) && ISLAND_NAMES.includes(text) && this.chamber.priests.has(text) ? text : null
   }

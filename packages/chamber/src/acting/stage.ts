@@ -3,26 +3,26 @@ import { Chronicle, decreeText, ISLAND_NAMES, legislatorText, type Name } from '
 
 export interface StageOptions {
   readonly priests: number
-  /** How many priests each priest takes for a majority; null for what is one. */
+  /** The quorum size; null for a true majority. */
   readonly quorum: number | null
   readonly tell: (event: StoryEvent) => void
   readonly watch: (event: ChamberEvent) => void
   readonly onCut: (side: readonly Name[]) => void
 }
 
-/** How long priests wait before they write in their ledgers that decrees have passed. */
+/** How long priests wait before recording in their ledgers that decrees have passed. */
 const NOTED_MS = 75
-/** After this time a president sends a heartbeat, however quiet it is. */
+/** The longest interval between a president's heartbeats. */
 const BEAT_MS = 150
 
 /**
- * A Chamber in which nothing happens by lot: somebody decides who stands for president, who leaves, and what is
- * proposed. Every answer to that is a step of the real legislator.
+ * A simulated parliament without randomness: the caller decides who stands for president, who leaves, and what is
+ * proposed. The priests run the real protocol code.
  */
 export class Stage {
   readonly chamber: Chamber
   readonly chronicle: Chronicle
-  /** A storm lies between these priests and the others. */
+  /** The priests that are partitioned from the others. */
   private side: readonly Name[] = []
   private readonly onCut: StageOptions['onCut']
   private readonly tell: (event: StoryEvent) => void
@@ -49,7 +49,7 @@ export class Stage {
     })
   }
 
-  /** Delivers letters until none is on its way. */
+  /** Delivers letters (messages) until none is in flight. */
   *deliver(): Generator<void> {
     this.loseCut()
     for (const _ of this.chamber.deliverAll()) {
@@ -58,7 +58,7 @@ export class Stage {
     }
   }
 
-  /** From now on all letters between these priests and the others are lost. */
+  /** Partitions the network between `side` and the other priests. */
   cut(side: readonly Name[]): void {
     this.side = side
     this.onCut(side)
@@ -69,7 +69,7 @@ export class Stage {
       if (this.side.includes(from) !== this.side.includes(to)) this.chamber.lose(id)
   }
 
-  /** Delivers letters until something is so. The step in which it became so is not over yet. */
+  /** Delivers letters until `isSo` returns true, without yielding after that last delivery. */
   *deliverUntil(isSo: () => boolean): Generator<void> {
     for (const _ of this.deliver()) {
       if (isSo()) return
@@ -84,8 +84,8 @@ export class Stage {
   }
 
   /**
-   * Presidents send Success, and the others note in their ledgers what has passed. The presidents' clocks stand still,
-   * so no heartbeat is due.
+   * Makes presidents send Success, and followers record the passed decrees. The presidents' clocks do not advance, so
+   * no heartbeat is due.
    */
   private *announce(): Generator<void> {
     const { chamber } = this
@@ -101,12 +101,11 @@ export class Stage {
     yield* this.deliver()
   }
 
-  /** Whether this priest knows that a decree has passed. */
   knows(name: Name, decree: string): boolean {
     return this.chamber.priest(name).law.some((passed) => decreeText(passed) === decree)
   }
 
-  /** Whether this priest has voted for a decree of which it does not know whether it has passed. */
+  /** Whether the priest has voted for `decree` without knowing yet whether it passed. */
   hasVotedFor(name: Name, decree: string): boolean {
     const { core } = this.chamber.priest(name)
     return core !== null && [...core.decreesAbove(core.passedTo)].some((one) => decreeText(one) === decree)
@@ -121,7 +120,7 @@ export class Stage {
     if (core !== null && !core.presides) this.chamber.stand(name, 'own')
   }
 
-  /** A citizen asks this priest for a decree. Only a president can propose it. */
+  /** Submits a client's write to a priest. Only a president can propose it. */
   ask(name: Name, text: string): void {
     const priest = this.chamber.priest(name)
     this.tell({ event: 'petition', priest: name, decree: text })
@@ -136,13 +135,13 @@ export class Stage {
     this.wait()
   }
 
-  /** Time goes by: presidents send heartbeats, and send again what was not answered. */
+  /** Advances time, so that presidents send heartbeats and resend unanswered messages. */
   wait(): void {
     this.chamber.now += BEAT_MS
     for (const president of this.presidents) this.chamber.beat(president)
   }
 
-  /** Holds all letters of this kind that are on their way. @returns their ids */
+  /** Holds back the matching letters in flight, and returns their ids. */
   hold(which: (letter: Letter) => boolean): number[] {
     const ids = this.chamber.onTheWay.filter(which).map(({ id }) => id)
     for (const id of ids) this.chamber.hold(id)
@@ -150,7 +149,7 @@ export class Stage {
   }
 }
 
-/** A chronicle that judges by what is a majority, whatever the priests take for one. */
+/** Creates an invariant checker that requires true majorities, even if the priests use a smaller quorum. */
 const chronicleOf = (priests: number): Chronicle =>
   new Chronicle({
     seatOf: (_, legislator) => legislatorText(legislator),

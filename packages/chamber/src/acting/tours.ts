@@ -2,17 +2,17 @@ import { nameOf } from '@paxon/synod'
 import type { Idea } from '../scene/ideas.js'
 import type { Stage } from './stage.js'
 
-/** Sets what the page says from the next step on. With `idea`, it shows that one and those before it. */
+/** Sets the caption from the next step on. `idea` reveals that entry of `IDEAS` and all earlier ones. */
 type Say = (caption: string, idea?: Idea) => void
 
 export interface Tour {
   readonly title: string
   readonly priests: number
-  /** How many priests each priest takes for a majority; null for what is one. */
+  /** The quorum size; null for a true majority. */
   readonly quorum: number | null
-  /** The step at which the page opens it; default 0. */
+  /** The step at which the page opens the tour; default 0. */
   readonly opensAt?: number
-  /** Acts the tour out. Shared links name steps and letters by their numbers, so none may be added or removed. */
+  /** The tour's script. Shared links refer to steps and messages by number, so none may be added or removed. */
   readonly play: (stage: Stage, say: Say) => Generator<void>
 }
 
@@ -26,10 +26,10 @@ const EPSILON = nameOf('epsilon')
 const OLIVES = 'olive tax: 3 drachmas'
 const GOATS = 'no goats in the temple'
 
-/** The steps of {@link alphaPresides}, which only repeat the first tour. */
+/** The number of steps in {@link alphaPresides}, which only repeats the first tour. */
 const ELECTION_STEPS = 16
 
-/** The guided tours. Only what people do is written here: every message is the real legislator's. */
+/** The guided tours. They script only actions and faults: the real protocol code produces every message. */
 export const TOURS: Readonly<Record<TourName, Tour>> = {
   decree: { title: 'A decree passes', priests: 3, quorum: null, play: aDecreePasses },
   death: { title: 'The president dies', priests: 3, quorum: null, opensAt: ELECTION_STEPS, play: thePresidentDies },

@@ -16,35 +16,35 @@ import {
 } from '@paxon/wire'
 import { countOf } from './value-texts.js'
 
-// What clients and accounts do, whether a limit would help against a client, and which one to propose.
+// Computes the load of clients and accounts, and proposes rate limits.
 
 export type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
 export const hasLimit = ({ rate, bandwidth }: Limits): boolean => rate !== null || bandwidth !== null
 
-/** @param lead stands before the limits, if there are any */
+/** @param lead text to prepend if there is a limit */
 export function limitsText({ rate, bandwidth }: Limits, lead = ''): string {
   const limits = [rate !== null && countOf(rate, 'write'), bandwidth !== null && sizeText(bandwidth)].filter(Boolean)
   return limits.length === 0 ? 'no rate limit' : `${lead}${limits.join(' and ')} a second`
 }
 
-/** The secrets of an entry with the same name have no limit, so its clients do not count. */
+/** Excludes clients of a same-named entry in the rights file, since the account's limits do not apply to them. */
 const clientsOf = (account: string, clients: readonly RatedClient[]): RatedClient[] =>
   clients.filter(({ entry, isAccount }) => entry === account && isAccount)
 
 export interface RatedClient extends ListedClient {
-  /** For each second. */
+  /** The client's counts per second. */
   readonly rates: ClientCounts
 }
 
-/** The same in each list, although the port of a program with several connections changes. */
+/** Returns a client id that is stable across lists, even if a program with several connections changes its port. */
 export const idOf = (client: ClientIdentity): string =>
   `${programOf(client)} ${client.entry} ${client.via === 'http' ? '' : (client.pid ?? client.address)}`
 
 /**
- * What each client has done in a second since an earlier list, the busiest first. Its recent counts are of up to a
- * minute, and would hide for so long that a limit works. So they serve only where the lists cannot be compared, as
- * after a priest has restarted.
+ * Returns each client's rates since the `earlier` list, busiest first. A client's `recent` counts span up to a minute
+ * and would be slow to show that a limit works, so they are only a fallback for lists that cannot be compared, as after
+ * a priest restarts.
  */
 export function ratesOf(
   list: ClientList,
@@ -66,15 +66,15 @@ export function ratesOf(
 const sumOfRates = (clients: readonly RatedClient[]): ClientCounts =>
   clients.reduce<ClientCounts>((sum, { rates }) => sumOfCounts(sum, rates), NO_COUNTS)
 
-/** A client stands out with this load in a second, if that is also more than the load of all others together. */
+/** A client counts as flooding from this load per second, if it also exceeds all other clients together. */
 const FLOOD_LOAD_MIN = 100
 
-/** @param clients the busiest first */
+/** @param clients sorted busiest first */
 export function flooderOf(clients: readonly RatedClient[]): { client: RatedClient; text: string } | null {
   const [client] = clients
   if (client === undefined || loadOf(client.rates) < FLOOD_LOAD_MIN) return null
   const percent = Math.floor((100 * loadOf(client.rates)) / loadOf(sumOfRates(clients)))
-  // The tables show only the bytes that have passed, but refused ones are load too.
+  // The tables show only accepted bytes, so mention refused bytes, which are load too.
   const { refusals, writtenBytes, passedBytes = writtenBytes } = client.rates
   const isInVain = refusals > 0 && writtenBytes > 2 * passedBytes
   const refused = isInVain ? `, with ${sizeText(writtenBytes - passedBytes)} of refused writes a second` : ''
@@ -89,7 +89,7 @@ export interface TeamUse {
   readonly account: Account
   readonly clients: readonly RatedClient[]
   readonly rates: ClientCounts
-  /** Of the prefixes in which it may write, the fullest first. */
+  /** The quotas of the prefixes that the account may write to, fullest first. */
   readonly quotas: readonly Quota[]
   readonly isSlowed: boolean
 }
@@ -101,12 +101,15 @@ export function useOf(account: Account, all: readonly RatedClient[], store: Prie
   return { account, clients, rates: sumOfRates(clients), quotas, isSlowed }
 }
 
-/** A proposal is this part of what the account writes, but not less than these, so that it can still take its locks. */
+/**
+ * A proposed limit is `SHARE` of what the account currently writes, but at least `RATE_MIN` and `KIB_MIN`, so that the
+ * account can still take its locks.
+ */
 const SHARE = 0.1
 const RATE_MIN = 10
 const KIB_MIN = 10
 
-/** It is never more than the limits that the account has. */
+/** Proposes limits for an account, never above its current ones. */
 export function proposedLimits(account: Account, list: ClientList): Limits {
   const {
     writes,
@@ -120,21 +123,23 @@ export function proposedLimits(account: Account, list: ClientList): Limits {
 }
 
 export interface Circumstances {
-  /** The page has the secret of an account or an entry. */
+  /** Whether the page uses a team's secret instead of the main secret. */
   readonly isTeam: boolean
   readonly hasSecret: boolean
   readonly hasMajority: boolean
-  /** The feature level of the parliament. */
   readonly level: number
 }
 
-/** With less than this part of its load in writes, a client floods by reads. One that loops over `update` has half. */
+/**
+ * If writes make up no more than this share of a client's load, a write limit would not slow it. For comparison, a
+ * client that loops over `update` has a share of 0.5.
+ */
 const WRITES_SHARE_MIN = 0.1
 const STOP = 'Stop the program instead'
 
 /**
- * Why a limit cannot be set, or would not slow this client down; null if it would.
- * @param client null asks only whether limits can be set
+ * Returns why a rate limit cannot be set or would not slow `client`, or null if it would work.
+ * @param client null to check only whether limits can be set
  */
 export function whyNoLimit(client: ListedClient | null, page: Circumstances): string | null {
   if (page.isTeam)

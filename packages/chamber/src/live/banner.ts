@@ -5,11 +5,11 @@ import type { Life } from './hour.js'
 import { isBlind, isDown, type LivePriest, seatedOf } from './live-scene.js'
 import { countText } from './value-texts.js'
 
-// Decides what stands above every tab. What the page cannot see is never an outage.
+// The health banner above every tab. Priests that the page merely cannot reach are not reported as an outage.
 
 export interface Banner {
   readonly health: HealthReport['health'] | 'unknown'
-  /** It is also the title of the browser's tab. */
+  /** The short status, also used as the browser tab's title. */
   readonly word: string
   readonly summary: string
   readonly runbook?: string | null
@@ -42,7 +42,7 @@ const UNSEEN = unknown(
   'Run "parliament health" on the machine of a priest to tell which. The tab Priests has the errors',
 )
 
-/** @param warnings what the page has found beside the verdict */
+/** @param warnings the page's own findings, in addition to `verdict` */
 export function bannerOf(
   priests: readonly LivePriest[],
   verdict: HealthReport | null,
@@ -61,17 +61,23 @@ export function bannerOf(
   return { health, word, summary, runbook: items.some((item) => item.runbook === runbook) ? null : runbook, items }
 }
 
-/** A priest that is hidden only from this page may still vote, so then the page cannot tell. */
+/**
+ * Whether one more failure would lose the majority. False if a silent priest is not known to be down, since it may
+ * still vote.
+ */
 function hasNoSpare(priests: readonly LivePriest[], { code, present, seats }: HealthReport): boolean {
   const areAllKnown = seatedOf(priests).every((priest) => priest.silence === null || isDown(priest))
   return code === null && areAllKnown && present < seats && present === Math.floor(seats / 2) + 1
 }
 
-/** The alert for a slow disk has the same bound. Three samples in a row keep a snapshot or a hiccup out. */
+/**
+ * The same threshold as the slow-disk alert. Requiring three consecutive samples filters out snapshots and brief
+ * spikes.
+ */
 const SLOW_SYNC_MS = 100
 const SLOW_SAMPLES = 3
 
-/** @param end of the last step of the charts */
+/** @param end the end time of the charts' last step */
 export const slowDisks = (lives: readonly Life[], end: number): Note[] =>
   lives.flatMap(({ priest, samples }) => {
     const last = samples.filter(({ to }) => to <= end).slice(-SLOW_SAMPLES)

@@ -1,26 +1,28 @@
 import type { Absence } from '../scene/scene.js'
 import { type LivePriest, seatedOf } from './live-scene.js'
 
-/** What god or `parliament console` tells at `/parliament.json`. */
+/** What god (the supervisor) or `parliament console` serves at `/parliament.json`. */
 export interface Facts {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly hasSecret: boolean
   readonly changes: readonly string[]
   readonly troubles?: Readonly<Record<string, Absence>>
-  /** Where the page has to be opened: priests refuse browsers that show it from elsewhere. */
+  /** The origin at which the page must be opened. Priests refuse other origins. */
   readonly origin?: string
   readonly parliament?: string | null
   readonly founders?: readonly string[]
-  /** The first page shows values and housekeeping only on request. */
+  /** Whether the overview hides values and housekeeping decrees by default. */
   readonly isDiscreet?: boolean
-  /** The server is `parliament console`, through which the page reaches the priests. */
+  /** Whether the page reaches the priests through `parliament console`. */
   readonly isRelayed?: boolean
 }
 
 /**
- * Whether the page must load again, which costs all that it has seen. It may talk only to the addresses that were known
- * when it was loaded. A god that has just started lacks the priests that have not connected yet, so a priest has left
- * only if it also has no seat and does not answer.
+ * Whether the page must reload, which loses everything it has observed. A new address requires a reload, because the
+ * page may connect only to the addresses known at load time. So does a priest that has left.
+ *
+ * A freshly started god (supervisor) omits priests that have not connected yet. So a priest missing from `told` has
+ * left only if it is also silent and not on the roll.
  */
 export function isOutdated(loaded: Facts, told: Facts, priests: readonly LivePriest[]): boolean {
   const isKnown = ({ name, url }: Facts['priests'][number]) =>

@@ -1,31 +1,31 @@
 import { type Citizen, type Page, ParliamentError } from '@paxon/citizen'
 import { ENTRY_BYTES, memoryOf } from '@paxon/law'
 
-/** So many of the largest parts of a folder are named. */
+/** How many of a folder's largest parts are listed. */
 export const PARTS_MAX = 12
 
 export interface Size {
   readonly keys: number
-  /** As the store's limit counts them, but without the few for a time to live, which a list does not tell. */
+  /** The size as counted against the store's limit, except for a TTL's few bytes, which listings do not report. */
   readonly bytes: number
 }
 
-/** A single key, or all keys that are equal up to the next slash or colon. */
+/** A single key, or all keys that share a prefix up to the next slash or colon. */
 export interface Part extends Size {
   readonly name: string
   readonly isFolder: boolean
 }
 
 export interface FolderSize extends Size {
-  /** The largest first. */
+  /** Sorted largest first. */
   readonly parts: readonly Part[]
   /** False while keys remain to be read. */
   readonly isComplete: boolean
 }
 
 /**
- * Reads all keys with a prefix, and yields their size so far after each page. The keys of one part come in a row, so it
- * keeps only one page and the largest parts, however many there are.
+ * Reads all keys under `prefix`, and yields the running total after each page. The keys of a part are consecutive, so
+ * only one page and the largest parts are kept in memory.
  */
 export async function* measureFolder(
   citizen: Citizen,
@@ -57,7 +57,10 @@ function withPart(largest: readonly Part[], part: Part): readonly Part[] {
   return [...largest, part].sort((a, b) => b.bytes - a.bytes).slice(0, PARTS_MAX)
 }
 
-/** A priest with a full store is the first to drop the state of a list. The rest is then read as it is by now. */
+/**
+ * Yields the pages of a listing. If the priest has dropped the listing's snapshot (`STATE_GONE`), the rest is read from
+ * the current state. A priest with a full store is the first to drop such snapshots.
+ */
 async function* pagesOf(
   citizen: Citizen,
   prefix: string,

@@ -17,28 +17,27 @@ import {
 import { readsAll, type Team, teamOf } from './team.js'
 import { oneLine } from './value-texts.js'
 
-/** How often each priest is asked for its status, and how long it may take to answer. */
+/** The interval and timeout of status requests to each priest. */
 const ASK_MS = 250
 const ANSWER_MS = 1_000
-/** The first question waits for the connections too, which a browser makes one after another. */
+/** The first request also waits for the connections, which browsers open one at a time. */
 const FIRST_ANSWER_MS = 3_000
-/** A priest under load may take so long to list its clients or its samples. */
+/** The timeout for listing clients or samples, which is slow under load. */
 const LISTS_MS_MAX = 4_000
-/** Answers that come within this time are shown together, so that the numbers on the screen are of one moment. */
+/** Answers that arrive within this time are displayed together, so that the figures are consistent. */
 const ROUND_MS = 150
-/** A priest lags if it lacks a decree for so long. */
+/** A priest counts as lagging if it misses a passed decree for this long. */
 const LAG_MS = 4_000
-/** How often the president is asked for the roll. */
 const ROLL_MS = 1_000
-/** The pause before a watch that has failed, or a secret that was refused, is tried again. */
+/** The delay before retrying a failed watch or a refused secret. */
 const RETRY_MS = 1_000
-/** So many decrees are kept until the priests have told that they have them. */
+/** How many decrees are buffered until the priests report having them. */
 const DECREES_MAX = 2_048
-/** From so many decrees before the last one on, changes are asked for. Priests keep some for those who watch. */
+/** The watch starts this many decrees back. Priests retain recent changes for watchers. */
 const EARLIER = 40
-/** The lines of a ledger that are shown. */
+/** How many ledger lines are shown. */
 const LINES_MAX = 8
-/** A value may have a mebibyte. So much of a decree's text is kept. */
+/** How many characters of a decree's text are kept. A value can be 1 MiB. */
 const LETTERS_MAX = 160
 
 const LIMITED = 'The rights of a team do not reach all decrees. The tab Keys shows what it may read.'
@@ -56,50 +55,50 @@ interface Question {
 export interface FollowerOptions {
   readonly priests: readonly { readonly name: string; readonly url: string }[]
   readonly secret: string | null
-  /** What the list of clients calls the page. */
+  /** The page's name in the list of clients. */
   readonly name?: string | undefined
-  /** By default the browser's own. */
+  /** Defaults to the browser's WebSockets. */
   readonly network?: Network | undefined
   readonly founders?: readonly string[] | undefined
-  /** Priests before 0.7 do not tell it themselves. */
+  /** The parliament's id, which priests before 0.7 do not report. */
   readonly parliament?: string | null | undefined
-  /** Resolves as soon as somebody can see the page. Until then no priest is asked for its status. */
+  /** Resolves when the page is visible. Status polling pauses until then. */
   readonly whenSeen: () => Promise<void>
-  /** Something has changed. Called often. */
+  /** Called on every change, so possibly very often. */
   readonly onChange: () => void
-  /** The parliament has another secret, or has one at all. */
+  /** Called when a priest refuses `secret`, or requires one. */
   readonly onWrongSecret: () => void
 }
 
 /**
- * Follows a living parliament as an ordinary citizen of each priest. It keeps as much as a page shows, however long it
- * follows and however many decrees pass.
+ * Monitors a running parliament as an ordinary client of each priest (it is not a Paxos follower). It keeps only what
+ * the page shows, so its memory is bounded.
  */
 export class Follower {
-  /** Writes what the user of the page wants to write. */
+  /** The client for the user's own requests. */
   readonly citizen: Citizen
-  /** Why the decrees themselves cannot be shown; null where they can. */
+  /** Why the decrees cannot be shown; null if they can. */
   unread: string | null = null
-  /** As of the last round of questions. */
+  /** The priests as of the last polling round. */
   priests: readonly LivePriest[]
-  /** Null until each priest was asked. */
+  /** Null until every priest has answered or timed out. */
   verdict: HealthReport | null = null
-  /** What the president has said last; null while it does not answer. */
+  /** The roll as last reported by the president; null while it does not answer. */
   roll: RollStatus | null = null
-  /** What god says of the processes. */
+  /** The process states that god (the supervisor) reports, by priest. */
   troubles: Readonly<Record<string, Absence>> = {}
-  /** Most priests belong to another parliament than they did at first, as after a restore or a new founding. */
+  /** Whether most priests report a different parliament id than at first, as after a restore or a new founding. */
   isReplaced = false
   readonly history = new PageHistory()
   private readonly options: FollowerOptions
   private readonly known: Map<string, LivePriest>
-  /** By the name of the one priest that each reaches. */
+  /** One client per priest, by priest name. */
   private readonly citizens: ReadonlyMap<string, Citizen>
-  /** The priests whose last answer came while the president already missed them. They run, but are cut off. */
+  /** The priests that answered while the president reported them absent: running, but partitioned. */
   private readonly cutOff = new Set<string>()
-  /** What the watch has told. */
+  /** The decrees received from the watch. */
   private decrees: Passed[] = []
-  /** How far a majority was in the last rounds. */
+  /** The majority's commit index in recent polling rounds. */
   private marks: { readonly at: number; readonly passed: number }[] = []
   private firstParliament: string | null = null
   private isWatching = false
@@ -120,22 +119,21 @@ export class Follower {
     return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
   }
 
-  /** Null with the main secret, and until a priest has answered. */
+  /** The team whose secret the page uses. Null for the main secret, or until a priest answers. */
   get team(): Team | null {
     return teamOf(this.priests)
   }
 
-  /** Whether the priests ask for one, as far as they have told. Those before 0.8 may not tell. */
+  /** Whether the priests report that they require a secret. Those before 0.8 may not report it. */
   get hasSecret(): boolean {
     return this.priests.some(({ status }) => status?.entry !== undefined || status?.onOtherSecrets !== undefined)
   }
 
-  /** Where the page reaches a priest, or tries to. */
   urlOf(name: string): string | undefined {
     return this.options.priests.find((priest) => priest.name === name)?.url
   }
 
-  /** The last decrees, the latest one first. */
+  /** Returns up to `most` recent decrees, newest first. */
   latest(most: number): Passed[] {
     if (this.isWatching) return this.decrees.slice(-most).reverse()
     const ledgers = this.priests.map(({ ledger }) => ledger.map(({ number, decree }) => ({ number, text: decree })))
@@ -143,7 +141,7 @@ export class Follower {
     return furthest.slice(-most).reverse()
   }
 
-  /** It waits for no priest that is known to be down. */
+  /** Lists the clients of all priests, skipping priests known to be down. */
   async askClients(question: ClientsQuestion): Promise<ClientList> {
     const { priests, citizens } = this
     const missing = priests.filter((priest) => !citizens.has(priest.name) || isDown(priest)).map(({ name }) => name)
@@ -152,7 +150,7 @@ export class Follower {
     return { ...list, untold: [...list.untold, ...missing.map((name) => untoldClients(name, 'no answer'))] }
   }
 
-  /** @returns undefined if the priest tells none @throws ParliamentError */
+  /** Fetches a priest's encoded metrics; undefined if it reports none. @throws ParliamentError */
   async askSamples(name: string): Promise<Uint8Array | undefined> {
     const citizen = this.citizens.get(name)
     return citizen && (await Citizen.glance(citizen, { deadlineMs: LISTS_MS_MAX }, 'samples')).samples
@@ -212,17 +210,19 @@ export class Follower {
     }
   }
 
-  /** @param open the questions that have no answer yet, by priest */
+  /** @param open the unanswered status requests, by priest */
   private endRound(open: ReadonlyMap<string, Question>): void {
     const known = [...this.known.values()]
     const asked = known.map((priest) => {
       const trouble = this.troubles[priest.name]
-      // A question fails only at its deadline. Until then a killed president would be shown beside its successor.
+      // A status request fails only at its deadline. Mark the priest as silent earlier if there is other evidence,
+      // since a killed president would otherwise be shown beside its successor.
       const askedAt = open.get(priest.name)?.askedAt
       if (askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
       if (trouble !== undefined) return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
-      // The first question has a longer deadline, but there is no need to wait for a priest that all others miss.
-      // Later, a priest counts as silent at once if it has not answered since the president began to miss it.
+      // A priest that has never answered has a longer deadline, but counts as silent after `ANSWER_MS` if all others
+      // report it absent. Any other priest counts as silent as soon as the president reports it absent, unless it has
+      // answered since then (`cutOff`).
       const isMissed =
         priest.status === null
           ? systemClock.now() - askedAt > ANSWER_MS && isMissedByAll(priest.name, this.priests)
@@ -238,7 +238,7 @@ export class Follower {
     this.options.onChange()
   }
 
-  /** The page tries no decree, so it measures a lag by those of others. */
+  /** Updates `verdict`. The page makes no trial write, so it measures lag with other clients' decrees. */
   private judge(now: number): void {
     const { founders } = this.options
     this.marks = [...this.marks.filter(({ at }) => now - at < 2 * LAG_MS), { at: now, passed: passedOf(this.priests) }]
@@ -247,7 +247,7 @@ export class Follower {
     this.verdict = judgeHealth(all, { founders, due })
   }
 
-  /** The president answers this like a linearizable read, so it writes nothing. */
+  /** Fetches the roll from the president. This is a linearizable read, and writes nothing. */
   private async askRoll(): Promise<void> {
     this.nextRollAt = Number.POSITIVE_INFINITY
     const begin = systemClock.now()
@@ -255,7 +255,7 @@ export class Follower {
     this.nextRollAt = begin + ROLL_MS
   }
 
-  /** The last lines of a ledger that goes up to this decree. A priest that is far behind keeps the lines it had. */
+  /** Returns the last ledger lines up to decree `passed`. A priest behind all buffered decrees keeps `before`. */
   private ledgerTo(passed: number, before: readonly Line[]): readonly Line[] {
     const { decrees } = this
     let end = decrees.length
@@ -266,8 +266,9 @@ export class Follower {
   }
 
   /**
-   * Watches all keys, where priests do not tell their last decrees: older ones, and any if rights are limited.
-   * What they had long before is not asked for, since it may be much.
+   * Watches all keys to learn the decrees. This is the fallback when a priest's status omits its last decrees, as it
+   * does in older releases or if the page's rights are limited. The watch starts near the latest decree, since the full
+   * history may be large.
    */
   private async watch(): Promise<void> {
     this.isWatching = true
@@ -280,14 +281,14 @@ export class Follower {
           after = event.decree
           this.unread = null
           if (event.kind === 'change') this.heardOf(event.decree, event.changes)
-          // The changes since then are not kept any more. The rest of the state is not needed.
+          // The changes since `after` were discarded, so the priest sends its whole state. Skip the rest of it.
           if (event.kind === 'state' && event.more) break
         }
       } catch (error) {
         const isForbidden = error instanceof ParliamentError && error.code === 'FORBIDDEN'
         this.unread = isForbidden ? LIMITED : whyOf(error)
         this.options.onChange()
-        // Each further attempt would be a refusal in the log of a priest.
+        // Do not retry: each attempt would log a refusal on a priest.
         if (isForbidden) return
         await pause(RETRY_MS)
       }
@@ -308,7 +309,7 @@ const lineOf = ([number, decree]: [number, string]): Line => ({
   hasPassed: true,
 })
 
-/** `colour = blue`, and `colour deleted`. */
+/** Formats changes as `colour = blue` or `colour deleted`. */
 export function changesText(changes: readonly KeyChange[]): string {
   let text = ''
   for (const { key, value } of changes) {
@@ -319,7 +320,9 @@ export function changesText(changes: readonly KeyChange[]): string {
   return text
 }
 
-/** What the last attempt has met with says more than that there was no answer in time. */
+/**
+ * Returns an error's message, preferring its cause: the last attempt's failure is more informative than the timeout.
+ */
 export function whyOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
   return error.cause instanceof ParliamentError ? error.cause.message : error.message

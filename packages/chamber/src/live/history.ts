@@ -17,29 +17,29 @@ import { changesBetween, lastChanges, type Settings } from './settings.js'
 const HAPPENINGS_MAX = 100
 
 export interface Happening {
-  /** By the clock of {@link PageHistory.add}. */
+  /** The time, on the clock passed to {@link PageHistory.add}. */
   readonly at: number
   readonly kind: 'election' | 'absence' | 'return' | 'lost' | 'unseen' | 'setting'
   /** Such as `president` or `priest alpha`. */
   readonly subject: string
   readonly text: string
-  /** It was so at the first look, so the page does not know since when. */
+  /** Whether this was already true at the first poll, so its real time is unknown. */
   readonly isInitial: boolean
 }
 
-/** What the page has seen since it was opened. */
+/** The events, such as elections and absences, that the page has observed since it was opened. */
 export class PageHistory {
-  /** The latest first. */
+  /** Sorted newest first. */
   happenings: readonly Happening[] = []
-  /** When it first knew of each priest. */
+  /** When the page first knew the state of every priest. */
   openedAt = Number.POSITIVE_INFINITY
   private looks = 0
-  /** What was said last about each subject. */
+  /** The last text noted for each subject. */
   private readonly said = new Map<string, string>()
-  /** Each part as it was seen first, and last. */
+  /** The first and the latest observed value of each setting. */
   private first: Settings = {}
   private last: Settings = {}
-  /** The prefixes that a team could read at the last look, as JSON. */
+  /** The prefixes that the team could read at the last poll, as JSON. */
   private readable = ''
 
   add(at: number, priests: readonly LivePriest[]): void {
@@ -51,11 +51,13 @@ export class PageHistory {
     this.openedAt = Math.min(this.openedAt, at)
     for (const priest of seatedOf(priests)) {
       const absence = absenceOf(priest)
-      // Neither the page's own silence nor hearsay proves that a priest has left or returned.
+      // Skip a priest that this page cannot reach but is not known to be down: that proves neither a departure nor a
+      // return.
       if (absence === 'no answer' || absence === 'out of sight') continue
       const back = `${priest.name} is back.`
       const text = absence === null ? back : `${priest.name} is absent${absence === 'absent' ? '' : `: ${absence}`}.`
-      // The page misses a priest only at the deadline of its question. By then the others may have elected a successor.
+      // Date an absence by `askedAt`. It is noticed only when the request times out, possibly after a successor was
+      // elected.
       const kind = absence === null ? 'return' : 'absence'
       this.note(`priest ${priest.name}`, { at: priest.askedAt ?? at, kind, text }, back)
     }
@@ -63,7 +65,7 @@ export class PageHistory {
     const lost = 'Too few priests reach each other to form a majority.'
     const back = 'A majority is there again.'
     const isLost = pause === 'no majority'
-    // While priests come back, their answers disagree on who hears whom. Only a president proves a majority.
+    // Returning priests disagree on who reaches whom, so only an elected president proves that the majority is back.
     if (pause !== 'election')
       this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? lost : back }, back)
     const president = presidentOf(priests)
@@ -74,14 +76,14 @@ export class PageHistory {
     const { roll, store, entry, rights } = furthestOf(priests) ?? {}
     const own = entry !== undefined &&
       rights?.isAccount && { accounts: [{ ...rights, name: entry, isRotating: false }] }
-    // A team sees only the quotas that it may read, so other rights must not pass for other quotas.
+    // A team sees only the quotas that it may read. Do not report a change of rights as a change of quotas.
     const readable = JSON.stringify(rights?.read ?? null)
     if (readable !== this.readable) this.last = { ...this.last, ...(store && { store }) }
     this.readable = readable
     this.compare(at, { ...(roll && { roll }), ...(store && { store }), ...own })
   }
 
-  /** Notes what differs from the last look at these parts. */
+  /** Records an event for each setting that changed since it was last seen. */
   compare(at: number, settings: Settings): void {
     for (const text of changesBetween(this.last, settings)) this.keep(change(at, text))
     this.first = { ...settings, ...this.first }
@@ -92,7 +94,7 @@ export class PageHistory {
     this.happenings = latestOf([happening, ...this.happenings])
   }
 
-  /** @param usual what is no news when the page opens */
+  /** @param usual the subject's normal text, which is not recorded when the page opens */
   private note(subject: string, happening: Omit<Happening, 'subject' | 'isInitial'>, usual: string): void {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
@@ -101,9 +103,10 @@ export class PageHistory {
   }
 
   /**
-   * Adds what the priests tell of the time before the page was opened. It replaces what the page has only found so.
-   * @param told the latest first
-   * @param timeOf when a decree was carried out; null if that is not known
+   * Returns `happenings` merged with the events from before the page was opened. Those replace matching `isInitial`
+   * events, whose time the page does not know.
+   * @param told the events that the priests report, newest first
+   * @param timeOf returns when a decree was applied, or null if unknown
    */
   completedBy(told: readonly Happening[], timeOf: (decree: number) => number | null = () => null): Happening[] {
     const earlier = told.filter(({ at }) => at < this.openedAt)
@@ -126,7 +129,7 @@ const change = (at: number, text: string): Happening => ({
 
 const latestOf = (all: Happening[]): Happening[] => all.sort((a, b) => b.at - a.at).slice(0, HAPPENINGS_MAX)
 
-/** How full the store is, as the priest says that has got furthest. */
+/** Returns the store's usage according to the most up-to-date priest. */
 export function storeOf(priests: readonly LivePriest[]): PriestStatus['store'] {
   const furthest = furthestOf(priests)
   return furthest?.store ?? furthest?.ownLaw?.memory

@@ -4,7 +4,7 @@ import { asSentence } from '../scene/explain.js'
 import type { Happening } from './history.js'
 import { type Life, sampleWith } from './hour.js'
 
-// Tells from the views of all priests who presided when, and who was absent.
+// Combines all priests' recorded views into a timeline of presidents and absences.
 
 export interface Span {
   readonly from: number
@@ -12,31 +12,33 @@ export interface Span {
 }
 
 export interface Marks {
-  /** When a new president was first heard. */
+  /** When each new president was first seen. */
   readonly elections: readonly { readonly at: number; readonly ballot: Ballot }[]
-  /** The times in which no priest heard a president. */
+  /** The periods without a known president. */
   readonly vacancies: readonly Span[]
-  /** These three are by the name of the priest. */
+  /** `terms`, `absences` and `sampled` are keyed by priest name. */
   readonly terms: ReadonlyMap<string, readonly Span[]>
   readonly absences: ReadonlyMap<string, readonly Span[]>
-  /** The times of which it has samples. */
+  /** The periods for which each priest has samples. */
   readonly sampled: ReadonlyMap<string, readonly Span[]>
-  /** The latest first. */
+  /** Sorted newest first. */
   readonly happenings: readonly Happening[]
 }
 
-/** Priests miss each other for a moment whenever one of them starts. */
+/** Shorter absences are ignored, since priests briefly report each other absent whenever one starts. */
 const ABSENCE_MS_MIN = 1_000
-/** A new president takes a while to miss a frozen priest, which has not been back meanwhile. */
+/**
+ * Absences this close together are merged, since a new president takes a while to notice that a priest is still frozen.
+ */
 const PRESENCE_MS_MIN = 3_000
 
-/** One view of a priest, for as long as it held and the priest ran. */
+/** A priest's view of who presides and who is absent, over the period in which it held and the priest ran. */
 interface Sight extends Span, Pick<View, 'absent'> {
   readonly priest: string
   readonly ballot: Ballot | null
 }
 
-/** @param shown the time that the marks are cut to */
+/** @param shown the time range to clip the marks to */
 export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): Marks {
   const sampled = new Map<string, Span[]>()
   for (const { priest, samples } of lives) for (const sample of samples) extend(sampled, priest, sample)
@@ -49,7 +51,8 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
     extend(ballot === null ? vacant : terms, ballot?.by.name ?? '', sight)
     for (const name of absent) extend(missed, name, sight)
     if (ballot === null || compareBallots(ballot, highest) <= 0) continue
-    // A priest that has just started hears an old president for the first time too.
+    // The first ballot seen does not always mark an election, since a priest that has just started also sees a
+    // long-standing president for the first time.
     const isNew = highest !== null || (index > 0 && ballot.by.name === priest)
     if (isNew) elections.push({ at: from, ballot })
     highest = ballot
@@ -59,14 +62,15 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
   for (const [name, spans] of missed)
     for (const span of spans.filter(isLong)) extend(absences, name, span, PRESENCE_MS_MIN)
   const isSeen = (at: number) => sights.some(({ from, to }) => from < at && at < to)
-  // The others also stop missing a priest when it loses its seat, so it must have kept that beyond its absence.
+  // An absence also ends when the priest is removed from the roll. It is a return only if the priest kept its seat.
   const hasKeptSeat = (name: string, at: number) => {
     const seat = roll?.seats.find((one) => one.name === name)
     const until = roll?.former.find((one) => one.name === name)?.until
     if (seat !== undefined) return (sampleWith(seat.since - 1, lives)?.from ?? at) <= at
     return roll === undefined || (until !== undefined && at + PRESENCE_MS_MIN < (sampleWith(until, lives)?.from ?? at))
   }
-  // A priest that comes late to the founding has not been there before.
+  // When a president was first seen. Absences that began earlier get no "is back" event, since a priest that joins the
+  // founding late was never there before.
   const ledSince = sights.find(({ ballot }) => ballot !== null)?.from ?? shown.to
   const happening = (at: number, kind: Happening['kind'], subject: string, text: string): Happening[] => [
     { at, kind, subject, text: asSentence(text), isInitial: false },
@@ -75,7 +79,7 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
     ...elections.flatMap(({ at, ballot }) =>
       happening(at, 'election', 'president', `${ballot.by.name} presides in ballot ${ballotText(ballot)}.`),
     ),
-    // Where no view borders on an absence, it is not known when that has begun or ended.
+    // Report an absence's start or end only if a view covers the adjacent moment. Otherwise its time is unknown.
     ...[...absences].flatMap(([name, spans]) =>
       spans.flatMap(({ from, to }) => [
         ...(isSeen(from - 0.5) ? happening(from, 'absence', `priest ${name}`, `${name} is absent.`) : []),
@@ -85,14 +89,15 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
       ]),
     ),
   ].sort((a, b) => b.at - a.at)
-  // A priest that has just started takes a moment to hear the president.
+  // Ignore a short period without a president if no priest's view precedes it, since a priest that has just started
+  // needs a moment to find the president.
   const vacancies = (vacant.get('') ?? []).filter(
     (span) => isSeen(span.from - 0.5) || span.to - span.from > PRESENCE_MS_MIN,
   )
   return { elections, vacancies, terms, absences, sampled, happenings }
 }
 
-/** Adds a span to those of a name, and joins it to the last one if they are at most `gapMs` apart. */
+/** Appends a span to the list for `name`, merging it with the last one if they are at most `gapMs` apart. */
 function extend(all: Map<string, Span[]>, name: string, { from, to }: Span, gapMs = 0): void {
   const spans = all.get(name) ?? []
   const last = spans.at(-1)
@@ -113,9 +118,8 @@ function sightsOf({ priest, samples, views }: Life): Sight[] {
 }
 
 /**
- * For each moment, the sight of the priest that knew best. One that is cut off misses all others, and only the
- * president misses a follower that is frozen. So the highest ballot counts, then its president, and then whoever missed
- * the fewest.
+ * Picks the most reliable view for each moment. A partitioned priest reports all others absent, and only the president
+ * notices a frozen follower. So prefer the highest ballot, then its president, then the fewest absences.
  */
 function bestSights(sights: readonly Sight[], shown: Span): Sight[] {
   const presides = ({ ballot, priest }: Sight) => Number(ballot?.by.name === priest)

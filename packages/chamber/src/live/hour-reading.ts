@@ -7,32 +7,32 @@ import { type Life, lifeOf, sampleWith } from './hour.js'
 import { type Marks, marksOf } from './hour-marks.js'
 import { areAllAsked, furthestOf, type LivePriest } from './live-scene.js'
 
-/** Priests have samples from the release on that supports this level, whatever level their parliament has. */
+/** A priest keeps samples if its release supports this feature level, whatever the parliament's level is. */
 const SAMPLES_LEVEL = ACCOUNTS_LEVEL
 
-/** The samples of each priest end at its last tick, which is at most so old. */
+/** A priest's samples end at its last tick, which is at most this old. */
 const TICK_MS_MAX = 250
 
-/** The time of day of the browser. Unlike its monotonic clock, it goes on while a laptop sleeps. */
+/** Returns wall-clock time, which, unlike the monotonic clock, advances while a laptop sleeps. */
 const wallNow = (): number => systemClock.wallNow?.() ?? 0
 
-/** Why a priest is not asked for its samples; null if it is. */
+/** Returns why a priest is not asked for its samples, or null if it is. */
 export function whyUnasked({ status, silence }: LivePriest): 'rights' | 'too old' | 'no answer' | null {
   if (status?.entry !== undefined) return 'rights'
   if (status === null || silence !== null) return 'no answer'
   return (status.latestLevel ?? 0) < SAMPLES_LEVEL ? 'too old' : null
 }
 
-/** Asks the priests for their last hour, once in each step. It keeps what a priest has told before it was stopped. */
+/** Fetches each priest's last hour of metrics, once per chart step. Retains samples from before a priest stopped. */
 export class HourReading {
-  /** Null until the priests were asked. Each reading is a new object. */
+  /** The latest result, replaced on each fetch; null before the first. */
   told: { readonly lives: readonly Life[]; readonly marks: Marks; readonly end: number } | null = null
-  /** The latest first, by the monotonic clock like those of the page's history. */
+  /** Sorted newest first, with monotonic times as in `PageHistory`. */
   happenings: readonly Happening[] = []
   private readonly follower: Pick<Follower, 'priests' | 'askSamples'>
   private readonly onChange: () => void
   private isUnderWay = false
-  /** From the time of day to the monotonic clock. */
+  /** The offset from wall-clock to monotonic time. */
   private shift = 0
 
   constructor(follower: Pick<Follower, 'priests' | 'askSamples'>, onChange: () => void) {
@@ -59,13 +59,13 @@ export class HourReading {
     this.onChange()
   }
 
-  /** When a decree was carried out, by the clock of the happenings. */
+  /** Returns the monotonic time at which a decree was applied, or null if unknown. */
   readonly timeOf = (decree: number): number | null => {
     const sample = sampleWith(decree, this.told?.lives ?? [])
     return sample && sample.to + this.shift
   }
 
-  /** A priest that fails to answer has a gap in the charts until it does. */
+  /** Fetches a priest's samples. A failure leaves a gap in the charts until the priest answers again. */
   private async ask(name: string): Promise<Life[]> {
     try {
       const body = await this.follower.askSamples(name)

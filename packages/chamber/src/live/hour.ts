@@ -1,8 +1,8 @@
 import { type PriestSamples, SAMPLE_MS, SAMPLED_MS, type Sample } from '@paxon/wire'
 
-// Puts the samples of several priests on one axis of time, in steps of the same length.
+// Resamples the metrics of several priests onto one time axis with equal steps.
 
-/** What one priest has told of the time since one of its starts. Its times are those of the browser. */
+/** The samples of one run of a priest's process, with times on the browser's clock. */
 export interface Life extends Omit<PriestSamples, 'now'> {
   readonly priest: string
 }
@@ -18,24 +18,24 @@ export interface PriestCurves {
 }
 
 export interface Hour {
-  /** When each step ends. */
+  /** The end time of each step. */
   readonly times: readonly number[]
   /** Writes, reads and refusals are per second. */
   readonly writes: Curve
   readonly usedBytes: Curve
   /** The most frequent cause of refusals in each step; empty if there were none. */
   readonly causes: readonly string[]
-  /** The same over all steps. */
+  /** The most frequent cause over all steps. */
   readonly cause: string
   readonly priests: ReadonlyMap<string, PriestCurves>
 }
 
-/** The axis begins with the first sample, but is at least so long. */
+/** The time axis starts at the first sample, but spans at least this long. */
 const SPAN_MS_MIN = 60_000
 
 /**
- * Only the age of a sample counts, so it does not matter what time the priest's machine has, or whether that jumps.
- * @param arrivedAt when the browser got the answer
+ * Shifts a priest's samples to the browser's clock. Only their age is used, so clock skew and jumps do not matter.
+ * @param arrivedAt when the browser received the answer
  */
 export function lifeOf(priest: string, { life, now, samples, views }: PriestSamples, arrivedAt: number): Life {
   const shift = arrivedAt - now
@@ -47,16 +47,16 @@ export function lifeOf(priest: string, { life, now, samples, views }: PriestSamp
   }
 }
 
-/** A sample with the share of its time that lies in one step. */
+/** The portion of a sample that falls within one chart step. */
 interface Part {
   readonly sample: Sample
   readonly ms: number
   readonly share: number
-  /** How far the law had got at both ends of this part, if its decrees came evenly. */
+  /** The applied decree number at the part's start and end, interpolated linearly. */
   readonly decrees: readonly [from: number, to: number]
 }
 
-/** @param end of the last step */
+/** @param end the end time of the last step */
 export function hourOf(lives: readonly Life[], end: number, spanMs = SAMPLED_MS): Hour {
   const first = Math.min(end - SPAN_MS_MIN, ...lives.flatMap(({ samples }) => samples[0]?.from ?? []))
   const count = Math.ceil(Math.min(spanMs, end - first) / SAMPLE_MS)
@@ -80,7 +80,10 @@ export function hourOf(lives: readonly Life[], end: number, spanMs = SAMPLED_MS)
   }
 }
 
-/** What is said of refusals beside the values of a step. If the last step has none, it is about the earlier ones. */
+/**
+ * Returns the text for the main cause of refusals in chart step `step`. If that step has no refusals and the user is
+ * not pointing at it, the text names the main cause over all steps.
+ */
 export function causeAt(
   { causes, cause }: Hour,
   step: number,
@@ -97,7 +100,7 @@ function mainCause(parts: readonly Part[]): string {
   return [...counts].sort(([, a], [, b]) => b - a)[0]?.[0] ?? ''
 }
 
-/** The sample in which the first priest has carried a decree out; null if that was before all samples. */
+/** Returns the earliest sample during which a priest applied `decree`, or null if no sample covers it. */
 export function sampleWith(decree: number, lives: readonly Life[]): Sample | null {
   const [first] = lives
     .flatMap(({ samples }) => samples.find((one) => one.decree >= decree) ?? [])
@@ -105,7 +108,7 @@ export function sampleWith(decree: number, lives: readonly Life[]): Sample | nul
   return first !== undefined && first.decree - first.decrees < decree ? first : null
 }
 
-/** Priests take their samples at different moments, so a sample mostly lies in two steps. */
+/** Splits samples into `count` chart steps. Samples are not aligned to steps, so most straddle two. */
 function partsOf(samples: readonly Sample[], begin: number, count: number): Part[][] {
   const steps = Array.from({ length: count }, (): Part[] => [])
   for (const sample of samples) {
@@ -124,7 +127,7 @@ function partsOf(samples: readonly Sample[], begin: number, count: number): Part
 const sum = (parts: readonly Part[], of: (part: Part) => number): number =>
   parts.reduce((total, part) => total + of(part), 0)
 
-/** A step is a gap for a priest that has sampled less than half of it. */
+/** Whether a priest's samples cover at least half of a step. If not, the chart has a gap. */
 const isKnown = (parts: readonly Part[]): boolean => sum(parts, ({ ms }) => ms) >= SAMPLE_MS / 2
 
 function curvesOf(steps: readonly Part[][]): PriestCurves {
@@ -137,19 +140,19 @@ function curvesOf(steps: readonly Part[][]): PriestCurves {
 }
 
 /**
- * Every priest carries out every write, so one priest that survives knows them all. A write counts when the first
- * priest has carried it out. One that catches up later adds nothing, since its decrees were reached before.
- * @param steps the parts of each priest in each step
+ * Returns the writes per second. Every priest applies every write, so one surviving priest suffices. A write counts
+ * when the first priest applies it, so a priest that catches up later adds nothing.
+ * @param steps the sample parts, by step and then by priest
  */
 function writesOf(steps: readonly (readonly Part[][])[]): Curve {
   let reached = 0
   const earlier: number[] = []
   return steps.map((step, at) => {
-    // A priest may be far behind already where the axis begins.
+    // Initialize `reached` from the most advanced priest, since another may already lag at the start of the chart.
     if (at === 0) reached = Math.max(0, ...step.flatMap(([first]) => first?.decrees[0] ?? []))
     const added = ({ sample, decrees: [from, to] }: Part) =>
       (Math.max(0, to - Math.max(from, reached)) * sample.writes) / (sample.decrees || 1)
-    // A sample that begins far behind mixes old writes with new decrees, so it counts only where there is no other.
+    // A catching-up priest's sample mixes old writes with new decrees, so use it only if there is no other.
     const keepsUp = ({ sample }: Part) => sample.decree - sample.decrees >= (earlier.at(-2) ?? 0)
     const steady = step.filter((parts) => isKnown(parts) && parts.every(keepsUp))
     earlier.push(reached)

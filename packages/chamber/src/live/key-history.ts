@@ -11,22 +11,25 @@ import {
 import { DELETED_MAX } from '@paxon/law'
 import { HOUSEKEEPING } from './recent-writes.js'
 
-/** The page keeps about so many characters of a history, and drops the oldest changes beyond that. */
+/** The approximate number of characters of history to keep. The oldest changes are dropped first. */
 const LETTERS_MAX = 64 * 2 ** 20
 const sizeOf = ({ key, value }: HistoryChange): number => 200 + key.length + (value?.length ?? 0)
 
 export interface Past<Change extends HistoryChange = HistoryChange> {
-  /** The latest first. */
+  /** Sorted newest first. */
   readonly changes: readonly Change[]
   readonly reach: HistoryReach
-  /** The history has older changes than the page keeps. */
+  /** Whether older changes were dropped to save memory. */
   readonly isCut: boolean
 }
 
 export interface KeyPast extends Past {
-  /** It is read before the changes, so a write that they do not show makes it out of date. */
+  /**
+   * The key's current value and version. It is read before `changes`, so if a later write is missing from `changes`,
+   * this version is stale too and a conditional write based on it fails.
+   */
   readonly now: Got
-  /** What the oldest of the changes has replaced, as for {@link valueBefore}. */
+  /** The value that the oldest change replaced; see {@link valueBefore}. */
   readonly earliest: string | null | undefined
 }
 
@@ -47,16 +50,16 @@ async function readValueBefore(citizen: Citizen, { key, decree }: HistoryChange,
     for await (const entry of citizen.past({ key }, { before: decree, signal })) value = entry.value
     return value
   } catch (error) {
-    // Priests before 0.8 refuse the question.
+    // Priests before 0.8 answer `BAD_REQUEST`.
     if (error instanceof ParliamentError && ['STATE_GONE', 'BAD_REQUEST'].includes(error.code)) return undefined
     throw error
   }
 }
 
-/** The first change of a decree without its value, and how many keys that has written and deleted. */
+/** A decree's first change, without its value, and how many keys the decree wrote and deleted. */
 export type FolderChange = HistoryChange & { written: number; deleted: number }
 
-/** The decrees by which somebody has changed keys with a prefix. */
+/** Reads the decrees that changed keys under `prefix`, except for expiries. */
 export async function readFolderPast(
   citizen: Citizen,
   prefix: string,
@@ -76,7 +79,7 @@ export async function readFolderPast(
   return { ...kept.result, reach: await history.reach() }
 }
 
-/** The decrees that have come in quick succession with the change at this place. */
+/** Returns the range of decrees that came in quick succession around `changes[place]`. */
 export function burstAround({ changes }: Past, place: number): Span {
   const isClose = (at: number) => isInOneBurst(changes[at + 1], changes[at])
   let [latest, oldest] = [place, place]
@@ -86,11 +89,11 @@ export function burstAround({ changes }: Past, place: number): Span {
 }
 
 export interface DeletedPast extends Past {
-  /** The decrees that have deleted as many keys as one can, so that a later one may have deleted the rest. */
+  /** The decrees that hit the limit on deleted keys, so a later decree may have continued the deletion. */
   readonly full: ReadonlySet<number>
 }
 
-/** The deletions of the keys with a prefix that have not been written since. */
+/** Reads the deletions of keys under `prefix` that have not been written since. */
 export async function readDeleted(citizen: Citizen, prefix: string, signal: AbortSignal): Promise<DeletedPast> {
   const history = citizen.history({ prefix }, { signal })
   const kept = new LatestChanges<string>()
@@ -105,17 +108,20 @@ export async function readDeleted(citizen: Citizen, prefix: string, signal: Abor
   return { ...kept.result, full, reach: await history.reach() }
 }
 
-/** The latest deletion of some keys, which stands for all of them. */
+/** A group of deleted keys, represented by its latest change. */
 export interface Deletion extends HistoryChange {
-  /** The latest first. There are several only where a folder was deleted. */
+  /** Sorted newest first. Only a folder deletion has several. */
   readonly keys: readonly HistoryChange[]
-  /** They all begin with this. */
+  /** The common prefix of `keys`. */
   readonly folder: string
-  /** It may have more keys than the page has kept. */
+  /** Whether `keys` may be incomplete. */
   readonly isCut: boolean
 }
 
-/** A large folder is deleted in many decrees, and the history does not name it. So it is guessed from the keys. */
+/**
+ * Groups deletions by folder. Deleting a large folder takes many decrees, and the history does not name the folder, so
+ * it is guessed from the keys.
+ */
 export function byFolders(past: DeletedPast): Past<Deletion> {
   type Growing = HistoryChange & { keys: HistoryChange[]; folder: string; isCut: boolean }
   const deletions: Growing[] = []
@@ -141,7 +147,10 @@ export function byFolders(past: DeletedPast): Past<Deletion> {
 
 const folderOf = (key: string): string => key.slice(0, Math.max(key.lastIndexOf('/'), key.lastIndexOf(':')) + 1)
 
-/** What the change at this place has replaced: null if the key did not exist, and undefined if that is out of reach. */
+/**
+ * Returns the value that `changes[place]` replaced: null if the key did not exist, undefined if the history does not
+ * reach back that far.
+ */
 export function valueBefore({ changes, earliest }: KeyPast, place: number): string | null | undefined {
   const earlier = changes[place + 1]
   return earlier === undefined ? earliest : earlier.value
@@ -161,7 +170,7 @@ class LatestChanges<Id, Change extends HistoryChange = HistoryChange> {
     this.letters += sizeOf(change)
     if (this.letters <= LETTERS_MAX) return
     this.isCut = true
-    // A map is slow to find its first entry after many deletions, so many are dropped at once.
+    // Evict in bulk, since a Map is slow to find its first entry after many deletions.
     for (const oldest of this.changes.keys()) if (this.letters > 0.75 * LETTERS_MAX) this.remove(oldest)
   }
 

@@ -1,30 +1,30 @@
 import type { Citizen, Got } from '@paxon/citizen'
 
-/** So many rows has a page. */
+/** Rows per page. */
 export const ROWS = 25
-/** A value may have a mebibyte. So much of it is kept for a row. */
+/** How many characters of a value a row keeps. A value can be 1 MiB. */
 const LETTERS_MAX = 200
 
 export type KeyRow =
-  /** It stands for all keys that begin with it, and ends with a slash. */
+  /** A folder: `key` is a prefix that ends with a slash. */
   | { readonly key: string; readonly isFolder: true }
   | {
       readonly key: string
       readonly isFolder: false
       readonly version: number
-      /** The beginning of the value. */
+      /** The value, truncated. */
       readonly value: string
       readonly ttl: Ttl | null
       readonly lease: number | null
     }
 
-/** What was left of a time to live when it was read. */
+/** A key's remaining TTL at `readAt`. */
 export interface Ttl extends Pick<KeyQuestion, 'ballot'> {
   readonly leftMs: number
   readonly readAt: number
 }
 
-/** The time of a key stands still while nobody presides. */
+/** Returns the remaining TTL at `now`. TTLs do not run down while there is no president. */
 export const leftOf = ({ leftMs, readAt, ballot }: Ttl, now: number): number =>
   ballot === null ? leftMs : leftMs - (now - readAt)
 
@@ -36,20 +36,20 @@ export interface KeyPage {
 
 export interface KeyQuestion {
   readonly prefix: string
-  /** The `next` of the page before; null for the first. */
+  /** The previous page's `next`; null for the first page. */
   readonly from: string | null
   /** Without a majority only `local` is answered. */
   readonly level: 'linearizable' | 'local'
-  /** Rows that were read before. Their values are not read again unless they have changed. */
+  /** Previously read rows, whose values are reread only if they changed. */
   readonly known: readonly KeyRow[]
-  /** Of the president; null while nobody presides. When it changes, times to live are read again. */
+  /** The president's ballot, or null without a president. When it changes, TTLs are reread. */
   readonly ballot: string | null
   readonly now: () => number
 }
 
 /**
- * Reads one page. Where the keys with the prefix do not fit on one, those with a further slash are gathered in folders.
- * It skips over each folder, so it costs the same among a million keys as among a hundred.
+ * Reads one page of keys. If the keys under the prefix exceed a page, those with a further slash are grouped into
+ * folders. Folder contents are skipped, so a million keys cost no more than a hundred.
  */
 export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise<KeyPage> {
   const { prefix, level, known, ballot, now } = question
@@ -62,7 +62,7 @@ export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise
     for (const { key, version } of entries) {
       const end = hasFolders ? key.indexOf('/', prefix.length) : -1
       found.set(end < 0 ? key : key.slice(0, end + 1), end < 0 ? version : null)
-      // A zero follows the slash among the characters.
+      // Skip past the folder: `0` is the character after `/`.
       from = end < 0 ? key : `${key.slice(0, end)}0`
     }
     if (next === null) break
@@ -82,14 +82,14 @@ export async function readKeys(citizen: Citizen, question: KeyQuestion): Promise
   return { rows: (await Promise.all(rows)).flat(), next: all[ROWS]?.[0] ?? null }
 }
 
-/** What a change of a key rests on. The version is null for a key that does not exist. */
+/** The state of a key that a conditional write expects. `version` is null if the key does not exist. */
 export type Basis = Pick<Got, 'version' | 'lease'>
 
 /**
- * Writes or deletes a key, unless somebody has changed it since it was read. It keeps its lease and its time to live.
- * @param value null deletes it
- * @param ttlMs only for a key that does not exist yet
- * @returns the number of the decree; null if the key has changed, and nothing was written
+ * Writes or deletes a key, unless it has changed since it was read. The key keeps its lease and TTL.
+ * @param value null to delete the key
+ * @param ttlMs applies only to a new key
+ * @returns the decree number, or null if the key had changed and nothing was written
  */
 export async function changeKey(
   citizen: Citizen,
@@ -102,7 +102,7 @@ export async function changeKey(
     const { ok, decree } = await citizen.cas(key, { ifAbsent: true, to: value, ttlMs })
     return ok ? decree : null
   }
-  // Below feature level 4 a read does not tell the lease. `keepTtl` is refused there, so no lease is lost.
+  // Below feature level 4, reads omit the lease. `keepTtl` is refused there, so the write cannot silently drop a lease.
   const step = value === null ? { delete: key } : { put: key, value, lease, keepTtl: true }
   const isSame = version === null ? { key, is: null } : { key, version }
   const { ok, decree } = await citizen.transact({ if: [isSame], then: [step] })
@@ -110,8 +110,8 @@ export async function changeKey(
 }
 
 /**
- * How the lines of a value end. A text field turns each end into `\n`, so they have to be put back.
- * @returns null where they differ, and an edit would change lines that nobody has touched
+ * Returns the line ending that `value` uses. A text field normalizes endings to `\n`, so they must be restored.
+ * @returns null for mixed endings, where saving would change unedited lines
  */
 export function lineEndOf(value: string): string | null {
   const ends = new Set(value.match(/\r\n|\r|\n/g))

@@ -11,7 +11,7 @@ import {
   votesOn,
 } from './live-scene.js'
 
-/** How long the letters of one step are shown. */
+/** How long each replay step is shown. */
 export const STEP_MS = 2_000
 
 export interface ReplayStep {
@@ -21,21 +21,21 @@ export interface ReplayStep {
 }
 
 /**
- * Replays elections and writes slowly, from what the president's status proves. Each priest of its quorum has answered
- * a NextBallot with a LastVote, and each voter a BeginBallot with Voted. Nothing proves a letter to any other priest.
- * Nor is a Success ever drawn, since a priest also learns of a decree from a heartbeat, a BeginBallot or a page.
+ * Reconstructs the messages of elections and writes from the president's status, for slow replay. It shows only
+ * messages that the status proves: NextBallot and LastVote for each quorum member, BeginBallot and Voted for each
+ * voter. Success is omitted, since priests also learn decrees from heartbeats, BeginBallots and catch-up pages.
  *
- * Decrees do not queue: when one replay ends, the next takes the latest decree.
+ * Decrees are not queued: each replay takes the latest one.
  */
 export class LetterReplay {
-  /** The step that is shown, and those that follow it. */
+  /** The current step, followed by the pending ones. */
   private steps: ReplayStep[] = []
   private shownAt = 0
-  /** What needs no replay any more. It begins with what had happened before the first look. */
+  /** The last ballot and decree that were replayed, or that predate the first poll. */
   private seen: { ballot: string; decree: number | undefined } | null = null
   private letterCount = 0
 
-  /** Call it a few times a second. @returns null while there is nothing to replay */
+  /** Returns the step to show, or null if there is none. Call it a few times per second. */
   advance(now: number, priests: readonly LivePriest[]): ReplayStep | null {
     const president = presidentOf(priests)
     if (president === null && !areAllAsked(priests)) return null
@@ -54,7 +54,7 @@ export class LetterReplay {
     const [step] = this.steps
     if (step === undefined) return null
     if (step !== before) this.shownAt = now
-    // A voter may have left the roll since, or have come back with another ledger.
+    // Drop messages of priests that are not drawn: a voter may have left the roll, or returned with a new ledger.
     const drawn = priests.map(sceneName)
     return { ...step, letters: step.letters.filter(({ from, to }) => drawn.includes(from) && drawn.includes(to)) }
   }

@@ -1,16 +1,15 @@
-/** `…` stands for equal lines that are left out. */
+/** A line of a diff. `…` stands for omitted unchanged lines. */
 export type DiffLine = readonly [sign: ' ' | '-' | '+' | '…', text: string]
 
-/** Beyond so many pairs of lines, all between the first and the last difference counts as replaced. */
+/** Above this many line pairs, everything between the first and last difference is shown as replaced. */
 const PAIRS_MAX = 1_000_000
 const CONTEXT_LINES = 2
 const INDENTS_MAX = 16
-/** A value that looks like JSON, and has one line. */
 const ONE_LINE_JSON = /^[[{][^\n]*\n?$/
 
-/** All lines of two values, with those marked that only one has. Null has no lines. */
+/** Returns a full line diff of two values. Null has no lines. */
 export function lineDifference(before: string | null, after: string | null): DiffLine[] {
-  // If only one of them had one line, breaking that could hide the difference.
+  // Reformat JSON only if both values are one-liners. Reformatting just one could hide their difference.
   const isJson = [before, after].every((value) => value === null || ONE_LINE_JSON.test(value))
   const linesOf = (value: string | null) => (value === null ? [] : (isJson ? broken(value) : value).split('\n'))
   const [old, now] = [linesOf(before), linesOf(after)]
@@ -25,7 +24,10 @@ export function lineDifference(before: string | null, after: string | null): Dif
   ]
 }
 
-/** Gives each field a line. It only adds white space, since a parser would round numbers and drop doubled fields. */
+/**
+ * Puts each JSON field on its own line. Only adds whitespace, since parsing would round numbers and drop duplicate
+ * fields.
+ */
 function broken(json: string): string {
   let [text, from, depth, isInString] = ['', 0, 0, false]
   const breakAt = (at: number) => {
@@ -49,7 +51,7 @@ function broken(json: string): string {
 
 const marked = (sign: DiffLine[0], lines: readonly string[]): DiffLine[] => lines.map((line) => [sign, line])
 
-/** By the longest common subsequence of each two ends. */
+/** Computes a diff from the longest common subsequence. */
 function shortestEdit(old: readonly string[], now: readonly string[]): DiffLine[] {
   const lines: DiffLine[] = []
   let [i, j] = [0, 0]
@@ -71,7 +73,7 @@ function shortestEdit(old: readonly string[], now: readonly string[]): DiffLine[
   return [...lines, ...marked('-', old.slice(i)), ...marked('+', now.slice(j))]
 }
 
-/** The changed lines with their neighbours. */
+/** Returns the changed lines with their context. */
 export function excerptOf(lines: readonly DiffLine[]): DiffLine[] {
   const shown: DiffLine[] = []
   for (const [at, line] of lines.entries()) {

@@ -4,35 +4,38 @@ import { CLOSE, majorityIn, type Sighting, says } from '@paxon/wire'
 import { compareNames, shortNumber } from '../scene/labels.js'
 import type { Absence, Line, PriestInScene, Scene, Tally } from '../scene/scene.js'
 
-/** What is known of a living priest. */
+/** What the page knows about a priest of a running parliament. */
 export interface LivePriest {
   readonly name: string
-  /** What it said last; null until it has answered once. */
+  /** The priest's latest status; null until it first answers. */
   readonly status: PriestStatus | null
-  /** Why it does not answer; null while it does. */
+  /** Why the priest does not answer; null while it does. */
   readonly silence: string | null
-  /** It runs, and is silent only since it does not accept the page's secret. */
+  /** Whether the priest is running but refuses the page's secret. */
   readonly refusesSecret?: boolean
-  /** When it was asked the question that it has not answered. */
+  /** When the unanswered status request was sent. */
   readonly askedAt?: number | undefined
-  /** What god says of its process. */
+  /** The process state that god (the supervisor) reports. */
   readonly trouble?: Absence | undefined
-  /** What the priests that answer say of one that does not. `presides` is the ballot in which they follow it. */
+  /**
+   * What other priests report about this silent one: whether they reach it, and the ballot in which it is their
+   * president.
+   */
   readonly hearsay?: { readonly isHeard: boolean; readonly presides: Ballot | null }
-  /** The last decrees in its ledger, as far as they were heard of. */
+  /** The last known decrees in the priest's ledger. */
   readonly ledger: readonly Line[]
 }
 
 /**
- * Completes what the page has learnt by asking: it adds the seats whose address it does not know, and what the others
- * say of each silent priest. A browser may fail to reach a healthy priest, above all for its certificate.
+ * Adds the roll's members whose address is unknown, and what other priests report about each silent one. A browser may
+ * fail to reach a healthy priest, mostly because of its certificate.
  */
 export function wholeParliament(asked: readonly LivePriest[]): LivePriest[] {
   const unasked = seatedOf(asked)
     .filter((priest) => !asked.includes(priest))
     .map((priest) => ({ ...priest, silence: 'Its address is not known yet.' }))
   const there = asked.filter(isPresent)
-  // Only the president hears from all others, so it is the first to miss one that is frozen.
+  // Prefer the president's report: only it hears from all priests, so it notices a frozen one first.
   const president = there.find((priest) => sceneName(priest) === presidentOf(asked)?.name)
   const witnesses = president === undefined ? there : [president]
   const withHearsay = (priest: LivePriest): LivePriest => {
@@ -46,10 +49,10 @@ export function wholeParliament(asked: readonly LivePriest[]): LivePriest[] {
   return [...asked, ...unasked].map(withHearsay).sort((a, b) => compareNames(a.name, b.name))
 }
 
-/** It works, as the other priests say, and only this browser cannot reach it. */
+/** Whether other priests reach this priest, but the browser cannot. */
 export const isOutOfSight = (priest: LivePriest): boolean => absenceOf(priest) === 'out of sight'
 
-/** The present state of a living parliament. `letter-replay.ts` adds the letters that have led to it. */
+/** Builds the scene of a running parliament. `letter-replay.ts` adds the messages. */
 export function liveScene(priests: readonly LivePriest[]): Scene {
   const last = presidentOf(priests)?.lastPassed
   return {
@@ -68,7 +71,7 @@ export const votesOn = ({ decree, voters }: NonNullable<PriestStatus['lastPassed
   counted: voters,
 })
 
-/** A priest may hold a decree without having voted for it, so these are not called its voters. */
+/** Tallies the priests that have the last passed decree. They did not necessarily vote for it. */
 function holdersIn(priests: readonly LivePriest[]): Tally | null {
   const number = passedOf(priests)
   const holders = seatedOf(priests).filter(({ status }) => status !== null && status.passed >= number)
@@ -77,15 +80,19 @@ function holdersIn(priests: readonly LivePriest[]): Tally | null {
     : { title: `decree ${shortNumber(number)}`, note: 'held by', counted: holders.map(sceneName) }
 }
 
-/** The last decree that a majority is known to have. Under load each priest answers at another one. */
+/** Returns the last decree that a majority is known to have. Under load each priest reports a different one. */
 export function passedOf(priests: readonly LivePriest[]): number {
-  // Priests that are out of sight tell no number, but a majority has voted for what any priest knows to have passed.
+  // An out-of-sight priest (reachable by its peers, but not by this browser) reports no number. Count it as having
+  // `furthest`, since a majority has voted for any decree known to have passed.
   const furthest = Math.max(0, ...priests.map(({ status }) => status?.passed ?? 0))
   const passed = seatedOf(priests).map((priest) => (isOutOfSight(priest) ? furthest : (priest.status?.passed ?? 0)))
   return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
 }
 
-/** A priest as the verdict on health takes it. All count as of one parliament, since those before 0.7 name none. */
+/**
+ * Converts a priest to the input of `judgeHealth`. All get the same parliament id, since priests before 0.7 report
+ * none.
+ */
 export function sightingOf(priest: LivePriest, url = ''): Sighting {
   const { name, status, silence } = priest
   const absence = absenceOf(priest)
@@ -98,15 +105,18 @@ export function sightingOf(priest: LivePriest, url = ''): Sighting {
   return { name, url, pid: null, absent, ...secret, isDown: absence !== 'no answer' && absence !== 'out of sight' }
 }
 
-/** It is silent, and not only slow or hidden from this browser. */
+/** Whether the priest is known to be down, not just slow or unreachable from this browser. */
 export const isDown = (priest: LivePriest): boolean =>
   priest.silence !== null && absenceOf(priest) !== 'no answer' && !isOutOfSight(priest)
 
-/** Whether each priest has answered or failed to, so that something can be said of the parliament. */
+/** Whether every priest has answered or failed to answer. */
 export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
   priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)
 
-/** No priest answers, and too few are known to be down for that to prove an outage; or a majority refuses the page. */
+/**
+ * Whether the page cannot judge health: a majority refuses its secret, or no priest answers but too few are known to be
+ * down to prove an outage.
+ */
 export function isBlind(priests: readonly LivePriest[]): boolean {
   const seated = seatedOf(priests)
   if (2 * seated.filter(({ refusesSecret }) => refusesSecret).length > seated.length) return true
@@ -116,25 +126,28 @@ export function isBlind(priests: readonly LivePriest[]): boolean {
 export const blindText = (priests: readonly LivePriest[]): string =>
   `This page gets no status from ${priests.some(({ silence }) => silence === null) ? 'most priests' : 'any priest'}`
 
-/** The last status of the priest whose law has got furthest. */
+/** Returns the status of the priest that has applied the most decrees. */
 export const furthestOf = (priests: readonly LivePriest[]): PriestStatus | undefined =>
   priests.flatMap(({ status }) => status ?? []).sort((a, b) => b.applied - a.applied)[0]
 
-/** Why no decree passes; null while they do, and where the page cannot know. */
+/** Returns why no decree can pass; null if they can, or if the page cannot know. */
 export function pauseOf(priests: readonly LivePriest[]): NonNullable<Scene['pause']> | null {
   const lacks =
     areAllAsked(priests) && !isBlind(priests) ? majorityIn(priests.map((priest) => sightingOf(priest))).lacks : null
   return lacks && (lacks === 'NO_MAJORITY' ? 'no majority' : 'election')
 }
 
-/** Null for a priest that is there, or has not been asked yet. */
+/** Returns why a priest is absent; null if it is present or was not asked yet. */
 export function absenceOf({ status, silence, trouble, hearsay }: LivePriest): Absence | null {
   if (silence === null) return status?.present === false ? 'cut off' : null
   if (hearsay !== undefined) return hearsay.isHeard ? 'out of sight' : 'absent'
   return trouble ?? (silence.includes(`(${CLOSE.ABSENT}`) ? 'cut off' : 'no answer')
 }
 
-/** Those on the roll, as the priest knows it that has got furthest. Older releases tell none, and all have seats there. */
+/**
+ * Returns the roll's members according to the most up-to-date priest. Older releases report no roll, and all their
+ * priests are members.
+ */
 export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] {
   const told = priests.flatMap(({ status }) => (status?.seats === undefined ? [] : [status]))
   const seats = told.sort((a, b) => b.applied - a.applied)[0]?.seats
@@ -144,25 +157,28 @@ export function seatedOf(priests: readonly LivePriest[]): readonly LivePriest[] 
   )
 }
 
-/** An older president tells neither its quorum nor its voters, and nor does one that is out of sight. */
+/** The current president. `quorum` and `lastPassed` are missing if it is unreachable or runs an older release. */
 export interface LivePresident extends Pick<PriestStatus, 'quorum' | 'lastPassed'> {
   readonly name: string
   readonly ballot: Ballot
 }
 
-/** The president in the highest ballot that a priest presides now. */
+/** Returns the president with the highest ballot, or null. */
 export function presidentOf(priests: readonly LivePriest[]): LivePresident | null {
   const presiding = priests.flatMap((priest) => {
     const ballot = ballotOf(priest)
     const isLeading = ballot !== null && presides(priest) && !isDeserted(priest.name, priests)
-    // The last status of a silent president may be of an earlier ballot than the one that the others follow.
+    // Ignore a silent president's last status, which may predate its current ballot.
     const told = isPresent(priest) ? priest.status : null
     return isLeading ? [{ name: sceneName(priest), ballot, quorum: told?.quorum, lastPassed: told?.lastPassed }] : []
   })
   return presiding.sort((a, b) => compareBallots(b.ballot, a.ballot))[0] ?? null
 }
 
-/** Such a parliament has no keys and no locks. Older releases tell neither a roll nor a store. */
+/**
+ * Whether the parliament runs a custom law (state machine), without keys or locks. Older releases report neither `roll`
+ * nor `store`.
+ */
 export const hasOwnLaw = (priests: readonly LivePriest[]): boolean =>
   priests.some(({ status }) => status?.roll !== undefined && status.store === undefined)
 
@@ -174,7 +190,7 @@ const isPresent = ({ status, silence }: LivePriest): boolean => silence === null
 const misses = ({ status }: LivePriest, name: string): boolean =>
   status?.seats?.some((seat) => seat.name === name && !seat.present) ?? false
 
-/** Some priest answers, and none that does hears this one. */
+/** Whether at least one priest answers, and all that do report `name` as absent. */
 export function isMissedByAll(name: string, priests: readonly LivePriest[]): boolean {
   const there = priests.filter(isPresent)
   return there.length > 0 && there.every((priest) => misses(priest, name))
@@ -186,19 +202,19 @@ export function isMissedByPresident(name: string, priests: readonly LivePriest[]
   return priests.some((priest) => sceneName(priest) === president && isPresent(priest) && misses(priest, name))
 }
 
-/** The parliament that more than half of these priests name now, or null. */
+/** Returns the parliament id that more than half of `priests` report, or null. */
 export function parliamentOfMost(priests: readonly LivePriest[]): string | null {
   const named = priests.flatMap(({ status, silence }) => (silence === null && status?.parliament) || [])
   return named.find((id) => 2 * named.filter((other) => other === id).length > priests.length) ?? null
 }
 
-/** A majority does not hear this priest, whatever it has said last of itself. */
+/** Whether a majority reports `name` as absent, whatever its own last status claims. */
 function isDeserted(name: string, priests: readonly LivePriest[]): boolean {
   const seated = seatedOf(priests)
   return 2 * seated.filter((priest) => isPresent(priest) && misses(priest, name)).length > seated.length
 }
 
-/** Priests are named as in logs: `alpha.2` after it has lost its ledger once. */
+/** Returns the priest's name as in logs: `alpha.2` after it has lost its ledger once. */
 export function sceneName({ name, status }: LivePriest): string {
   const legislator = parseLegislator(name)
   if (status === null || legislator === null) return name

@@ -26,12 +26,11 @@ export interface RollRow {
     | 'learner'
     | 'no vote'
     | 'not known'
-  /** The first decree on which it decided. */
+  /** The first decree for which the priest was a voting member. */
   readonly since: number | null
   readonly state: string
 }
 
-/** What the tables of priests say of one. */
 export function stateOf(priest: LivePriest): string {
   const absence = absenceOf(priest)
   if (priest.refusesSecret) return 'up, refuses this secret'
@@ -42,7 +41,7 @@ export function stateOf(priest: LivePriest): string {
   return absence === 'cut off' ? 'cut off (absent)' : (absence ?? priest.status?.state ?? '…')
 }
 
-/** The sign beside that state. A priest that only this page cannot see is not known to be in trouble. */
+/** Returns the status indicator for a priest: `unsure` if it is silent but not known to be down. */
 export function toneOf(priest: LivePriest | undefined, hasProblem: boolean): 'good' | 'warn' | 'bad' | 'unsure' {
   if (priest === undefined || (!isDown(priest) && (priest.silence !== null || priest.status === null))) return 'unsure'
   if (hasProblem || isDown(priest)) return 'bad'
@@ -50,8 +49,8 @@ export function toneOf(priest: LivePriest | undefined, hasProblem: boolean): 'go
 }
 
 /**
- * Who has a seat and who does not, and what a change waits for.
- * @param told by the president. Without one, the priest counts that has got furthest.
+ * Returns each priest's membership status, and what a pending roll change is waiting for.
+ * @param told the president's report. If null, the most up-to-date priest's roll is used.
  */
 export function rollOf(
   told: RollStatus | null,
@@ -81,7 +80,7 @@ export function rollOf(
   return { rows, change: isWaiting ? change : null }
 }
 
-/** The sentence below the ring. */
+/** Returns the caption below the drawing. */
 export function captionOf(priests: readonly LivePriest[]): string {
   if (isBlind(priests)) return `${blindText(priests)}, so it cannot tell how they are.`
   if (!areAllAsked(priests) && presidentOf(priests) === null) return 'The priests are being asked…'

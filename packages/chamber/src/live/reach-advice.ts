@@ -1,7 +1,7 @@
 import type { Facts } from './facts.js'
 import { isOutOfSight, type LivePriest } from './live-scene.js'
 
-/** A priest is also out of sight for a moment when it freezes or restarts, or the page opens. That needs no advice. */
+/** Delays the advice, since a priest is also briefly unreachable when it freezes or restarts, or the page opens. */
 const PATIENCE_MS = 6_000
 
 export interface Advice {
@@ -10,10 +10,9 @@ export interface Advice {
   readonly links: readonly string[]
 }
 
-/** Says which working priests this browser cannot reach, and what to do. Browsers do not tell a page the cause. */
+/** Suggests fixes when this browser cannot reach healthy priests. Browsers hide the cause from the page. */
 export class ReachAdvice {
   private readonly facts: Facts
-  /** The page's own. */
   private readonly origin: string
   private outOfSightSince = new Map<string, number>()
 
@@ -22,7 +21,6 @@ export class ReachAdvice {
     this.origin = origin
   }
 
-  /** Null while there is nothing to advise. */
   on(priests: readonly LivePriest[], now: number): Advice | null {
     const hidden = priests.filter(isOutOfSight)
     const sinceOf = (name: string) => this.outOfSightSince.get(name) ?? now
@@ -31,7 +29,7 @@ export class ReachAdvice {
     if (due.length === 0) return null
     const whom = `cannot reach ${namesOf(due)}, but other priests can.`
     if (this.facts.isRelayed) return { problem: `The console ${whom}`, cure: 'The tab Priests says why.', links: [] }
-    // A priest that has ever answered this page allows its origin.
+    // Suggest `--allow-origin` only for priests that never answered. The others evidently allow this origin.
     const strangers = due.filter(({ name }) => hidden.some((one) => one.name === name && one.status === null))
     const cures = due.some(({ url }) => url.startsWith('wss:'))
       ? [OWN_CERTIFICATES]

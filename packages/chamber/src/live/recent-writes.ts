@@ -1,35 +1,35 @@
 import type { Citizen, HistoryChange } from '@paxon/citizen'
 
-/** So many writes are shown. */
+/** How many writes are shown. */
 export const WRITES_MAX = 12
-/** So many decrees are searched for them, in turn. A small window is enough under load, when reading costs most. */
+/** How many decrees back to search, tried in order. Under load, when reading costs most, a small window suffices. */
 const WINDOWS = [16, 256, 4_096, 65_536]
-/** Behind a hot key, others are searched for only until about so many characters were read. */
+/** If one hot key dominates, the search for other keys stops after about this many characters. */
 const HOT_CHARS_MAX = 16_384
-/** Of one window, so many of the last writes count. */
+/** The most writes to keep from one window. */
 const COUNTED_MAX = 256
-/** What the parliament does by itself. */
+/** The operations that the parliament performs on its own. */
 export const HOUSEKEEPING = ['ttl', 'leaseEnd']
 
-/** A decree of a user that has changed keys. It has no value, so that none can get onto the screen. */
+/** A user's decree that changed keys. Values are omitted so that they cannot appear on screen. */
 export interface Write extends Pick<HistoryChange, 'decree' | 'time' | 'who' | 'key'> {
   readonly verb: string
-  /** How many such writes of this key were seen, of which this is the last. Under load the page reads only some. */
+  /** How many such writes to the key were seen, including this latest one. Under load the page reads only some. */
   readonly times: number
-  /** How many further keys it has changed. */
+  /** How many other keys the decree changed. */
   readonly more: number
 }
 
 export interface RecentWrites {
-  /** The oldest first. */
+  /** Sorted oldest first. */
   readonly writes: readonly Write[]
   /** The last decree that was read. */
   readonly to: number
 }
 
 /**
- * Reads the end of the history, which has the decrees `from` to at least `to`.
- * @param prefixes of which none begins with another
+ * Reads the latest writes from the history, which covers decrees `from` through at least `to`.
+ * @param prefixes must not overlap
  */
 export async function readWrites(
   citizen: Citizen,
@@ -52,14 +52,14 @@ export async function readWrites(
   return { writes: [...(before?.writes ?? []), ...writes].reduce(withWrite, []), to: Math.max(to, floor) }
 }
 
-/** Adds a later write, which takes the place of an equal one. */
+/** Appends `write`, replacing an earlier one with the same author and text. */
 function withWrite(writes: Write[], write: Write): Write[] {
   const same = writes.find((one) => one.who === write.who && writeText(one) === writeText(write))
   const others = writes.filter((one) => one !== same)
   return [...others, { ...write, times: write.times + (same?.times ?? 0) }].slice(-WRITES_MAX)
 }
 
-/** A transaction may have written under several prefixes. */
+/** Merges writes by decree, since a transaction may write under several prefixes. */
 function merged(writes: readonly Write[]): Write[] {
   const byDecree = new Map<number, Write>()
   for (const write of writes.toSorted((a, b) => a.decree - b.decree)) {

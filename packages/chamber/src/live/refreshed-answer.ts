@@ -2,14 +2,14 @@ import { ParliamentError } from '@paxon/citizen'
 import { whyOf } from './follower.js'
 
 /**
- * Keeps the answer to a question up to date: it asks again whenever the parliament has moved on, and only once at a
- * time. So a view costs the same however fast decrees pass.
+ * Caches a query's result, and reruns the query when it may be stale. At most one request is in flight, so a view's
+ * cost does not grow with the write rate.
  */
 export class RefreshedAnswer<T> {
-  /** The last answer; it stays when a later attempt fails. */
+  /** The last successful result, kept when a later attempt fails. */
   answer: T | null = null
   failure: string | null = null
-  /** Asking again would only fill the logs of the priests with refusals. */
+  /** Stops further attempts, which would only fill the priests' logs with refusals. */
   isForbidden = false
   private readonly read: (before: T | null) => Promise<T>
   private readonly onChange: () => void
@@ -21,7 +21,7 @@ export class RefreshedAnswer<T> {
     this.onChange = onChange
   }
 
-  /** @param moment changes whenever the answer may have changed */
+  /** @param moment a cache key that changes whenever the result may have changed */
   async refresh(moment: string): Promise<void> {
     if (this.isUnderWay || this.isForbidden || moment === this.moment) return
     this.isUnderWay = true

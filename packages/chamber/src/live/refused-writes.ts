@@ -3,18 +3,21 @@ import { type ClientCounts, fullestPrefixes, type Note, runbookAt } from '@paxon
 import { isTight, type Quota, type RatedClient, type TeamUse } from './account-use.js'
 import { oneLine } from './value-texts.js'
 
-// Priests count a client's refusals, but of their causes they tell only the limit of its account. So the refusals are a
-// fact, and a quota is only ever named as their probable cause.
+// A team whose writes are being refused. The only cause that priests report is the rate limit, so a quota is only ever
+// a probable cause.
 
 export interface RefusedTeam {
-  /** Its account or entry; null for the clients that have neither. */
+  /** The account or rights-file entry; null for clients with neither. */
   readonly name: string | null
   readonly clients: readonly RatedClient[]
   /** A nearly full quota under which these clients write. */
   readonly quota: Quota | undefined
 }
 
-/** Reads can be refused too, and a write that has not passed may be under way, so both counts must show it. */
+/**
+ * Whether writes are refused other than by the rate limit. Both counts must agree, since `refusals` includes reads, and
+ * `writes - passed` includes writes in flight.
+ */
 const isRefused = ({ refusals, writes, passed = writes, limited = 0 }: ClientCounts): boolean =>
   // Rates are fractions, so equal counts can differ by a rounding error.
   Math.min(refusals, writes - passed) - limited > 1e-6
@@ -43,6 +46,9 @@ export function refusalText({ name, quota }: RefusedTeam): string {
     : `${writes} are being refused, probably because they do not fit into the quota of "${oneLine(quota.prefix)}"`
 }
 
-/** For the banner. Other refusals stay out of it, since each election causes some that clients repeat by themselves. */
+/**
+ * Returns banner warnings for quota refusals only. Every election causes other refusals, which clients retry
+ * automatically.
+ */
 export const quotaRefusals = (refused: readonly RefusedTeam[]): Note[] =>
   refused.flatMap((team) => (team.quota ? { text: refusalText(team), runbook: runbookAt('a-full-prefix') } : []))

@@ -47,5 +47,5 @@ export function relayedNetwork(
   }
 }
 
-/** The connection, TLS and the proof of the secret each get the time of a dial, as they do without a relay. */
+/** The number of dial timeouts to allow: one each for connecting, TLS and authentication, as without a relay. */
 const DIAL_PARTS = 3

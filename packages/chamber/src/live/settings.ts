@@ -4,13 +4,13 @@ import { asSentence } from '../scene/explain.js'
 import { limitsText } from './account-use.js'
 import { oneLine } from './value-texts.js'
 
-// Puts changes of the roll, of limits and of accounts into words.
+// Describes changes to the roll, quotas and accounts.
 
-/** What operators decree. A part is left out where the page has not seen it. */
+/** The settings that operators control. A field is absent if the page has not seen it. */
 export interface Settings {
   readonly roll?: RollState
   readonly store?: NonNullable<PriestStatus['store']>
-  /** A team is not told the decree that has changed its account. */
+  /** `changedAt` is the decree that last changed the account. Teams do not receive it. */
   readonly accounts?: readonly (Account & { readonly changedAt?: number })[]
 }
 
@@ -52,9 +52,9 @@ export function changesBetween(before: Settings, now: Settings): string[] {
   ]
 }
 
-/** The changes whose decrees the settings name themselves. Quotas and removed accounts leave no such trace. */
+/** Returns the changes whose decree numbers the settings record. Quota changes and account removals have none. */
 export function lastChanges({ roll, accounts = [] }: Settings): { decree: number; text: string }[] {
-  // A seat counts from the decree after the change, which an idle parliament may never reach.
+  // Use `since - 1`: a seat starts at the decree after the change, which an idle parliament may never reach.
   const seats = roll?.changedAt ? roll.seats.map(({ name, since }) => ({ decree: since - 1, text: seated(name) })) : []
   return [
     ...seats,

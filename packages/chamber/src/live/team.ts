@@ -3,35 +3,35 @@ import type { LivePriest } from './live-scene.js'
 
 type Rights = NonNullable<PriestStatus['rights']>
 
-/** The account or the entry of the rights file whose secret the page has. */
+/** The account or rights-file entry whose secret the page uses. */
 export interface Team {
   readonly name: string
-  /** Priests up to 0.8 do not tell them. */
+  /** Null for priests up to 0.8, which do not report rights. */
   readonly rights: Rights | null
 }
 
-/** An account can change, so the priest counts whose law has got furthest. */
+/** Returns the page's team according to the most up-to-date priest, since accounts can change. */
 export function teamOf(priests: readonly LivePriest[]): Team | null {
   const told = priests.flatMap(({ status }) => status ?? []).sort((a, b) => b.applied - a.applied)
   const { entry, rights = null } = told.find((status) => status.rights !== undefined) ?? told[0] ?? {}
   return entry === undefined ? null : { name: entry, rights }
 }
 
-/** Who looks at the page. */
+/** The page's user. */
 export interface Viewer {
   readonly citizen: Citizen
   readonly team: Team | null
 }
 
-/** It is true also where the rights are not known. */
+/** Whether the team may write `key`. True if its rights are unknown. */
 export const mayWrite = ({ team }: Pick<Viewer, 'team'>, key: string): boolean =>
   team?.rights?.write.some((prefix) => key.startsWith(prefix)) ?? true
 
 export const readsAll = ({ read }: Rights): boolean => read.includes('')
 
 /**
- * The outermost prefixes of a team that begin with this one.
- * @returns null where nothing is known against listing all that begins with it
+ * Returns the team's outermost readable prefixes under `prefix`.
+ * @returns null if the team may read all of `prefix`, or its rights are unknown
  */
 export function topFolders(team: Team | null, prefix: string): string[] | null {
   const read = team?.rights?.read

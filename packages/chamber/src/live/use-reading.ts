@@ -8,11 +8,11 @@ import { areAllAsked, isBlind, pauseOf } from './live-scene.js'
 import { RefreshedAnswer } from './refreshed-answer.js'
 import { type RefusedTeam, refusedTeams } from './refused-writes.js'
 
-/** Priests are asked for their clients and accounts at most so often. */
+/** The minimum interval between fetches of clients and accounts. */
 export const CLIENTS_MS = 2_000
-/** A long list costs each priest more, so it is read less often. */
+/** Extra interval per listed client, since long lists cost the priests more. */
 const MS_PER_CLIENT = 3
-/** Rates are of the time since the oldest list that is younger than this. */
+/** Rates are computed against the oldest client list within this window. */
 const RATES_MS = 10_000
 
 export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circumstances => ({
@@ -24,11 +24,11 @@ export const circumstancesOf = ({ team, hasSecret, priests }: Follower): Circums
 
 export type RatedList = Omit<ClientList, 'clients'> & { readonly clients: readonly RatedClient[] }
 
-/** The clients and the accounts. All panels share it, so that their figures agree. */
+/** Polls the clients and accounts. All panels share one instance, so that their figures agree. */
 export class UseReading {
   readonly clients: RefreshedAnswer<RatedList>
   readonly accounts: RefreshedAnswer<Account[]>
-  /** A change of it has the accounts read at once. */
+  /** Incremented to make the next `refresh` reread the accounts. */
   openings = 0
   private readonly follower: Follower
   private lists: { readonly list: ClientList; readonly at: number }[] = []
@@ -43,7 +43,7 @@ export class UseReading {
     }, onChange)
   }
 
-  /** A team has only its own account. */
+  /** The usage of each account. A team sees only its own. */
   get teams(): TeamUse[] {
     const { team, priests } = this.follower
     const accounts = team?.rights?.isAccount
@@ -52,13 +52,15 @@ export class UseReading {
     return (accounts ?? []).map((account) => useOf(account, this.clients.answer?.clients ?? [], storeOf(priests)))
   }
 
-  /** It is empty while the whole parliament refuses writes, since the verdict has the reason for that. */
+  /**
+   * The teams with refused writes. Empty while the whole parliament refuses writes, which the health verdict explains.
+   */
   get refused(): RefusedTeam[] {
     const { verdict, priests } = this.follower
     return verdict?.code === null ? refusedTeams(this.clients.answer?.clients ?? [], this.teams, storeOf(priests)) : []
   }
 
-  /** The accounts are read for every tab, so that their changes get the right time. */
+  /** Polls when due. Accounts are read on every tab, so that their changes are dated correctly. */
   refresh(withClients: boolean): void {
     const { follower, clients, accounts } = this
     if (!areAllAsked(follower.priests)) return

@@ -1,10 +1,8 @@
 import { withoutControls } from '@paxon/law'
 
-/** Numbers and texts as the page shows them. */
-
 /**
- * What a user has written, for a place among other text. A line end would let it pass for a row of its own, and a mark
- * of direction would turn the words after it around.
+ * Sanitizes user-supplied text for inline display. A line break could fake a separate row, and a bidi control could
+ * reverse the following words.
  */
 export const oneLine = (text: string): string => withoutControls(text.replaceAll(/\r\n|[\r\n\u2028\u2029]/g, '↵'), '\t')
 
@@ -21,11 +19,11 @@ export function timeText(ms: number): string {
   return seconds < 172_800 ? `${Math.floor(seconds / 3_600)} h` : `${Math.floor(seconds / 86_400)} days`
 }
 
-/** In UTC, as logs and commands have it. */
+/** Formats a date in UTC, like the logs and commands. */
 export const dateText = (iso: string | null): string =>
   iso === null ? 'no date' : `${iso.slice(0, 19).replace('T', ' ')}\u00a0UTC`
 
-/** Only an entry of the rights has a name. */
+/** Names a write's author. `who` is null for the main secret. */
 export const authorText = (who: string | null): string => (who === null ? 'the main secret' : oneLine(who))
 
 /** The time of day in UTC, as `08:15:05`. */

@@ -23,19 +23,19 @@ import { showConditions, showLedgers, Words } from './panels.js'
 import { Player } from './player.js'
 import { type MenuItem, showMenu } from './popup-menu.js'
 
-/** What is said before anything has happened. */
+/** The initial caption of a manual run. */
 const NOTHING_YET = 'Choose a priest, and let it stand for president. Once it presides, ask it for a decree.'
 const TIME = 'Presidents send what was not answered again'
 const STAGE: Play = { kind: 'stage', priests: 3, quorum: null }
-/** More of a messagebook is not read. */
+/** Longer messagebooks (message traces) are truncated. */
 const BOOK_BYTES_MAX = 64 * 1024 * 1024
 
-/** What the page shows: something that is acted out, or the messagebook of a file. */
+/** What the page shows: a simulation, or a messagebook (message trace) file. */
 type Source =
   | { readonly kind: 'play'; readonly play: Play }
   | { readonly kind: 'book'; readonly name: string; readonly isCut: boolean }
 
-/** Shows the protocol, acted out or replayed from a messagebook. */
+/** The page that plays simulations and message traces step by step. */
 export class ActedPage {
   private source: Source = { kind: 'play', play: STORY }
   private acts: readonly Act[] = []
@@ -51,7 +51,7 @@ export class ActedPage {
     this.player.pause()
     this.player.go(step)
   })
-  /** In a tour, the reader has asked for more than it has brought in. */
+  /** Whether the user has chosen to see more than the tour has introduced. */
   private showsAll = false
   private readonly toggle = button('', () => {
     this.showsAll = !this.showsAll
@@ -74,11 +74,10 @@ export class ActedPage {
     this.source = { kind: 'play', play }
     this.acts = acts
     const first = firstStep(play, acts)
-    // A link may lead into the prelude of a tour.
+    // If a link points into the steps that a tour normally skips, include them.
     this.load(perform(play, acts), step, step < first ? 0 : first)
   }
 
-  /** Plays a messagebook, which somebody has chosen or dropped. */
   private async openBook(file: File | undefined): Promise<void> {
     if (file === undefined) return
     const recording = replayBook(await file.slice(0, BOOK_BYTES_MAX).text())
@@ -102,7 +101,7 @@ export class ActedPage {
     this.player.load(recording, step, first)
   }
 
-  /** @param from the step that was shown before; null if the scene is to appear at once */
+  /** @param from the previously shown step; null for no animation */
   private show(step: number, from: number | null): void {
     const { recording } = this
     const scene = recording.sceneAt(step)
@@ -126,14 +125,14 @@ export class ActedPage {
   private showCaption(step: number): void {
     const { recording, source } = this
     const frame = recording.frames[step]
-    // The lines of a messagebook begin with their number.
+    // Strip the leading number from messagebook lines.
     const line = frame?.lines.map((one) => one.replace(/^(\d+ )? +/, '')).find((one) => one !== '') ?? ''
     const isBeginning = step === 0 && source.kind === 'play' && source.play.kind === 'stage'
     const happens = isBeginning
       ? NOTHING_YET
       : ((frame && explanation(frame, recording.sceneAt(step - 1))) ?? asSentence(line))
     const said = recording.captionAt(step)
-    // What a tour says goes on for several steps. Each of them is explained below it.
+    // A tour's caption lasts several steps, so each step gets its own explanation below it.
     const more = said === null || frame?.caption ? '' : happens
     const isTourOver = source.kind === 'play' && source.play.kind === 'tour' && step === recording.length - 1
     byId('caption').replaceChildren(
@@ -142,7 +141,7 @@ export class ActedPage {
     )
   }
 
-  /** A link to the tour after this one, and after the last one to the stage. */
+  /** Links to the next tour, or to the manual run after the last one. */
   private nextTour(tour: TourName): HTMLElement {
     const names = Object.keys(TOURS) as TourName[]
     const next = names[names.indexOf(tour) + 1]
@@ -150,8 +149,6 @@ export class ActedPage {
     const title = next === undefined ? 'try it by hand' : TOURS[next].title
     return html('a', { href: linkTo(play) }, `Next: ${title}`)
   }
-
-  // What is shown.
 
   private showSources(): void {
     const { source } = this
@@ -230,8 +227,6 @@ export class ActedPage {
     )
   }
 
-  // What is done by hand.
-
   private letterItems({ id }: LetterInScene): MenuItem[] {
     if (this.source.kind === 'book') return []
     const letter = this.recording.sceneAt(this.player.shown).letters.find((one) => one.id === id)
@@ -262,7 +257,7 @@ export class ActedPage {
     return [...(role === 'presides' ? [ask] : [stand]), ...leave]
   }
 
-  /** Does something after the step that is shown. What was done later by hand is forgotten. */
+  /** Applies a user's action after the current step, and discards their later actions. */
   private act(what: DistributiveOmit<Act, 'at'>): void {
     if (this.source.kind !== 'play') return
     const at = this.player.shown + 1

@@ -2,17 +2,16 @@ import { type Act, actText, parseAct } from '../acting/acts.js'
 import type { Play } from '../acting/perform.js'
 import { isTour, TOURS } from '../acting/tours.js'
 
-/** What the part of the address after `#` says, so that a link leads to the same step of the same play. */
+/** The state in the URL fragment, which lets a link reproduce one step of a simulation. */
 export interface Address {
   readonly play: Play
   readonly acts: readonly Act[]
-  /** The step that is shown, from 0. */
   readonly step: number
 }
 
 type Story = Play & { readonly kind: 'story' }
 
-/** As many priests as the drawing has room for. */
+/** The most priests that fit in the drawing. */
 export const PRIESTS_MAX = 9
 const BALLOTS_MAX = 20
 
@@ -27,7 +26,7 @@ export const STORY: Story = {
   unreliable: 0,
 }
 
-/** The options of a story by their names in an address, which are those of the command, with limits and meaning. */
+/** The options of a random run. Their URL names match the flags of `parliament synod`. */
 export const STORY_FIELDS: readonly (readonly [
   name: string,
   field: Exclude<keyof Story, 'kind'>,
@@ -43,7 +42,7 @@ export const STORY_FIELDS: readonly (readonly [
   ['unreliable', 'unreliable', 0, 1, 'How likely a letter is to be lost, late or repeated, 0 to 1'],
 ]
 
-/** Reads an address. What it does not say, or says wrongly, has its default. */
+/** Parses a URL fragment. Missing or invalid fields get their defaults. */
 export function parseAddress(hash: string): Address {
   const fields = new URLSearchParams(hash.replace(/^#/, ''))
   const acts = fields.getAll('act').flatMap((text) => parseAct(text) ?? [])
@@ -51,13 +50,12 @@ export function parseAddress(hash: string): Address {
   return { play, acts, step: number(fields, 'step', 0, 1e6, firstStep(play, acts)) }
 }
 
-/** Where a play opens. A tour skips its prelude, unless somebody has interfered with that. */
+/** Returns the step at which a play opens. A tour skips its opening steps, unless the user intervened in them. */
 export function firstStep(play: Play, acts: readonly Act[]): number {
   const opensAt = play.kind === 'tour' ? (TOURS[play.tour].opensAt ?? 0) : 0
   return acts.every(({ at }) => at > opensAt) ? opensAt : 0
 }
 
-/** The address at which a play opens. */
 export const linkTo = (play: Play): string => addressText({ play, acts: [], step: firstStep(play, []) })
 
 function playOf(fields: URLSearchParams): Play {
@@ -72,7 +70,7 @@ function playOf(fields: URLSearchParams): Play {
   return { ...STORY, ...Object.fromEntries(options) }
 }
 
-/** A number within limits; whole where the limits go beyond 1. */
+/** Parses a number in [`min`, `max`], or returns `otherwise`. Rounds down if `max` exceeds 1. */
 function number(fields: URLSearchParams, name: string, min: number, max: number, otherwise: number): number {
   const text = fields.get(name) ?? ''
   const value = text.trim() === '' ? Number.NaN : Number(text)
@@ -80,7 +78,7 @@ function number(fields: URLSearchParams, name: string, min: number, max: number,
   return max > 1 ? Math.floor(value) : value
 }
 
-/** Writes an address, with the `#`. */
+/** Formats a URL fragment, including the `#`. */
 export function addressText({ play, acts, step }: Address): string {
   const fields = new URLSearchParams()
   if (play.kind === 'tour') fields.set('tour', play.tour)

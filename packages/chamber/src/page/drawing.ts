@@ -9,21 +9,21 @@ interface Point {
   readonly y: number
 }
 
-/** What a letter must not cover. */
+/** An area that a drawn message must not cover. */
 interface Box {
   readonly middle: Point
   readonly width: number
   readonly height: number
 }
 
-/** Sizes of one form of the drawing, in units of its view box. */
+/** The dimensions of one layout, in viewBox units. */
 interface Form {
   readonly width: number
-  /** The drawing becomes no higher than this. */
+  /** The maximum height. */
   readonly height: number
-  /** The half axes of the ring on which the priests sit. `y` is the most that it may be. */
+  /** The semi-axes of the ellipse on which the priests sit. `y` is a maximum. */
   readonly ring: Point
-  /** A ledger lies beside its priest. */
+  /** The ledger box beside each priest. */
   readonly ledger: { readonly width: number; readonly distance: number; readonly hasWords: boolean }
 }
 
@@ -33,45 +33,45 @@ const WIDE: Form = {
   ring: { x: 200, y: 236 },
   ledger: { width: 214, distance: 58, hasWords: true },
 }
-/** Real decrees are longer than those of the tours, and fewer letters need room within the ring. */
+/** The console's layout: real decrees are longer than the tours', and fewer messages must fit inside the ring. */
 const LIVE: Form = {
   ...WIDE,
   height: 504,
   ring: { ...WIDE.ring, x: 162 },
   ledger: { ...WIDE.ledger, width: 247, distance: 64 },
 }
-/** For phones: ledgers show their lines without the words, which stand below the drawing. */
+/** The phone layout: ledgers show strokes, and their text appears below the drawing. */
 const NARROW: Form = {
   width: 412,
   height: 460,
   ring: { x: 116, y: 160 },
   ledger: { width: 40, distance: 46, hasWords: false },
 }
-/** For many priests on a phone: the ring cannot be wider, so it is higher. */
+/** The phone layout for many priests: taller, since it cannot be wider. */
 const TALL: Form = { ...NARROW, height: 640, ring: { ...NARROW.ring, y: 240 } }
-/** The room above the highest medallion's centre, and below the lowest one's, where its name stands. */
+/** The margins above the top priest's centre, and below the bottom one's, including its name. */
 const ABOVE = 56
 const BELOW = 86
-/** With more priests than this the ledgers have a line less, and with more than `FULL` they have no words. */
+/** With more than `ROOMY` priests, ledgers lose a line. With more than `FULL`, they lose their text. */
 const ROOMY = 5
 const FULL = 7
 
 const MEDALLION = 33
 const LINE_HEIGHT = 19
-/** As in the style sheet. */
+/** Must match the style sheet. */
 const DECREE_SIZE = 13.5
 const DIGIT_WIDTH = 8
 const LETTER_HEIGHT = 23
-/** The distance between the places that are tried for a letter that has no room on its way. */
+/** The grid spacing when searching for a free spot for a message. */
 const GRID = 12
-/** A letter goes so much further from its way to cover one square unit less. */
+/** When placing a message, one square unit of overlap costs as much as moving this far from its path. */
 const DETOUR = 10
 /** How many colours the style sheet has for priests. */
 const COLOURS = 9
-/** As long as the transitions in the style sheet take. */
+/** Must match the transition duration in the style sheet. */
 const LEAVING_MS = 700
 
-/** What stands in a medallion instead of the initial: a cross, a dash, a snowflake or a question mark. */
+/** The icons that replace an absent priest's initial: a cross, a dash, a snowflake or a question mark. */
 const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
   killed: 'M-13 -13L13 13M13 -13L-13 13',
   ended: 'M-13 -13L13 13M13 -13L-13 13',
@@ -80,22 +80,18 @@ const SIGNS: Readonly<Partial<Record<Absence, string>>> = {
   'no answer': 'M-8 -8a8 8 0 1 1 12 7q-4 2 -4 7M0 14v1',
 }
 
-/** In such a window a ledger has no room for words. */
 const PHONE = matchMedia('(max-width: 700px)')
 
 export interface DrawingOptions {
-  /** The scenes are of a living parliament, whose decrees are long, and whose letters have no known order. */
+  /** Whether scenes come from a running parliament, where decrees are long and message order is unknown. */
   readonly isLive?: boolean
-  /** The window has become narrow or wide, and the scene is to be shown again. */
+  /** Called when the window switches between narrow and wide, so the scene must be redrawn. */
   readonly onForm: () => void
   readonly onPriest: (name: string, at: Element) => void
   readonly onLetter: (letter: LetterInScene, at: Element) => void
 }
 
-/**
- * Draws scenes: priests on a ring with their ledgers, and the letters between them. It knows nothing of where scenes
- * come from.
- */
+/** Draws scenes from any source: priests on a ring with their ledgers, and the letters (messages) between them. */
 export class Drawing {
   readonly element: SVGSVGElement
   private readonly options: DrawingOptions
@@ -110,7 +106,7 @@ export class Drawing {
   private ring: Point = WIDE.ring
   private centre: Point = { x: 0, y: 0 }
   private names: readonly string[] = []
-  /** Names of priests, and lines as `alpha 3`. */
+  /** What to highlight: priest names, and ledger lines as `alpha 3`. */
   private readonly news = new Set<string>()
 
   constructor(options: DrawingOptions) {
@@ -123,10 +119,7 @@ export class Drawing {
     })
   }
 
-  /**
-   * Shows a scene.
-   * @param events those that led to it from the scene shown before; null if it is to appear at once
-   */
+  /** @param events the events since the previous scene; null for no animation */
   show(scene: Scene, events: readonly SceneEvent[] | null): void {
     this.element.classList.toggle('still', events === null)
     this.seat(scene.priests.map(({ name }) => name))
@@ -137,7 +130,7 @@ export class Drawing {
     this.drawLetters(scene, events ?? [])
   }
 
-  /** Who hears a letter in this step, and which lines are written. Both are highlighted for a moment. */
+  /** Collects the message recipients and new ledger lines to highlight briefly. */
   private noteNews(events: readonly SceneEvent[]): void {
     this.news.clear()
     for (const event of events) {
@@ -177,19 +170,19 @@ export class Drawing {
     return index < 0 ? 'colour-none' : `colour-${index % COLOURS}`
   }
 
-  /** Where a priest sits. The first one is at the top, and the others follow clockwise. */
+  /** Returns a priest's position. The first is at the top, and the others follow clockwise. */
   private place(name: string): Point {
     return this.onRing(Math.max(0, this.names.indexOf(name)))
   }
 
-  /** @param seat may lie between two seats @param radius 1 for the ring itself */
+  /** @param seat a priest's index, possibly fractional @param radius 1 for the ring itself */
   private onRing(seat: number, radius = 1): Point {
     const angle = (2 * Math.PI * seat) / this.names.length - Math.PI / 2
     const { centre, ring } = this
     return { x: centre.x + radius * ring.x * Math.cos(angle), y: centre.y + radius * ring.y * Math.sin(angle) }
   }
 
-  /** A jagged line around each group of neighbours that is cut off from the others. */
+  /** Draws a jagged line around each partitioned group of adjacent priests. */
   private drawCuts({ cuts = [] }: Scene): void {
     const cracks = cuts.map((side) => {
       const seats = side.map((name) => this.names.indexOf(name))
@@ -208,12 +201,12 @@ export class Drawing {
     this.cuts.replaceChildren(...cracks)
   }
 
-  /** On which side of a priest its ledger lies: 1 for the right, -1 for the left. */
+  /** Returns the side on which a priest's ledger is drawn: 1 for right, -1 for left. */
   private sideOf(name: string): 1 | -1 {
     return this.place(name).x >= this.centre.x - 1 ? 1 : -1
   }
 
-  /** In the middle: the latest ballot, and who has voted in it. */
+  /** Draws the latest ballot and its voters in the centre. */
   private drawVote({ ballots, pause, tally = latestVotes(ballots) }: Scene): void {
     this.vote.setAttribute('transform', `translate(${this.centre.x} ${this.centre.y})`)
     if (pause)
@@ -237,8 +230,6 @@ export class Drawing {
     )
   }
 
-  // Priests.
-
   private drawPriests(scene: Scene): void {
     const focused = document.activeElement?.getAttribute('data-priest') ?? null
     const disputed = disputedNumbers(scene)
@@ -258,7 +249,7 @@ export class Drawing {
         tabindex: 0,
         role: 'button',
         'data-priest': name,
-        // Its name is the text that it shows, so that whoever controls the browser by voice can say it.
+        // Not `aria-label`: the accessible name must be the visible text, for voice control.
         'aria-description': priestText(priest),
       },
       svg('circle', { class: 'halo', r: MEDALLION + 6 }),
@@ -273,7 +264,7 @@ export class Drawing {
         : svg('path', { class: 'sign', d: sign }),
       ...(role === 'none' ? [] : [wreath(role)]),
       svg('text', { class: 'name', y: MEDALLION + 27 }, name),
-      // On a phone many notes would cover each other. Rings, wreaths and dashes tell the same.
+      // On a crowded phone screen the notes would overlap. Rings, wreaths and dashes convey the same.
       ...(this.isCrowded ? [] : [svg('text', { class: 'note', y: MEDALLION + 42 }, noteOf(priest))]),
     )
     medallion.addEventListener('click', () => this.options.onPriest(name, medallion))
@@ -301,7 +292,7 @@ export class Drawing {
     const { width, distance } = this.ledgerForm
     const height = this.ledgerRows * LINE_HEIGHT + 12
     const { x, y } = this.place(name)
-    // On a full ring the ledgers at the top and at the bottom keep clear of the next priests.
+    // With many priests, shift the top and bottom ledgers outwards to clear their neighbours.
     const shift = this.names.length > ROOMY ? (30 * (y - this.centre.y)) / this.ring.y : 0
     const middle = { x: x + this.sideOf(name) * (distance + width / 2), y: Math.max(1 + height / 2, y + shift) }
     return { middle, width, height }
@@ -359,8 +350,6 @@ export class Drawing {
     )
   }
 
-  // Letters.
-
   private drawLetters(scene: Scene, events: readonly SceneEvent[]): void {
     const next = this.options.isLive ? undefined : scene.letters.find(({ isHeld }) => !isHeld)?.id
     const shown = new Set<number>()
@@ -378,7 +367,10 @@ export class Drawing {
     for (const [id, { element }] of this.byLetter) if (!shown.has(id)) this.removeLetter(id, element, events)
   }
 
-  /** The first of these places that is free. If none is, a letter leaves its way: it says itself where it goes. */
+  /**
+   * Places a message at the first free point. If none is free, it may move off its path, since its label names the
+   * recipient.
+   */
   private roomFor(points: readonly Point[], width: number, taken: readonly Box[]): Box {
     const boxAt = (middle: Point): Box => ({ middle, width: width + 3, height: LETTER_HEIGHT + 3 })
     const [wanted = this.centre] = points
@@ -397,7 +389,7 @@ export class Drawing {
     return best.box
   }
 
-  /** An arrow from the sender of a letter to its receiver. */
+  /** Draws an arrow from sender to recipient. */
   private route(letter: LetterInScene, isNext: boolean): SVGPathElement[] {
     const [a, b] = [this.place(letter.from), this.place(letter.to)]
     const clear = (MEDALLION + 13) / Math.hypot(b.x - a.x, b.y - a.y)
@@ -410,7 +402,7 @@ export class Drawing {
     return [svg('path', { class: `${this.colourOf(letter.from)} ${isNext ? 'next' : ''}`, d })]
   }
 
-  /** The priests with their names and ledgers, and the text in the middle. */
+  /** Returns the areas taken by priests, their names and ledgers, and the centre text. */
   private fixedBoxes(): Box[] {
     const medallion = 2 * MEDALLION + 22
     const priests = this.names.flatMap((name): Box[] => {
@@ -426,14 +418,14 @@ export class Drawing {
     return [{ middle: this.centre, width: Math.max(110, 17 * this.names.length), height: 58 }, ...priests]
   }
 
-  /** Where a letter may be drawn, the best place first. */
+  /** Returns candidate positions for a message, best first. */
   private pointsFor(letter: LetterInScene, width: number, part: number): Point[] {
     if (letter.from === letter.to) {
       const { x, y } = this.place(letter.from)
       const aside = x - this.sideOf(letter.from) * (MEDALLION + 17 + width / 2)
       return [0, 1, -1, 2, -2].map((row) => ({ x: aside, y: y + row * (LETTER_HEIGHT + 4) }))
     }
-    // Between neighbours on a full ring there is more room towards the middle.
+    // Also try points towards the centre, since a crowded ring has little space between neighbours.
     return [0, 0.15, 0.3, 0.45, -0.15, -0.3].flatMap((inwards) =>
       [0, 0.08, -0.08, 0.16, -0.16, 0.24, -0.24, 0.32, -0.32].map((shift) =>
         between(this.onTheWay(letter, part + shift), this.centre, inwards),
@@ -456,7 +448,7 @@ export class Drawing {
       },
       svg('title', {}, `${letter.from} → ${letter.to}: ${letter.text}`),
       svg('rect', { class: 'paper', x: -width / 2, y: -LETTER_HEIGHT / 2, width, height: LETTER_HEIGHT, rx: 3 }),
-      // A short letter has no room for a folded corner beside its text.
+      // Short labels leave no space for the folded corner.
       ...(isShort ? [] : [svg('path', { class: 'fold', d: `M${width / 2 - 8} ${-LETTER_HEIGHT / 2}v8h8` })]),
       svg('text', { dy: '0.34em' }, label),
     )
@@ -467,7 +459,7 @@ export class Drawing {
     const drawn = { element, width }
     this.byLetter.set(letter.id, drawn)
     this.letters.append(element)
-    // The browser must have seen the letter at its sender, or it would not move from there.
+    // Force a layout at the start position, or the CSS transition would not animate from there.
     element.getBoundingClientRect()
     return drawn
   }
@@ -482,7 +474,9 @@ export class Drawing {
     setTimeout(() => element.remove(), LEAVING_MS)
   }
 
-  /** A point on the way of a letter, which bends so that letters in both directions do not meet. @param part 0 to 1 */
+  /**
+   * Returns the point at fraction `part` of a message's path, which curves so that opposite directions do not collide.
+   */
   private onTheWay({ from, to }: LetterInScene, part: number): Point {
     const a = this.place(from)
     const b = this.place(to)
@@ -503,7 +497,6 @@ function latestVotes(ballots: Scene['ballots']): Tally | null {
   }
 }
 
-/** The area that both cover. */
 function overlap(a: Box, b: Box): number {
   const width = (a.width + b.width) / 2 - Math.abs(a.middle.x - b.middle.x)
   const height = (a.height + b.height) / 2 - Math.abs(a.middle.y - b.middle.y)
@@ -515,7 +508,7 @@ const between = (a: Point, b: Point, part: number): Point => ({
   y: a.y + (b.y - a.y) * part,
 })
 
-/** A point between two others, at a distance from the line through them. */
+/** Returns the point at fraction `part` from `a` to `b`, offset sideways by `distance`. */
 function beside(a: Point, b: Point, part: number, distance: number): Point {
   const { x, y } = between(a, b, part)
   const scale = distance / (Math.hypot(b.x - a.x, b.y - a.y) || 1)
@@ -541,13 +534,12 @@ const authorOf = ({ by }: Ballot): string => (by.incarnation === 1 ? by.name : `
 
 const pen = document.createElement('canvas').getContext('2d')
 
-/** Tells whether the text of a decree fits into this width. */
 function fitsInto(width: number): (text: string) => boolean {
   if (pen !== null) pen.font = `${DECREE_SIZE}px ${getComputedStyle(document.body).fontFamily}`
   return (text) => pen === null || pen.measureText(text).width <= width
 }
 
-/** `NB` for `NextBallot`. */
+/** Abbreviates `NextBallot` to `NB`. */
 const shortKind = (kind: string): string => kind.replaceAll(/[^A-Z]/g, '')
 
 function noteOf({ isPresent, absence, role, ballot, promised, follows }: PriestInScene): string {
@@ -566,7 +558,7 @@ function priestText(priest: PriestInScene): string {
   return `${priest.name}${note === '' ? '' : `, ${note}`}${last === undefined ? '' : `; ${knows} that decree ${last.number} has passed`}`
 }
 
-/** The numbers for which two ledgers hold different decrees as passed. */
+/** Returns the numbers under which two ledgers hold different passed decrees. */
 function disputedNumbers({ priests }: Scene): Set<number> {
   const decrees = new Map<number, string>()
   const disputed = new Set<number>()
@@ -578,7 +570,7 @@ function disputedNumbers({ priests }: Scene): Set<number> {
   return disputed
 }
 
-/** A president's wreath of olive leaves; one who only stands for president has its bare twig. */
+/** Draws a president's olive wreath, or bare twigs for a candidate. */
 function wreath(role: 'stands' | 'presides'): SVGGElement {
   const radius = MEDALLION + 9
   const twig = (side: number) =>

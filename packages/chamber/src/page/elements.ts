@@ -3,7 +3,7 @@ const SVG = 'http://www.w3.org/2000/svg'
 type Attributes = Readonly<Record<string, string | number | boolean | null>>
 export type Child = Element | string
 
-/** An element of HTML. Strings become text and never markup, whoever wrote them. */
+/** Creates an HTML element. Strings become text, never markup, so untrusted input is safe. */
 export function html<K extends keyof HTMLElementTagNameMap>(
   tag: K,
   attributes: Attributes = {},
@@ -12,7 +12,7 @@ export function html<K extends keyof HTMLElementTagNameMap>(
   return filled(document.createElement(tag), attributes, children)
 }
 
-/** The same for SVG. */
+/** Like {@link html}, for SVG. */
 export function svg<K extends keyof SVGElementTagNameMap>(
   tag: K,
   attributes: Attributes = {},
@@ -21,7 +21,6 @@ export function svg<K extends keyof SVGElementTagNameMap>(
   return filled(document.createElementNS(SVG, tag), attributes, children)
 }
 
-/** Attributes that are null or false are left out. */
 function filled<E extends Element>(element: E, attributes: Attributes, children: readonly Child[]): E {
   for (const [name, value] of Object.entries(attributes))
     if (value !== null && value !== false) element.setAttribute(name, value === true ? '' : `${value}`)
@@ -29,14 +28,13 @@ function filled<E extends Element>(element: E, attributes: Attributes, children:
   return element
 }
 
-/** A button that submits no form. */
 export function button(label: string, act: () => void, attributes: Attributes = {}): HTMLButtonElement {
   const element = html('button', { type: 'button', ...attributes }, label)
   element.onclick = act
   return element
 }
 
-/** A table. Each row has the id by which {@link patch} finds it again, and its first cell is its heading. */
+/** Creates a table. {@link patch} matches rows by `id`, and each row's first cell is its header. */
 export function table(
   head: readonly string[],
   rows: readonly { readonly id: string; readonly cells: readonly Child[]; readonly attributes?: Attributes }[],
@@ -54,8 +52,8 @@ export function table(
 }
 
 /**
- * Like `replaceChildren`, but elements that are there already stay. So focus, selection and a press on a button outlast
- * a redrawing. Of listeners only `onclick` is carried over.
+ * Like `replaceChildren`, but reuses existing elements, so that focus, selection and button presses survive a redraw.
+ * `onclick` is the only listener copied.
  */
 export function patch(parent: Element, ...children: readonly (Node | string)[]): void {
   const spare = [...parent.childNodes]
@@ -82,14 +80,12 @@ function assimilate(old: Element, wanted: Element): void {
   patch(old, ...wanted.childNodes)
 }
 
-/** Lets a key break after its slashes, and not within a word. */
+/** Allows line breaks after the slashes in a key. */
 export const breakable = (text: string): Child[] =>
   text.split(/(?<=\/)/).flatMap((part, at) => (at === 0 ? [part] : [html('wbr'), part]))
 
-/** A remark in small letters. */
 export const remark = (...children: readonly Child[]): HTMLElement => html('p', { class: 'why' }, ...children)
 
-/** The element of the page with this id. */
 export function byId(id: string): HTMLElement {
   const element = document.getElementById(id)
   if (element === null) throw new Error(`the page has no element ${id}`)

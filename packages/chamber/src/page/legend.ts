@@ -1,7 +1,7 @@
 import { IDEAS, type Idea } from '../scene/ideas.js'
 import { byId, html, svg } from './elements.js'
 
-/** The paper's word, the usual one, how the drawing shows it, and the class and path of a small picture. */
+/** Each row: the paper's term, the usual term, how it is drawn, and its icon's CSS class and SVG path. */
 const WORDS = [
   ['priest', 'server', 'a disc', 'solid', 'M3 10a7 7 0 1 0 14 0a7 7 0 1 0 -14 0'],
   ['president', 'leader', 'a wreath', 'leaves', 'M5 3a8 8 0 0 0 5 14a8 8 0 0 0 5 -14'],
@@ -11,7 +11,6 @@ const WORDS = [
   ['letter', 'message', 'a slip on an arrow', '', 'M1 5h14l4 4v6h-18zM15 5v4h4'],
 ] as const
 
-/** Says what the drawing shows, with the usual words beside the paper's. */
 export function showLegend(ideas: readonly Idea[] = IDEAS): void {
   const items = WORDS.filter(([word]) => ideas.includes(word)).map(([word, usual, look, style, d]) =>
     html(

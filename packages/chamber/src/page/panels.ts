@@ -6,7 +6,10 @@ import type { Recording } from '../scene/recording.js'
 import type { Scene } from '../scene/scene.js'
 import { byId, html } from './elements.js'
 
-/** Shows whether the conditions hold, and why. @param broken null where the source does not tell enough for I1 to I7 */
+/**
+ * Shows whether the paper's safety conditions hold, and why.
+ * @param broken the violated invariants (I1 to I7); null if the source lacks the data to check them
+ */
 export function showConditions(
   scene: Scene,
   broken: readonly BrokenInvariant[] | null,
@@ -47,7 +50,7 @@ function invariantRow(all: readonly Verdict[]): HTMLElement {
   return html('div', { class: 'invariants' }, html('p', { class: 'chips' }, ...chips), html('p', { class: 'why' }, why))
 }
 
-/** The ledgers in words, for phones and for those who do not see the drawing. */
+/** Shows the ledgers as text, for phones and screen readers. */
 export function showLedgers({ priests }: Scene): void {
   const tables = priests.map(({ name, ledger, isLastSeen }) =>
     html(
@@ -73,7 +76,7 @@ export function showLedgers({ priests }: Scene): void {
   byId('ledgers').replaceChildren(html('h2', {}, 'Ledgers'), ...tables)
 }
 
-/** The whole recording in words, as the command `synod` prints it. */
+/** The transcript of a recording, as `parliament synod` prints it. */
 export class Words {
   private readonly onStep: (step: number) => void
   private readonly text = html('pre', { tabindex: 0 })
@@ -99,7 +102,7 @@ export class Words {
 
   show(step: number): void {
     this.current?.removeAttribute('aria-current')
-    // Only the steps between the one shown before and this one change their look.
+    // Restyle only the steps between the previous and the new position.
     const [from, to] = [Math.min(this.shown, step), Math.max(this.shown, step)]
     for (let index = from + 1; index <= to; index++) this.parts[index]?.classList.toggle('later', step < index)
     this.shown = step
@@ -107,7 +110,7 @@ export class Words {
     this.current = part
     if (part === null) return
     part.setAttribute('aria-current', 'step')
-    // Only the text itself is to scroll, not the page.
+    // Scroll only the transcript, not the page.
     this.text.scrollTop = part.offsetTop - this.text.offsetTop - this.text.clientHeight / 3
   }
 }

@@ -1,14 +1,13 @@
 import type { Recording } from '../scene/recording.js'
 import { byId, html, svg } from './elements.js'
 
-/** How long a step is shown, and how much longer for each letter of a new caption. */
+/** How long a step is shown, and the extra time per character of a new caption. */
 const STEP_MS = 1_100
 const LETTER_MS = 38
 const SPEEDS = [0.5, 1, 2, 4]
 
-/** The timeline: it plays, steps in both directions, and can be dragged. */
+/** The playback controls and draggable timeline. */
 export class Player {
-  /** How many times as fast as usual. */
   speed = 1
   private readonly onShow: (step: number, from: number) => void
   private readonly range = html('input', { type: 'range', min: 0, value: 0, 'aria-label': 'Step' })
@@ -18,7 +17,6 @@ export class Player {
   private recording: Recording | null = null
   private timer: ReturnType<typeof setTimeout> | null = null
   private current = 0
-  /** The step at which the timeline begins. */
   private first = 0
 
   /** @param onShow is called with the step to show, and the one that was shown before */
@@ -47,14 +45,13 @@ export class Player {
       this.place,
       speeds,
     )
-    // On a phone the timeline stays at the lower edge, where it would cover what is said about the step.
+    // On a phone the timeline sticks to the bottom edge and could cover the caption, so scroll that into view.
     for (const one of byId('player').querySelectorAll('button'))
       one.addEventListener('click', () => byId('caption').scrollIntoView({ block: 'nearest' }))
     this.label()
     document.addEventListener('keydown', (event) => this.onKey(event))
   }
 
-  /** The step that is shown. */
   get shown(): number {
     return this.current
   }
@@ -67,7 +64,7 @@ export class Player {
     this.go(step)
   }
 
-  /** The recording has got other steps after the one that is shown. */
+  /** Switches to a recording whose steps differ after the current one. */
   extend(recording: Recording): void {
     this.recording = recording
     const last = Math.max(0, recording.length - 1)
@@ -141,7 +138,7 @@ export class Player {
     this.playButton.setAttribute('aria-pressed', `${isPlaying}`)
   }
 
-  /** The keys work wherever they have no other meaning. */
+  /** Handles keyboard shortcuts, unless the focused element uses the key itself. */
   private onKey(event: KeyboardEvent): void {
     const { target, key, altKey, ctrlKey, metaKey } = event
     if (altKey || ctrlKey || metaKey) return
@@ -157,7 +154,7 @@ export class Player {
   }
 }
 
-/** @param sign the path of its icon */
+/** @param sign the icon's SVG path */
 function button(label: string, sign: string, act: () => void): HTMLButtonElement {
   const icon = svg('svg', { viewBox: '0 0 16 16', 'aria-hidden': true }, svg('path', { d: sign }))
   const element = html('button', { type: 'button', 'aria-label': label, title: label }, icon)

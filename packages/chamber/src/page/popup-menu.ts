@@ -2,18 +2,18 @@ import { byId, html } from './elements.js'
 
 export interface MenuItem {
   readonly label: string
-  /** If given, the user may change this text before it is passed on. */
+  /** If set, the item has an input with this initial text, which is passed to `act`. */
   readonly value?: string
   readonly act: (text: string) => void
 }
 
-/** Shows what can be done with a letter or a priest, beside it. */
+/** Shows a popup menu next to `at`. */
 export function showMenu(at: Element, lines: readonly string[], items: readonly MenuItem[]): void {
   const menu = byId('menu')
   const close = (act = () => {}) => {
     menu.hidePopover()
     act()
-    // A priest is drawn anew in each step. Who works by keyboard goes on where the menu was opened.
+    // Return the keyboard focus to where the menu was opened. Look the priest up again, since each step redraws it.
     const { priest } = (at as SVGElement).dataset
     const again = priest === undefined ? at : document.querySelector(`[data-priest="${CSS.escape(priest)}"]`)
     if (again instanceof SVGElement) again.focus()

@@ -3,7 +3,7 @@ import { startLive } from './console/page.js'
 import { showLegend } from './legend.js'
 import { startTheme } from './theme.js'
 
-// Both pages load this one script.
+// The entry point of both the console and the tours page.
 
 startTheme()
 showLegend()

@@ -2,7 +2,7 @@ import { byId, html, svg } from './elements.js'
 
 const KEY = 'chamber-theme'
 
-/** Shows the page as it was chosen before, or as the system prefers. A button changes between dark and light. */
+/** Applies the saved theme, if any, and adds the dark/light toggle. */
 export function startTheme(): void {
   restore()
   const sun = [svg('circle', { cx: 8, cy: 8, r: 6.5 }), svg('path', { d: 'M8 1.5a6.5 6.5 0 0 0 0 13Z' })]
@@ -23,7 +23,7 @@ function change(): void {
   try {
     localStorage.setItem(KEY, root.dataset.theme)
   } catch {
-    // Some browsers keep nothing for pages that are opened from a file.
+    // Some browsers deny storage to pages opened from a file.
   }
 }
 
@@ -32,6 +32,6 @@ function restore(): void {
     const theme = localStorage.getItem(KEY)
     if (theme === 'dark' || theme === 'light') document.documentElement.dataset.theme = theme
   } catch {
-    // As above.
+    // Storage is unavailable, so the system's theme applies.
   }
 }

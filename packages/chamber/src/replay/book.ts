@@ -3,13 +3,14 @@ import { type Ballot, ballotText, legislatorText } from '@paxon/synod'
 import type { SceneEvent } from '../scene/events.js'
 import { Recording } from '../scene/recording.js'
 
-/** Of a longer book only the first lines are played. */
+/** Longer messagebooks (message traces) are truncated. */
 export const LINES_MAX = 20_000
-/** Of a message about more decrees than this, only the last ones are drawn. A ledger shows fewer. */
+/** Only this many of a message's last decrees are replayed. A drawn ledger shows even fewer. */
 const NUMBERS_MAX = 64
 
 /**
- * Plays the messagebook of one priest (docs/internals/MESSAGEBOOK.md). @returns null if no line of the text can be read
+ * Converts one priest's messagebook (message trace, see docs/internals/MESSAGEBOOK.md) into a recording.
+ * @returns null if no line can be parsed
  */
 export function replayBook(book: string): Recording | null {
   const lines: BookLine[] = []
@@ -24,11 +25,17 @@ export function replayBook(book: string): Recording | null {
 
 class BookReplay {
   readonly recording: Recording
-  /** The decrees of ballots, by ballot and number. A vote names numbers only. */
+  /** Proposed decrees by ballot and number, since a Voted message has only numbers. */
   private readonly begun = new Map<string, string>()
-  /** Ballots for which somebody has asked for a promise. It asks each priest, and it may ask again when it presides. */
+  /**
+   * The ballots that already have a `stands` event. One is enough, although NextBallot is sent to each priest, and may
+   * be repeated by a president.
+   */
   private readonly stood = new Set<string>()
-  /** The last letter. It arrives with the next one, since a book does not say when a letter that was sent arrives. */
+  /**
+   * The id of the last message. The trace has no arrival times for sent messages, so each one is shown arriving when
+   * the next is sent.
+   */
   private onTheWay: number | null = null
 
   constructor(lines: readonly BookLine[]) {
@@ -38,7 +45,7 @@ class BookReplay {
     ])
     this.recording = new Recording([...new Set(names)].sort(), false)
     for (const [index, line] of lines.entries()) {
-      // Nothing is said about the others. They are taken to be there.
+      // The trace does not record whether other priests are up, so assume that they are.
       const others =
         index > 0 ? [] : this.recording.priests.map((priest) => ({ type: 'entered', priest, passedTo: 0 }) as const)
       const own = line.type === 'Entered' ? entered(line) : line.type === 'Roll' ? [] : this.message(line)
@@ -51,7 +58,7 @@ class BookReplay {
     const [from, to] = [legislatorText(line.from), legislatorText(line.to)]
     const ballot = 'ballot' in line ? line.ballot : null
     const told = this.toldBy(line, from, to)
-    // What a priest tells itself is in its ledger, and needs no messenger.
+    // A priest's message to itself is not drawn. Only its effects are.
     if (from === to) return told
     const before = this.onTheWay
     this.onTheWay = line.seq
@@ -63,7 +70,7 @@ class BookReplay {
     ]
   }
 
-  /** What a message says about its author, and for passed decrees also about who hears it. */
+  /** Returns the events that a message implies for its sender and, for passed decrees, its recipient. */
   private toldBy(line: MessageLine, from: string, to: string): SceneEvent[] {
     switch (line.type) {
       case 'NextBallot': {

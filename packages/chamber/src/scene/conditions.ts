@@ -18,9 +18,9 @@ export interface Verdict {
   readonly name: string
   /** The condition in words. */
   readonly claim: string
-  /** Null where the source does not tell enough. */
+  /** Null if the source lacks the data to decide. */
   readonly holds: boolean | null
-  /** Why it holds here, or what breaks it. */
+  /** Why the condition holds, or what breaks it. */
   readonly why: string
 }
 
@@ -33,10 +33,10 @@ interface Decided {
 }
 
 /**
- * B1 to B3 (the paper, section 2.1), judged by the predicates of `@paxon/synod`, and what follows from them: no two
- * ledgers differ.
- * @param isComplete whether the source tells every vote; without that B3 cannot be judged
- * @param ideas a condition that is not among them is left out, unless it is broken
+ * Checks a scene against conditions B1 to B3 (the paper, section 2.1) with the predicates of `@paxon/synod`, and
+ * against their consequence: no two ledgers disagree.
+ * @param isComplete whether the source reports every vote, which B3 requires
+ * @param ideas the conditions to include. Broken ones are always included.
  */
 export function verdicts(scene: Scene, isComplete = true, ideas: readonly string[] = IDEAS): Verdict[] {
   const all = [...scene.ballots].map(([number, ballots]): Decided => {
@@ -67,7 +67,7 @@ export function verdicts(scene: Scene, isComplete = true, ideas: readonly string
   ]
 }
 
-/** The heading above verdicts. It promises no more than all of them together. */
+/** Returns a heading for the verdicts, which claims safety only if all of them hold. */
 export function headingOf(all: readonly Verdict[]): string {
   if (all.some(({ holds }) => holds === false)) return 'What has broken'
   return all.every(({ holds }) => holds) ? 'Why nothing breaks' : 'What can be judged'
@@ -97,7 +97,7 @@ function whyB3({ number, ballots }: Decided): string {
     : `The quorum of ${text} voted last in ${ballotText(bound.ballot)}, so ${text} has the same decree.`
 }
 
-/** The claim of theorem 2: what has passed is the same in all ledgers. */
+/** Checks the paper's theorem 2: all ledgers agree on the passed decrees. */
 function agreement({ priests }: Scene, isProved: boolean): Verdict {
   const name = 'Agreement'
   const claim = 'No two ledgers hold different decrees as passed.'
@@ -122,7 +122,7 @@ function agreement({ priests }: Scene, isProved: boolean): Verdict {
   return { name, claim, holds: true, why }
 }
 
-/** I1 to I7 of the paper's appendix, by which it proves the protocol. */
+/** The invariants by which the paper's appendix proves the protocol. */
 const INVARIANTS: readonly (readonly [name: BrokenInvariant['invariant'], claim: string])[] = [
   ['I1', 'What a priest holds as passed has the votes of a majority.'],
   ['I2', 'A priest begins only ballots of its own, and none twice.'],

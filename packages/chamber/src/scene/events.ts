@@ -1,28 +1,29 @@
 import type { Ballot } from '@paxon/synod'
 
 /**
- * What the chamber page draws. The acted-out Synod and messagebooks speak in these events.
- * They are plain data, so they can be sent as JSON.
+ * A change to a scene, produced by a simulation or a message trace. Events are plain data, and can be sent as JSON.
  *
- * Decrees are texts, and equal decrees have equal texts. Priests are named as in logs (`alpha.2`).
+ * Decrees are strings, equal for equal decrees. Priests are named as in logs (`alpha.2`).
  */
 export type SceneEvent =
-  /** The priest is in the Chamber. Of its ledger it knows that the decrees up to `passedTo` have passed. */
+  /** The priest has started, and knows from its ledger that the decrees up to `passedTo` have passed. */
   | { readonly type: 'entered'; readonly priest: string; readonly passedTo: number }
   | { readonly type: 'left'; readonly priest: string }
-  /** From now on no letter gets through between these priests and the others. */
+  /** A network partition separates `side` from the other priests. */
   | { readonly type: 'cut'; readonly side: readonly string[] }
   | { readonly type: 'sent'; readonly letter: LetterInScene }
   | { readonly type: 'arrived'; readonly letter: number }
   | { readonly type: 'lost'; readonly letter: number }
   | { readonly type: 'held'; readonly letter: number }
   | { readonly type: 'released'; readonly letter: number }
-  /** The priest tries to become president, presides, or does neither any more. */
+  /** The priest becomes a candidate, becomes president, or gives up either role. */
   | { readonly type: 'stands'; readonly priest: string; readonly ballot: Ballot }
   | { readonly type: 'presides'; readonly priest: string; readonly ballot: Ballot }
   | { readonly type: 'resigned'; readonly priest: string }
   | { readonly type: 'promised'; readonly priest: string; readonly ballot: Ballot }
-  /** A ballot is held on decrees with consecutive numbers. It rests on the LastVotes of `quorum`. */
+  /**
+   * A president proposes `decrees`, numbered consecutively from `from`, based on the LastVotes (promises) of `quorum`.
+   */
   | {
       readonly type: 'begun'
       readonly ballot: Ballot
@@ -43,10 +44,10 @@ export interface LetterInScene {
   readonly id: number
   readonly from: string
   readonly to: string
-  /** The type of its message, for example `LastVote`. */
+  /** The message type, for example `LastVote`. */
   readonly kind: string
   readonly ballot: Ballot | null
-  /** The numbers of the decrees that it is about, where its source tells them. */
+  /** The decree numbers that the message concerns, if the source reports them. */
   readonly numbers?: readonly number[]
   /** The whole message in words. */
   readonly text: string

@@ -4,7 +4,7 @@ import type { Frame } from './recording.js'
 import type { Scene } from './scene.js'
 
 /**
- * What happens in a step, for somebody who does not know the protocol.
+ * Explains a step for a reader who does not know the protocol.
  * @param before the scene before the step
  */
 export function explanation({ events }: Frame, before: Scene): string | null {
@@ -12,19 +12,18 @@ export function explanation({ events }: Frame, before: Scene): string | null {
   return said === null ? null : asSentence(said)
 }
 
-/** What a letter is for. */
 export const purpose = (letter: LetterInScene): string => asSentence(arrival(letter))
 
-/** So many decrees of a letter are named. */
 const DECREES_NAMED = 3
 
-/** What a letter says, a line for each fact. */
+/** Describes a message, one line per fact. */
 export function contents(letter: LetterInScene, { ballots, priests }: Scene): string[] {
   const { from, to, kind, ballot, numbers, text } = letter
   const head = [`${kind}: ${from} → ${to}`, purpose(letter), ...(ballot ? [`Ballot ${ballotText(ballot)}`] : [])]
   if (numbers === undefined) return [...head, text]
   const decreeAt = (number: number) => {
-    // A LastVote is about earlier ballots than its own, which has not begun when it is sent.
+    // Skip this lookup for a LastVote: it reports votes from earlier ballots, and its own ballot has proposed nothing
+    // yet.
     const begun = ballots.get(number)?.find((one) => kind !== 'LastVote' && ballot && sameBallot(one.ballot, ballot))
     if (begun !== undefined) return new TextDecoder().decode(begun.decree)
     return priests.find(({ name }) => name === from)?.ledger.find((line) => line.number === number)?.decree ?? '…'
@@ -33,10 +32,10 @@ export function contents(letter: LetterInScene, { ballots, priests }: Scene): st
   return [...head, ...(decrees.length === 0 ? ['It names no decree.'] : decrees)]
 }
 
-/** Names are written small, but not at the beginning of a sentence. */
+/** Capitalizes the first letter, since priest names are lowercase. */
 export const asSentence = (text: string): string => text.slice(0, 1).toUpperCase() + text.slice(1)
 
-/** A step begins with what somebody does or hears. What follows from it comes after it. */
+/** Describes the event that triggered a step. Its consequences come later in `events`. */
 function cause(events: readonly SceneEvent[], before: Scene): string | null {
   for (const event of events)
     if (event.type === 'stands') return `${event.priest} stands for president in ballot ${ballotText(event.ballot)}.`
@@ -54,7 +53,7 @@ function cause(events: readonly SceneEvent[], before: Scene): string | null {
       case 'begun':
         return `${event.ballot.by.name} proposes decree ${event.from}: “${event.decrees.join('”, “')}”.`
       case 'entered': {
-        // At the beginning all enter at once.
+        // Skip the initial step, in which all priests enter together.
         const isAlone = !events.some((one) => one.type === 'entered' && one.priest !== event.priest)
         if (isAlone) return `${event.priest} enters the chamber.`
         break
@@ -70,7 +69,7 @@ function cause(events: readonly SceneEvent[], before: Scene): string | null {
   return events.some(({ type }) => type === 'lost') ? 'A letter is lost.' : written(events)
 }
 
-/** A messagebook has lines about what a priest only writes. */
+/** Describes a step that only writes to a ledger, as occurs in message traces. */
 function written(events: readonly SceneEvent[]): string | null {
   for (const event of events) {
     if (event.type === 'passed') return `${event.priest} writes that decree ${event.number} has passed.`
@@ -110,7 +109,7 @@ function arrival({ from, to, kind, ballot }: LetterInScene): string {
   }
 }
 
-/** What the last promise or the last vote of a quorum leads to. */
+/** Describes the result if this promise or vote completes a quorum. */
 function outcome({ kind, to }: LetterInScene, events: readonly SceneEvent[]): string {
   for (const event of events) {
     if (kind === 'LastVote' && event.type === 'presides') return ` That is enough: ${to} presides.`

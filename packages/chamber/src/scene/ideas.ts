@@ -1,4 +1,4 @@
-/** The words of the legend and the conditions, in the order in which the guided tours bring them in. */
+/** The legend's terms and the conditions, in the order in which the guided tours introduce them. */
 export const IDEAS = [
   ...(['Agreement', 'priest', 'ledger', 'decree', 'president', 'letter', 'ballot'] as const),
   ...(['B1', 'B2', 'B3', 'invariants'] as const),

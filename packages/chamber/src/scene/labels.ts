@@ -4,7 +4,7 @@ const GREEK_NAMES =
     ' ',
   )
 
-/** A readmitted priest, such as `alpha.2`, keeps its letter. Other names come after omega. */
+/** Returns a name's index in the Greek alphabet, ignoring a suffix as in `alpha.2`. Other names come after omega. */
 function placeOf(name: string): number {
   const place = GREEK_NAMES.indexOf(name.split('.')[0] ?? '')
   return place < 0 ? GREEK.length : place
@@ -12,14 +12,14 @@ function placeOf(name: string): number {
 
 export const initialOf = (name: string): string => GREEK[placeOf(name)] ?? name.slice(0, 1)
 
-/** Greek letters in their own order, and then other names, with `p2` before `p10`. */
+/** Sorts Greek letter names in Greek order, then other names, with `p2` before `p10`. */
 export const compareNames = (a: string, b: string): number =>
   placeOf(a) - placeOf(b) || a.localeCompare(b, 'en', { numeric: true })
 
-/** The number of a decree where room is short. After a restore it has 16 digits, of which only the last ones change. */
+/** Abbreviates a long decree number. After a restore, numbers have 16 digits, of which only the last few change. */
 export const shortNumber = (number: number): string => (number < 1e8 ? `${number}` : `…${`${number}`.slice(-5)}`)
 
-/** `alpha, beta and gamma`. */
+/** Joins names as `alpha, beta and gamma`. */
 export function listed(names: Iterable<string>): string {
   const all = [...names]
   return all.length < 2 ? all.join('') : `${all.slice(0, -1).join(', ')} and ${all.at(-1)}`

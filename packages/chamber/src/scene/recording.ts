@@ -6,25 +6,22 @@ import { after, emptyScene, type Scene } from './scene.js'
 /** One step on the timeline. */
 export interface Frame {
   readonly events: readonly SceneEvent[]
-  /** What happened in it, as `synod` prints it. */
+  /** The step's transcript, as `parliament synod` prints it. */
   readonly lines: readonly string[]
-  /** What a guided tour says about it; null for what it said before. It is empty once somebody goes on by hand. */
+  /** The guided tour's caption. Null keeps the previous one, and an empty string clears it once the user intervenes. */
   readonly caption: string | null
-  /** What a guided tour has brought in so far; by default everything. */
+  /** The concepts that a guided tour has introduced so far; by default all. */
   readonly ideas?: readonly Idea[]
-  /** Which of I1 to I7 do not hold after it; null where the source does not tell enough to judge them. */
+  /** The invariants (I1 to I7) broken after this step; null if the source lacks the data to check them. */
   readonly broken: readonly BrokenInvariant[] | null
 }
 
 const CHECKPOINT_FRAMES = 64
 
-/**
- * The steps that a source has told so far. More may be added at the end. Scenes are made when they are looked at, from
- * the nearest one that is kept.
- */
+/** An appendable sequence of steps. Scenes are computed on demand from the nearest cached checkpoint. */
 export class Recording {
   readonly priests: readonly string[]
-  /** Whether every vote is told. If not, B3 cannot be judged. */
+  /** Whether the recording has every vote. If not, condition B3 cannot be checked. */
   readonly isComplete: boolean
   readonly frames: Frame[] = []
   /** `kept[i]` is the scene before frame `i * CHECKPOINT_FRAMES`. */
@@ -45,7 +42,7 @@ export class Recording {
     this.frames.push(frame)
   }
 
-  /** The scene after this frame; before the first one it is empty. */
+  /** Returns the scene after frame `index`, or the empty scene for -1. */
   sceneAt(index: number): Scene {
     const last = Math.min(index, this.frames.length - 1)
     let from = Math.min(Math.floor((last + 1) / CHECKPOINT_FRAMES), this.kept.length - 1)
@@ -59,7 +56,7 @@ export class Recording {
     return scene
   }
 
-  /** What the tour says at this frame; null where there is none. */
+  /** Returns the tour's caption in effect at frame `index`, or null. */
   captionAt(index: number): string | null {
     return this.frames.slice(0, index + 1).findLast(({ caption }) => caption !== null)?.caption || null
   }

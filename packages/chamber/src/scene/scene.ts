@@ -11,8 +11,12 @@ export interface Line {
 }
 
 /**
- * Why a living priest does not answer the page. One that has `ended` was not killed from the page. The other priests
- * miss one that is `absent`, and hear one that is only `out of sight`. With `no answer`, nobody can tell which it is.
+ * Why a priest of a running parliament does not answer the page:
+ *
+ * - `ended`: its process exited without being killed from the page.
+ * - `absent`: the other priests cannot reach it either.
+ * - `out of sight`: the other priests can reach it.
+ * - `no answer`: the cause is unknown.
  */
 export type Absence = 'cut off' | 'killed' | 'frozen' | 'ended' | 'absent' | 'out of sight' | 'no answer'
 
@@ -21,19 +25,19 @@ export interface PriestInScene {
   readonly isPresent: boolean
   readonly absence?: Absence | null
   readonly role: 'none' | 'stands' | 'presides'
-  /** The ballot in which it stands or presides. */
+  /** The ballot in which the priest is a candidate or president. */
   readonly ballot: Ballot | null
   /** The highest ballot that it has promised. */
   readonly promised: Ballot | null
-  /** Only for a living priest that does not tell its promise: the president that it hears, or null. */
+  /** The president that the priest follows, or null. Set only for a running priest that does not report its promise. */
   readonly follows?: string | null
-  /** In the order of their numbers. */
+  /** The priest's decrees, sorted by number. */
   readonly ledger: readonly Line[]
-  /** A living priest does not answer, so its ledger may have gone further than these lines. */
+  /** Whether the priest has stopped answering, so `ledger` may be out of date. */
   readonly isLastSeen?: boolean
 }
 
-/** What stands in the middle of the ring: two lines, and a dot for each priest. */
+/** The display in the centre of the drawing: two lines of text, and a dot per priest. */
 export interface Tally {
   readonly title: string
   readonly note: string
@@ -41,22 +45,22 @@ export interface Tally {
   readonly counted: readonly string[]
 }
 
-/** Everything that can be seen at one moment. It is never changed: {@link after} makes the next one. */
+/** An immutable snapshot of everything that is drawn. {@link after} computes the next one. */
 export interface Scene {
   readonly priests: readonly PriestInScene[]
-  /** Letters on their way, in the order in which they were sent. */
+  /** The messages in flight, in sending order. */
   readonly letters: readonly (LetterInScene & { readonly isHeld: boolean })[]
-  /** The ballots of each decree number, for the conditions. */
+  /** The ballots for each decree number, used to check conditions B1 to B3. */
   readonly ballots: ReadonlyMap<number, readonly BallotOnRecord[]>
-  /** Each of these groups of priests gets no letter from the others. */
+  /** The groups of priests that are partitioned from the others. */
   readonly cuts?: readonly (readonly string[])[]
-  /** A living parliament tells too little for `ballots`, and has this instead. */
+  /** The vote display for a running parliament, which reports too little to fill `ballots`. */
   readonly tally?: Tally | null
-  /** Why no decree passes in a living parliament. */
+  /** Why a running parliament cannot pass decrees. */
   readonly pause?: 'election' | 'no majority' | null
 }
 
-/** Older decrees are forgotten, so that a scene stays small however long its source speaks. */
+/** Older decrees are dropped, so that scenes stay small in long recordings. */
 const DECREES_MAX = 64
 
 export const emptyScene = (priests: readonly string[]): Scene => ({
@@ -74,7 +78,7 @@ const newPriest = (name: string): PriestInScene => ({
   ledger: [],
 })
 
-/** The scene after one event. */
+/** Returns the scene that results from applying `event`. */
 export function after(scene: Scene, event: SceneEvent): Scene {
   switch (event.type) {
     case 'entered':
@@ -120,7 +124,7 @@ export function after(scene: Scene, event: SceneEvent): Scene {
   }
 }
 
-/** A priest that comes back knows of a decree above `passedTo` only that it voted for it. */
+/** Returns a ledger line as a restarted priest remembers it. Above `passedTo`, only its own votes survive. */
 function rememberedLine(line: Line, passedTo: number): Line[] {
   if (line.number <= passedTo) return [line]
   return line.ballot === null ? [] : [{ ...line, hasPassed: false }]
@@ -155,7 +159,7 @@ function voted(scene: Scene, event: SceneEvent & { readonly type: 'voted' }): Sc
     let lines = ledger
     for (const [place, decree] of decrees.entries()) {
       const before = ledger.find(({ number }) => number === from + place)
-      // A vote in a later ballot is for the same decree, once one has passed.
+      // Voting again in a later ballot does not undo a decree's passing. That vote is for the same decree.
       const hasPassed = before?.hasPassed === true && before.decree === decree
       lines = withLine(lines, { number: from + place, decree, ballot, hasPassed })
     }
@@ -179,8 +183,8 @@ function withBallots(
 }
 
 /**
- * Adds a ballot unless it is known.
- * @param quorum null where only a vote tells of the ballot so far
+ * Adds a ballot to `ballots`, or fills in its quorum.
+ * @param quorum null if the ballot is known only from a vote
  */
 function begun(
   ballots: readonly BallotOnRecord[],

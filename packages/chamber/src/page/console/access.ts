@@ -1,25 +1,24 @@
 import { addressFields, hrefOf, placeNow } from './place.js'
 
-/** What the link that a command has printed gives to a page. */
+/** The credentials in a link that a command printed. */
 export interface Credentials {
-  /** Of `parliament console`, or of a god that lets the page change priests. */
+  /** Authorizes requests to `parliament console`, or to a god (supervisor) that lets the page control priests. */
   token: string | null
-  /** From `parliament chamber`. One that was typed into the form is not kept here. */
+  /** The secret from a `parliament chamber` link. A secret typed into the form is not stored here. */
   secret: string | null
 }
 
 interface Offer extends Readonly<Credentials> {
-  /** A tab out of sight may be left over from an earlier server at the same port. */
+  /** Whether the offering tab is visible. A hidden tab may be left over from an earlier server on the same port. */
   readonly isSeen: boolean
 }
 
 /**
- * Keeps the credentials of a tab out of its address and its links. A link that is opened in a new tab gets them from a
- * tab that is open already, over a channel that only pages of the same host and port in this browser can join. Cookies
- * would go to every port of the host, and `localStorage` would outlast the tabs.
+ * Keeps a tab's credentials out of its URL and links. A new tab gets them from an open one over a same-origin
+ * `BroadcastChannel`. Cookies would be sent to every port of the host, and `localStorage` would outlive the tabs.
  */
 export class Access implements Credentials {
-  // The page reloads itself, and then finds them in its entry of the history.
+  // Credentials are stored in `history.state`, so that they survive a reload.
   token: string | null = history.state?.token ?? null
   secret: string | null = history.state?.secret ?? null
   private readonly channel = new BroadcastChannel('chamber-access')
@@ -34,7 +33,7 @@ export class Access implements Credentials {
     }
   }
 
-  /** @returns what the address has brought */
+  /** Removes the credentials from the URL, stores them, and returns them. */
   takeFromAddress(): Credentials {
     const fields = addressFields()
     const brought = { token: fields.get('token'), secret: fields.get('secret') }

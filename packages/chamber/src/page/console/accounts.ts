@@ -11,9 +11,9 @@ import { link } from './place.js'
 import { askToLift, askToPutBack, askToSlow, limitsBefore } from './slow-down.js'
 import { quotaBar, RATES, rateCells, warning } from './teams.js'
 
-/** So many of the busiest are shown at first, since the list of clients is below them. */
+/** Only this many accounts are shown by default, to keep the client list below them in view. */
 const ACCOUNTS_SHOWN = 4
-/** So many prefixes of a list are named, unless its account is the only one shown. */
+/** The most prefixes listed per cell, unless only one account is shown. */
 const PREFIXES_SHOWN = 3
 const HEADS = ['account', 'may write', 'may read', ...RATES, 'limits']
 
@@ -31,7 +31,7 @@ export class AccountsPanel {
     this.onChange = onChange
   }
 
-  /** @param only the name of the one account that is wanted */
+  /** @param only if set, shows just this account */
   draw(only: string | undefined): void {
     const title = html('h2', {}, only === undefined ? 'Accounts' : `The team ${oneLine(only)}`)
     const all = only === undefined ? '' : link({ view: 'clients' }, 'All accounts and clients')

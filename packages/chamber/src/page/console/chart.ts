@@ -4,28 +4,28 @@ import type { Curve } from '../../live/hour.js'
 import type { Marks, Span } from '../../live/hour-marks.js'
 import { clockText } from '../../live/value-texts.js'
 
-// Draws the charts of the last hour with uPlot. All have the same margins, so they share one axis of time.
+// Draws the charts of the last hour with uPlot. Equal margins align their time axes.
 
 export interface Line {
-  /** The name of a variable of the style sheet. */
+  /** The name of a CSS variable. */
   readonly colour: string
   readonly curve: Curve
 }
 
-/** What all charts of one drawing have in common. */
+/** The settings that all charts share. */
 export interface Frame {
   readonly width: number
   readonly times: readonly number[]
   readonly marks: Marks
-  /** Turns the name of a variable into a colour for the canvas. */
+  /** Resolves a CSS variable name to a canvas colour. */
   readonly paint: (colour: string) => string
 }
 
 export interface Scale {
   readonly text: (value: number) => string
-  /** The axis goes at least so high, so that a trifle does not look like a peak. */
+  /** The y axis reaches at least this value, so that tiny values do not look like peaks. */
   readonly topMin: number
-  /** Its marks are round in powers of two. */
+  /** Whether the axis is rounded by powers of two instead of ten. */
   readonly isBinary?: boolean
 }
 
@@ -55,7 +55,7 @@ export function drawLines(place: HTMLElement, frame: Frame, lines: readonly Line
   })
   const values = { splits: () => [0, top], values: () => ['0', scale.text(top)] }
   const shade = (plot: Plot) => {
-    // Red is for the time without a president, as the legend says.
+    // Shade absences grey, since the legend reserves red for periods without a president.
     for (const span of [...marks.absences.values()].flat()) fill(plot, span, faded(paint('ink'), 0.06))
     for (const span of marks.vacancies) fill(plot, span, faded(paint('bad'), 0.3))
   }
@@ -63,7 +63,7 @@ export function drawLines(place: HTMLElement, frame: Frame, lines: readonly Line
   return new Plot({ ...options, series: [{}, ...series] }, dataOf(frame, lines), place)
 }
 
-/** A lane for each priest, below the axis of time. It shows when the priest presided, ran, or was absent. */
+/** Draws one lane per priest, showing when it presided, ran, or was absent. */
 export function drawLanes(place: HTMLElement, frame: Frame, colours: ReadonlyMap<string, string>): Plot {
   const { paint, marks } = frame
   const names = [...colours.keys()]
@@ -94,7 +94,7 @@ interface Layout {
   readonly top: number
   readonly values: Plot.Axis
   readonly hasTimes: boolean
-  /** Draws what lies below the lines. */
+  /** Draws the background. */
   readonly below: (plot: Plot) => void
 }
 
@@ -104,7 +104,7 @@ function optionsOf({ width, times, marks, paint }: Frame, layout: Layout): Omit<
   const axis = { font: FONT, stroke: paint('soft'), ticks: { show: false }, grid: { stroke: paint('rule'), width: 1 } }
   const labels = (plot: Plot, ticks: number[], _axis: number, _space: number, tickMs: number) =>
     ticks.map((at) => {
-      // A label at the right edge would be cut.
+      // Omit labels that the right edge would clip.
       const hasRoom = plot.valToPos(to, 'x') - plot.valToPos(at, 'x') > 26
       return hasTimes && hasRoom ? clockText(at).slice(0, tickMs < 60_000 ? 8 : 5) : null
     })
@@ -116,7 +116,7 @@ function optionsOf({ width, times, marks, paint }: Frame, layout: Layout): Omit<
     height,
     padding: [7, MARGINS.right, 7, 0],
     legend: { show: false },
-    // The panel has one pointer for all charts, which also follows a finger and the keyboard.
+    // `HourPanel` draws one cursor for all charts, with touch and keyboard support.
     cursor: { show: false },
     scales: { x: { time: false, range: [from, to] }, y: { range: [0, top] } },
     axes: [
@@ -127,7 +127,7 @@ function optionsOf({ width, times, marks, paint }: Frame, layout: Layout): Omit<
   }
 }
 
-/** A value is drawn in the middle of its step. */
+/** Plots each value at the midpoint of its time step. */
 const dataOf = ({ times }: Frame, lines: readonly Pick<Line, 'curve'>[]): Plot.AlignedData => [
   times.map((end) => end - SAMPLE_MS / 2),
   ...lines.map(({ curve }) => [...curve]),
@@ -138,12 +138,12 @@ function roundUp(value: number, isBinary = false): number {
   return unit * ([1, 1.5, 2, 3, 4, 6, 8].find((factor) => unit * factor >= value) ?? 10)
 }
 
-/** @param colour as `rgb(…)` */
+/** @param colour in `rgb(…)` notation */
 const faded = (colour: string, opacity: number): string => colour.replace(')', `, ${opacity})`)
 
 /**
- * A short time is still drawn wide enough to be seen.
- * @param rows where it begins and how high it is, as shares of the chart
+ * Fills a time span, with a minimum width so that short spans stay visible.
+ * @param rows the top offset and height, as fractions of the chart's height
  */
 function fill(plot: Plot, { from, to }: Span, style: string | CanvasPattern, rows = [0, 1]): void {
   const { ctx, bbox } = plot
@@ -166,7 +166,7 @@ function dashes(plot: Plot, at: number, colour: string): void {
   ctx.restore()
 }
 
-/** An absence is striped, so that it does not differ by its colour alone. */
+/** Returns a striped pattern, so that absences are not distinguished by colour alone. */
 function stripes({ ctx }: Plot, colour: string, ground: string): CanvasPattern | string {
   const size = Math.round(6 * Plot.pxRatio)
   const tile = Object.assign(document.createElement('canvas'), { width: size, height: size })

@@ -20,14 +20,14 @@ import { link, notePlace, type Place, runbookLink } from './place.js'
 import { askToSlowClient } from './slow-down.js'
 import { RATES, rateCells, warning } from './teams.js'
 
-// The tab of all clients, and the busiest ones on the first page.
+// The Clients tab, and the overview's list of the busiest clients.
 
 const BUSIEST = 3
 const NO_PROGRAM = 'No program is connected.'
 const COUNTED =
   'Rates are averages of the last 10 s, and at first of up to a minute. Writes count only if they were not refused.'
 
-/** @param contents is left out where no priest has told anything */
+/** @param contents skipped if no priest has reported its clients */
 function shown({ clients: { answer, failure } }: UseReading, contents: (list: RatedList) => Child[]): Child[] {
   if (failure !== null) return [html('p', { class: 'bad' }, `Not read: ${failure}`)]
   if (answer === null) return [remark('The priests are being asked…')]
@@ -41,7 +41,7 @@ const UNTOLD_TEXTS: Readonly<Record<UntoldClients['why'], (priests: string) => s
   'no answer': (priests) => `The clients of ${priests} are not known, because no answer has come.`,
 }
 
-/** Says which priests have not told their clients, and why. */
+/** Explains which priests did not report their clients, and why. */
 export function untoldNotes({ untold }: ClientList): Child[] {
   const texts = Object.entries(UNTOLD_TEXTS).flatMap(([why, textOf]) => {
     const priests = untold.filter((one) => one.why === why).map(({ priest }) => priest)
@@ -50,14 +50,14 @@ export function untoldNotes({ untold }: ClientList): Child[] {
   return texts.length === 0 ? [] : [html('p', { class: 'untold', 'data-name': 'untold' }, texts.join(' '))]
 }
 
-/** Leads to this client in the tab of all. */
+/** Links to this client in the Clients tab. */
 export const clientLink = (client: ClientIdentity, label = clientLabel(client)): Child =>
   link({ view: 'clients', prefix: processOf(client) || client.address }, oneLine(label))
 
 const processOf = ({ pid, host }: ClientIdentity): string =>
   [pid !== null && `pid ${pid}`, host !== null && `on ${host}`].filter(Boolean).join(' ')
 
-/** Each text has an element of its own, so that one written from the right cannot move the others. */
+/** Wraps each text in `<bdi>`, so that right-to-left text cannot reorder the others. */
 const small = (...texts: readonly (string | false)[]): HTMLElement =>
   remark(
     ...texts
@@ -65,7 +65,7 @@ const small = (...texts: readonly (string | false)[]): HTMLElement =>
       .flatMap((text, at) => [at === 0 ? '' : ', ', html('bdi', {}, oneLine(text))]),
   )
 
-/** @param flooder its row stands out */
+/** @param flooder the client to highlight as flooding */
 function rowOf(client: RatedClient, flooder: ReturnType<typeof flooderOf>, who: Child[], cells: Child[]) {
   const floods = flooder?.client === client
   const marks = [floods && flooder.text, (client.olderSecret || client.otherMainSecret) && 'has an old secret']
@@ -80,7 +80,7 @@ const hasLeft = ({ connections }: ListedClient) => connections === 0 && 'has lef
 
 const nameOf = ({ name }: ListedClient): string => oneLine(name ?? 'no name')
 
-/** Whose secret the client has, and the way to slow it down. */
+/** Renders the client's team, and the button that rate-limits it. */
 function teamCell(follower: Follower, client: ListedClient): Child {
   const { entry, isAccount } = client
   const team =

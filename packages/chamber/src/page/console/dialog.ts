@@ -1,12 +1,12 @@
 import { oneLine } from '../../live/value-texts.js'
 import { breakable, button, byId, type Child, html } from '../elements.js'
 
-/** Opens a dialog above the page. Escape closes it, and the focus goes back to where it was. */
+/** Opens a modal dialog. Escape closes it and restores the focus. */
 export function openDialog(title: string, ...children: readonly Child[]): HTMLDialogElement {
   const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, ...breakable(oneLine(title))), ...children)
   dialog.addEventListener('close', () => {
     dialog.remove()
-    // The button that has opened it may be gone with its key or lock.
+    // The focus may have nowhere to return to, if the opening button was removed with its key or lock.
     if (document.activeElement === document.body) byId('views').focus()
   })
   document.body.append(dialog)
@@ -14,7 +14,7 @@ export function openDialog(title: string, ...children: readonly Child[]): HTMLDi
   return dialog
 }
 
-/** The user must hear of a failure even after closing its dialog. */
+/** Reopens a dialog, so that the user sees a failure that arrives after closing it. */
 export function reopen(dialog: HTMLDialogElement): void {
   if (dialog.open) return
   document.body.append(dialog)
@@ -24,8 +24,8 @@ export function reopen(dialog: HTMLDialogElement): void {
 export const textOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
 /**
- * Asks before something is done that may do harm. The focus is on the button that does nothing.
- * @param act resolves with why it has had no effect, or with null
+ * Asks for confirmation of a destructive action, with the focus on Cancel.
+ * @param act resolves with a failure message, or null on success
  */
 export function askFirst(
   title: string,

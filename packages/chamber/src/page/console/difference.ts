@@ -3,10 +3,10 @@ import { type DiffLine, excerptOf, lineDifference } from '../../live/line-differ
 import { countText } from '../../live/value-texts.js'
 import { button, html, remark } from '../elements.js'
 
-/** A difference of values with more letters than this is shown on request, since a page of such would take seconds. */
+/** Values with more characters are diffed only on request, since a page of such diffs would take seconds. */
 const LETTERS_AT_ONCE = 50_000
 
-/** Shows all that differs between two values. Null stands for a key that does not exist. */
+/** Renders a diff of two values. Null means that the key does not exist. */
 export function difference(before: string | null, after: string | null): HTMLElement {
   if (before === after) return remark('The value stayed the same.')
   const [old, now] = [before?.length ?? 0, after?.length ?? 0]
@@ -21,7 +21,7 @@ export function difference(before: string | null, after: string | null): HTMLEle
   return show
 }
 
-/** One element for the lines with the same sign that follow each other, since there may be a million. */
+/** Renders consecutive lines with the same sign as one element, since there may be a million lines. */
 function runsOf(lines: readonly DiffLine[]): HTMLElement[] {
   const runs: [sign: DiffLine[0], texts: string[]][] = []
   for (const [sign, text] of lines) {

@@ -19,7 +19,7 @@ const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, witho
 class Editor {
   readonly dialog: HTMLDialogElement
   private readonly viewer: Viewer
-  /** Null while a new key is being named. A text field cannot hold every key. */
+  /** Null when creating a key. Stored separately since a text field cannot hold every key name. */
   private readonly key: string | null
   private basis: Basis = { version: null }
   private isEdited: boolean
@@ -103,7 +103,7 @@ class Editor {
     this.answer.focus()
   }
 
-  /** The user's text stays. Saving is refused until the user has accepted to replace what the other has written. */
+  /** Shows a concurrent write, keeping the user's text. Saving keeps failing until the user agrees to overwrite it. */
   private showConflict(now: Got): void {
     const goOn = () => {
       this.restOn(now)
@@ -117,7 +117,7 @@ class Editor {
     )
   }
 
-  /** The history may change the key, so this dialog stays only if it has an edit to lose. */
+  /** Opens the history dialog. That may change the key, so the editor closes unless it has unsaved edits. */
   private showPast(key: string): void {
     if (!this.isEdited) this.dialog.close()
     showKeyPast(this.viewer, key)
@@ -133,12 +133,12 @@ class Editor {
   }
 }
 
-/** @param prefix with which its name begins */
+/** @param prefix prefills the key's name */
 export const createKey = (viewer: Viewer, prefix: string): unknown => new Editor(viewer, prefix, null, null)
 
 /**
- * Reads a key, and opens it.
- * @param draft stands in the field instead of its value
+ * Reads a key and opens it in the editor.
+ * @param draft text to show instead of the key's value
  */
 export async function editKey(
   viewer: Viewer,

@@ -5,7 +5,7 @@ import { countOf, timeText } from '../../live/value-texts.js'
 import { byId, html, patch, remark } from '../elements.js'
 import { quotaBar } from './teams.js'
 
-// The panels of the first page that show how full the store is, and what has happened.
+// The overview's panels for store usage and recent events.
 
 export function showStore({ priests }: Follower): void {
   const store = storeOf(priests)

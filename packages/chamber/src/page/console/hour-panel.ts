@@ -11,7 +11,7 @@ import { drawLanes, drawLines, type Line, MARGINS, type Scale, spanOf } from './
 
 const COLOURS = 9
 const SPANS = { '1 hour': SAMPLED_MS, '15 min': 900_000, '5 min': 300_000 }
-/** By how many steps a key moves the pointer. */
+/** How many time steps each keyboard key moves the cursor. */
 const KEYS: Readonly<Record<string, number>> = {
   ArrowLeft: -1,
   ArrowRight: 1,
@@ -25,7 +25,7 @@ const RATE: Scale = { text: (value) => `${value > 0 && value < 0.1 ? '<0.1' : co
 const TIME: Scale = { text: (ms) => (ms === 0 ? 'none' : `${countText(Math.max(ms, 0.1))} ms`), topMin: 10 }
 const BYTES: Scale = { text: sizeText, topMin: 64 * 1_024, isBinary: true }
 
-/** The parliament has one line in a chart of writes and keys. In the others each priest has its own. */
+/** `writes` and `usedBytes` have one line for the whole parliament. The other charts have one per priest. */
 const CHARTS = [
   ['writes', 'Writes', RATE],
   ['reads', 'Reads', RATE],
@@ -40,19 +40,19 @@ type Field = keyof PriestCurves | 'writes' | 'usedBytes'
 interface Shown {
   readonly hour: Hour
   readonly marks: Marks
-  /** By the names of the priests. */
+  /** Keyed by priest name. */
   readonly colours: ReadonlyMap<string, string>
-  /** The names that the parliament has now. */
+  /** The names of the current priests. */
   readonly present: readonly string[]
 }
 
-/** The charts of the overview, and their values at the step that is pointed at, or else at the last one. */
+/** The overview's charts, with their values at the cursor, or else at the latest step. */
 export class HourPanel {
   private readonly span = html('select', { 'aria-label': 'Time shown' })
   private readonly moment = html('p', { class: 'moment' })
   private readonly notes = html('div', {})
   private readonly pointer = html('div', { class: 'pointer', hidden: true })
-  /** For the keyboard and for screen readers it is a slider, whose text has the values of all charts. */
+  /** Acts as a slider for keyboards and screen readers. Its text includes all charts' values. */
   private readonly lanes = html('div', { role: 'slider', tabindex: 0, 'aria-label': 'Moment of the charts' })
   private readonly figures = CHARTS.map(([field, title, scale]) => {
     const [caption, place] = [html('figcaption', {}), html('div', { role: 'img' })]
@@ -62,9 +62,9 @@ export class HourPanel {
   private readonly body = html('div', { hidden: true }, this.moment, this.charts, legend())
   private plots: { destroy(): void }[] = []
   private shown: Shown | null = null
-  /** What the charts were drawn from. */
+  /** The inputs of the last redraw. */
   private drawn: readonly unknown[] = []
-  /** The end of the step that is pointed at. */
+  /** The end time of the step under the cursor. */
   private pointedAt: number | null = null
 
   constructor() {
@@ -73,7 +73,7 @@ export class HourPanel {
     charts.append(this.pointer)
     const head = html('div', { class: 'head' }, html('h2', {}, 'The last hour'), span)
     byId('hour').replaceChildren(head, this.body, this.notes)
-    // Only what has pointed last takes the pointer away when it leaves, since the page can move under the others.
+    // Only the last-used input device clears the cursor on leaving, since the page can scroll away under an idle mouse.
     let pointedBy = ''
     const leave = (what: string) => what !== pointedBy || this.point(null)
     charts.onpointerdown = charts.onpointermove = ({ clientX, pointerType }) => {
@@ -82,7 +82,7 @@ export class HourPanel {
       const share = (clientX - left - MARGINS.left) / (width - MARGINS.left - MARGINS.right)
       this.point(share < 0 ? null : Math.floor(share * (this.shown?.hour.times.length ?? 0)))
     }
-    // A finger hides what it points at, so its values stay until something else is touched.
+    // A finger covers the chart, so keep the cursor after a touch until the user touches something else.
     charts.onpointerleave = ({ pointerType }) => pointerType === 'touch' || leave(pointerType)
     document.addEventListener('pointerdown', (event) => event.composedPath().includes(charts) || this.point(null))
     lanes.onblur = () => leave('keyboard')
@@ -96,7 +96,7 @@ export class HourPanel {
   }
 
   draw({ told }: HourReading, { priests, team }: Follower): void {
-    // The charts count the work of all teams, so they need the main secret.
+    // Hide the charts from teams: they include every team's activity, so they need the main secret.
     byId('hour').hidden = team !== null
     const isEmpty = told === null || told.lives.length === 0
     this.body.hidden = this.span.hidden = isEmpty
@@ -105,13 +105,13 @@ export class HourPanel {
     patch(this.notes, ...[...notesOn(priests, told), ...lacks].map((text) => remark(text)))
   }
 
-  /** The page is drawn several times a second, and the charts only when their samples, width or theme have changed. */
+  /** Redraws the charts only if their inputs changed, since `draw` runs several times per second. */
   private redraw(told: NonNullable<HourReading['told']>, priests: readonly LivePriest[]): void {
     const { charts, span } = this
     const drawn = [told, span.value, charts.clientWidth, getComputedStyle(charts).color]
     if (drawn.every((part, at) => part === this.drawn[at])) return
     this.drawn = drawn
-    // A priest that was replaced keeps its lane, from what the others have seen of it.
+    // A replaced priest keeps its lane, built from the other priests' observations.
     const { sampled, terms, absences } = told.marks
     const present = priests.map(({ name }) => name)
     const names = new Set([...present, ...sampled.keys(), ...terms.keys(), ...absences.keys()])
@@ -123,7 +123,7 @@ export class HourPanel {
 
   private drawCharts(shown: Shown): void {
     const { hour, marks, colours } = shown
-    // A canvas knows no variables, and only a property that uses one has the colour of the present theme.
+    // A canvas cannot use CSS variables, so resolve the theme's colour through an element's computed style.
     const paint = (colour: string) => {
       this.pointer.style.color = `var(--${colour})`
       return getComputedStyle(this.pointer).color
@@ -137,7 +137,7 @@ export class HourPanel {
       place.setAttribute('aria-label', `${title}: ${peakText(lines, hour, scale)}`)
       this.plots.push(drawLines(place, frame, lines, scale))
     }
-    // uPlot gives a chart its size in a microtask. Without the old ones until then, the page would shrink and scroll.
+    // uPlot sizes new charts in a microtask. Removing the old ones earlier would shrink and scroll the page.
     queueMicrotask(() => {
       for (const plot of old) plot.destroy()
     })
@@ -208,7 +208,7 @@ function eventsIn({ elections, vacancies, terms, absences }: Marks, step: Span):
   return events.flatMap((event) => (event ? `${asSentence(event)}.` : [])).join(' ')
 }
 
-/** Says why there are no charts, or why they lack a priest. */
+/** Explains why the charts are missing, or omit a priest. */
 function notesOn(priests: readonly LivePriest[], told: HourReading['told']): string[] {
   const named = (why: ReturnType<typeof whyUnasked>) =>
     priests.flatMap((priest) => (whyUnasked(priest) === why ? priest.name : [])).join(', ')
@@ -218,12 +218,15 @@ function notesOn(priests: readonly LivePriest[], told: HourReading['told']): str
   return told.lives.length === 0 ? ['No priest has told its samples yet.'] : []
 }
 
-/** Clients prefer the president, so a flat line of reads may only mean that its samples were lost with it. */
+/**
+ * Warns of gaps in the samples. Clients prefer the president, so a flat read curve may just mean that its samples were
+ * lost.
+ */
 function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
   const known = hour.writes.flatMap((writes, step) => (writes === null ? [] : step))
   const lacking = priests.filter((priest) => {
     const reads = hour.priests.get(priest.name)?.reads
-    // Priests that were started together differ by a step.
+    // Tolerate one missing step, since priests that started together can differ by one.
     return whyUnasked(priest) !== 'too old' && known.filter((step) => (reads?.[step] ?? null) === null).length > 1
   })
   const names = lacking.map(({ name }) => name).join(', ')

@@ -12,16 +12,15 @@ import { showDeleted, showFolderPast, showKeyPast } from './past.js'
 import { hrefOf, link, notePlace, type Place, placeNow } from './place.js'
 import { SizesPanel } from './sizes.js'
 
-/** A row is marked for so long after it has changed. */
+/** How long a changed row stays highlighted. */
 const FRESH_MS = 1_500
 
-/** The keys with a prefix. */
 export class KeysView extends ListView<KeyPage, string> {
-  /** When each row was first seen as it is, unless that was when its page was opened. */
+  /** When each row last changed. Unset for rows unchanged since the page was opened. */
   private readonly changedAt = new WeakMap<KeyRow, number>()
 
   private readonly sizes: SizesPanel
-  /** What the link has asked to open. That waits until it is known whether there is a majority. */
+  /** The key or history that the URL asks to open, deferred until it is known whether there is a majority. */
   private wanted: Place | null = null
 
   constructor(follower: Follower, onChange: () => void) {
@@ -72,7 +71,8 @@ export class KeysView extends ListView<KeyPage, string> {
   protected async read(prefix: string, from: string | null, before: KeyPage | null): Promise<KeyPage> {
     const known = before?.rows ?? []
     const { citizen, priests } = this.follower
-    // Time also runs under a president that only the page cannot reach.
+    // A null `ballot` freezes the displayed TTLs. Use it only if decrees cannot pass, since TTLs keep running under a
+    // president that only this page cannot reach.
     const ballot = pauseOf(priests) === null ? ballotText(presidentOf(priests)?.ballot ?? null) : null
     const page = await readKeys(citizen, { prefix, from, level: this.level, known, ballot, now: systemClock.now })
     const isKnown = (row: KeyRow) =>
@@ -112,7 +112,7 @@ export class KeysView extends ListView<KeyPage, string> {
     this.noteWhileOpen({ key }, await editKey(this.follower, key, this.level))
   }
 
-  /** The address names what a dialog shows, so that it can be copied. */
+  /** Adds the dialog's key to the URL while it is open, so that the link can be shared. */
   private noteWhileOpen(what: Pick<Place, 'key' | 'history'>, dialog: HTMLDialogElement): void {
     const note = (shown: typeof what) =>
       placeNow().view === 'keys' && notePlace({ view: 'keys', prefix: this.prefix, ...shown })

@@ -8,10 +8,9 @@ import { oneLine } from '../../live/value-texts.js'
 import { button, byId, type Child, html, patch, remark, table } from '../elements.js'
 import { link, notePlace, type Place } from './place.js'
 
-/** After a failure a list is read again so often. */
 const RETRY_MS = 2_000
 
-/** The buttons below a list with several pages, which are counted from 0. */
+/** Returns the pagination buttons. `page` counts from 0. */
 export function pageTurns(page: number, hasNext: boolean, turnTo: (page: number) => void): Child[] {
   if (page === 0 && !hasNext) return []
   const turn = (label: string, to: number, isThere: boolean) =>
@@ -20,21 +19,21 @@ export function pageTurns(page: number, hasNext: boolean, turnTo: (page: number)
   return [html('p', { class: 'buttons', 'data-name': 'pages' }, ...turns)]
 }
 
-/** Says why a list was not read. It is empty if it was. */
+/** Returns the error message for a failed read, or an empty element. */
 export function failureNote({ answer, failure }: { answer: unknown; failure: string | null }): Child {
   const stale = answer === null ? '' : ' This list may be out of date.'
   const text = failure === null ? '' : `Not read: ${failure.replace(/\.$/, '')}.${stale}`
   return html('p', { class: 'bad', 'data-name': 'failure' }, text)
 }
 
-/** A view that lists what begins with a prefix, page by page. `P` says where a page begins. */
+/** A paginated list filtered by a prefix. `P` is the type of a page's start position. */
 export abstract class ListView<T, P> {
-  /** The field cannot hold every prefix, since it drops line ends. */
+  /** Stored separately from the input field, which drops line breaks. */
   prefix = ''
   protected readonly follower: Follower
   private readonly id: string
   private readonly input: HTMLInputElement
-  /** Where the page that is shown begins, and before it those of the earlier pages. It is empty for the first one. */
+  /** The start positions of the pages from the second to the current one. Empty on the first page. */
   private starts: readonly P[] = []
   private reading: RefreshedAnswer<T>
   private readonly bar: HTMLElement
@@ -64,7 +63,10 @@ export abstract class ListView<T, P> {
   protected abstract contents(answer: T): Child[]
   protected abstract nextOf(answer: T): P | null
 
-  /** Those of the class `reads` need the right to read the whole prefix, and `writes` that to write in it. */
+  /**
+   * Returns the toolbar's buttons. Class `reads` requires read access to the whole prefix, and `writes` write access
+   * within it.
+   */
   protected tools(): Child[] {
     return []
   }
@@ -72,7 +74,7 @@ export abstract class ListView<T, P> {
   open({ prefix = '' }: Place): void {
     if (prefix === this.prefix) return
     this.input.value = prefix
-    // The link that has led here goes with its list.
+    // The clicked link disappears with the old list, so move the focus.
     this.input.focus()
     this.narrowTo(prefix)
   }
@@ -92,12 +94,12 @@ export abstract class ListView<T, P> {
     const applied = follower.priests.map(({ status }) => status?.applied)
     const retry = failure === null ? '' : Math.floor(systemClock.now() / RETRY_MS)
     void reading.refresh(`${applied} ${pauseOf(follower.priests)} ${retry}`)
-    // What was shown stays for the moment until another page has come, and so does the focus.
+    // While a page loads, keep the previous contents and the focus.
     this.list.setAttribute('aria-busy', `${answer === null && failure === null}`)
     if (answer === null && failure === null) return
     const next = answer === null ? null : this.nextOf(answer)
     const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
-    // Priests up to 0.8 do not tell a team its prefixes.
+    // Priests up to 0.8 do not report a team's prefixes, so the user must type one.
     if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
     patch(
       this.list,

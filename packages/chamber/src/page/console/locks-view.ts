@@ -13,7 +13,7 @@ import { clientLink, untoldNotes } from './clients.js'
 import { askFirst } from './dialog.js'
 import { ListView } from './list-view.js'
 
-/** So many of those who hold one lock, and of those who wait for it, are named. */
+/** The most holders, and the most waiters, listed per lock. */
 const NAMED_MAX = 20
 
 interface LockPage {
@@ -23,15 +23,14 @@ interface LockPage {
   readonly readAt: number
 }
 
-/** What priests have said of those who keep these leases. */
+/** The clients that the priests report as holding `leases`. */
 interface Keepers {
   readonly leases: readonly number[]
   readonly list: ClientList
 }
 
-/** The locks with a prefix, their holders, and who waits. */
 export class LocksView extends ListView<LockPage, number> {
-  /** They are asked for apart from the locks, so that a slow priest delays only the names. */
+  /** Fetched separately from the locks, so that a slow priest delays only the client names. */
   private readonly keepers: RefreshedAnswer<Keepers>
   private leases: number[] = []
 
@@ -118,7 +117,7 @@ export class LocksView extends ListView<LockPage, number> {
   }
 }
 
-/** The first of those who hold a lock or wait for it. */
+/** Lists the first `NAMED_MAX` holders or waiters of a lock. */
 function named<W extends ListedLock['waiting'][number]>(
   tag: 'ul' | 'ol',
   all: readonly W[],

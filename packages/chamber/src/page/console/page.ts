@@ -33,20 +33,23 @@ import { showTeams } from './teams.js'
 import { showAdvice, showBanner, showParliament } from './verdict.js'
 import { WritesPanel } from './writes.js'
 
-/** How often god is asked for the priests and their processes. */
+/** The polling interval for `parliament.json`. */
 const FACTS_MS = 1_000
-/** A tunnel that has broken gives no answer at all. */
+/** The request's timeout, needed because a broken tunnel never answers. */
 const FACTS_MS_MAX = 10_000
 const LISTS = { machines: 'Priests', clients: 'Clients', keys: 'Keys', locks: 'Locks' }
-/** The ids of the views, and their titles. The first one is shown unless the address names another. */
+/** View ids and titles. The first view is the default. */
 const LEARNERS_VIEWS = { picture: 'Paxos at work', overview: 'Overview', ...LISTS }
 const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
 const SAMPLE =
   'The replay is a slow sample. It leaves out the letters of priests that were not among the first to answer.'
-/** For those who may change priests. */
+/** Shown if the page may control priests. */
 const HINT = 'Choose a priest to see what you can do to it. Writes pass while a majority is there.'
 
-/** Shows a living parliament. God serves this page and says where the priests are; they tell the rest themselves. */
+/**
+ * The console of a running parliament. The page's server supplies the priests' addresses, and the priests supply the
+ * rest.
+ */
 class LivePage {
   private readonly facts: Facts
   private readonly access: Access
@@ -72,8 +75,8 @@ class LivePage {
   private shown: Scene | null = null
   private isDrawn = true
   /**
-   * A priest is drawn anew with each change, and a browser takes a press on the old one and its end on the new one for
-   * no click.
+   * Suspends redrawing while the pointer is down. A redraw replaces the pressed element, so the browser would fire no
+   * click.
    */
   private isPressed = false
 
@@ -87,7 +90,7 @@ class LivePage {
     return this.facts.isRelayed ? this.access.token : null
   }
 
-  /** With it, god changes priests. */
+  /** The token that lets the page control priests through god (the supervisor). */
   private get token(): string | null {
     return this.facts.isRelayed ? null : this.access.token
   }
@@ -96,7 +99,7 @@ class LivePage {
     const { access, facts } = this
     window.addEventListener('hashchange', () => {
       const { token, secret } = access.takeFromAddress()
-      // A console that was started again at the same port has another token.
+      // A new token means that the console was restarted on the same port.
       if (facts.isRelayed && token !== null) location.reload()
       else if (secret !== null) this.open()
       else this.showView()
@@ -148,7 +151,7 @@ class LivePage {
   }
 
   private async askGod(): Promise<Facts> {
-    // If god has ended, the priests go on without it, and so does the page.
+    // If god (the supervisor) has exited, keep the initial facts: the priests run on without it.
     const told = await readFacts(this.consoleToken)
     this.isConsoleGone = told === null && this.facts.isRelayed === true
     const facts = told ?? { ...this.facts, troubles: {} }
@@ -156,17 +159,17 @@ class LivePage {
     return facts
   }
 
-  /** Shows the view that the address names. The form for the secret is in the first one. */
+  /** Shows the view named in the URL. Without an accepted secret, shows the first view, which has the login form. */
   private showView(): void {
     const place = placeNow()
     const views = this.facts.isRelayed ? OPERATORS_VIEWS : LEARNERS_VIEWS
-    // Links of earlier releases name the roll, which is a column of the priests.
+    // Links from earlier releases use `roll`, which maps to the Priests tab.
     const wanted = place.view === 'roll' ? 'machines' : place.view
     const [first = ''] = Object.keys(views)
     const view = this.follower !== null && Object.hasOwn(views, wanted) ? wanted : first
     this.view = view
     for (const id of Object.keys(LISTS)) byId(id).hidden = id !== view
-    // The overview and the picture share their panels.
+    // The `overview` and `picture` views share one element.
     Object.assign(byId('overview'), {
       hidden: Object.hasOwn(LISTS, view),
       className: view === 'overview' ? 'alone' : '',
@@ -227,7 +230,7 @@ class LivePage {
     input.focus()
   }
 
-  /** However often something changes, the page is drawn once a frame, and only while somebody can see it. */
+  /** Schedules a redraw: at most one per frame, and only while the page is visible. */
   private changed(): void {
     if (!this.isDrawn) return
     this.isDrawn = false
@@ -242,7 +245,7 @@ class LivePage {
     const isOverview = this.view === 'overview'
     const hasClients = isOverview || this.view === 'clients'
     this.use?.refresh(hasClients)
-    // Other tabs read neither clients nor samples, so there these warnings would be out of date.
+    // Omit these warnings on tabs that do not poll clients or samples, where they would be stale.
     const teams = (hasClients && this.use?.teams) || []
     const refused = (hasClients && this.use?.refused) || []
     const told = isOverview && this.hour?.told
@@ -281,13 +284,13 @@ class LivePage {
       ...liveScene(this.writes?.priests ?? []),
       ...(step && { letters: step.letters, tally: step.tally }),
     }
-    // It stands outside of the caption, which a screen reader would read out at each step.
+    // The replay text is outside the caption, so that screen readers do not announce every step.
     patch(byId('replay'), ...(step === null ? [] : [step.text, remark(SAMPLE)]))
-    // What is drawn anew loses the pointer that is on it, so that happens only where something has changed.
+    // Redraw only on a change, since replacing elements loses the hover state.
     if (this.shown === null || JSON.stringify(scene) !== JSON.stringify(this.shown)) {
       this.drawing.show(scene, this.shown === null ? null : news(this.shown, scene))
       this.shown = scene
-      // An empty ledger here means that nothing was heard of it.
+      // Omit empty ledgers, which here only mean that their contents are unknown.
       showLedgers({ ...scene, priests: scene.priests.filter(({ ledger }) => ledger.length > 0) })
     }
     byId('write').hidden = hasOwnLaw(priests) || team?.rights?.write.length === 0
@@ -307,7 +310,7 @@ class LivePage {
     const answer = html('output', {})
     const form = byId('write')
     form.replaceChildren(key, value, html('button', {}, 'Write'), answer)
-    /** What this form has written last. Any other key that exists is shown before it is replaced. */
+    /** This form's last write, which it may overwrite directly. Any other existing key opens in the editor first. */
     let own: (Basis & { readonly key: string }) | null = null
     const write = async (name: string, text: string) => {
       const version = await changeKey(citizen, name, own?.key === name ? own : { version: null }, text)
@@ -324,7 +327,7 @@ class LivePage {
   }
 
   private showMenuOf(name: string, at: Parameters<typeof showMenu>[0]): void {
-    // In the drawing it may be `alpha.2`.
+    // Strip the incarnation from a name such as `alpha.2`.
     const priest = this.follower?.priests.find((priest) => priest.name === name.split('.')[0])
     const { token, facts, drawing } = this
     const acting = token === null ? null : { token, changes: facts.changes, drawing, onChanged: () => this.askGod() }
@@ -332,7 +335,7 @@ class LivePage {
   }
 }
 
-/** The lines that have come to a ledger and the letters that have arrived, which the drawing highlights. */
+/** Returns events for new ledger lines and delivered messages, for the drawing to highlight. */
 function news(before: Scene, { priests, letters }: Scene): SceneEvent[] {
   const arrived = before.letters.filter(({ id }) => !letters.some((letter) => letter.id === id))
   const written = priests.flatMap(({ name, ledger }) => {
@@ -348,7 +351,7 @@ async function whenSeen(): Promise<void> {
     await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }))
 }
 
-/** Null if the server does not answer, or refuses the token. */
+/** Fetches the facts; null if the server does not answer or refuses the token. */
 const readFacts = (token: string | null): Promise<Facts | null> =>
   fetch('parliament.json', {
     headers: token === null ? {} : { authorization: `Bearer ${token}` },
@@ -372,7 +375,7 @@ const secretAdvice = (why: string): HTMLElement[] => [
 
 export async function startLive(): Promise<void> {
   const access = new Access()
-  // God needs no token, and a proxy before it may want that header for itself.
+  // Try without the token first: god (the supervisor) needs none, and a proxy may use the Authorization header itself.
   const facts = (await readFacts(null)) ?? (await readFacts(access.token))
   if (facts !== null) return new LivePage(facts, access).start()
   showBanner(NO_CONSOLE)

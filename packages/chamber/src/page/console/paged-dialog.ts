@@ -6,13 +6,13 @@ const ITEMS_SHOWN = 20
 
 export interface PagedOptions {
   readonly title: string
-  /** Names the list for those who cannot see it. */
+  /** The list's label for screen readers. */
   readonly label: string
-  /** The buttons for the page before, the next one and the last one. */
+  /** The labels of the previous, next and last page buttons. */
   readonly turns: readonly [string, string, string]
-  /** What stands above the list. */
+  /** Content above the list. */
   readonly head?: readonly Child[]
-  /** What stands beside the button that closes the dialog. */
+  /** Extra buttons beside Close. */
   readonly buttons?: readonly Child[]
 }
 
@@ -37,8 +37,9 @@ export class PagedDialog {
   }
 
   /**
-   * Runs one reading at a time, and shows its error or the trouble that it resolves with. Closing the dialog ends it.
-   * @param news stands before that
+   * Runs `read`, aborting any earlier read, and shows its error or the message that it returns. Closing the dialog
+   * aborts it.
+   * @param news text to show before that message
    */
   async attempt(read: (signal: AbortSignal) => Promise<string>, news = ''): Promise<void> {
     this.reading.abort()
@@ -50,7 +51,7 @@ export class PagedDialog {
       Object.assign(this.answer, { className: text && 'bad', textContent: oneLine(`${news} ${text}`.trim()) })
   }
 
-  /** @param summaryOf gets the places of the first and the last item of the page, counted from 1 */
+  /** @param summaryOf receives the 1-based positions of the page's first and last item */
   show<Item>(
     all: readonly Item[],
     itemOf: (item: Item, place: number) => Child[],
@@ -60,7 +61,7 @@ export class PagedDialog {
     const items = all.slice(first, first + ITEMS_SHOWN).map((item, at) => html('li', {}, ...itemOf(item, first + at)))
     this.summary.textContent = summaryOf(first + 1, first + items.length)
     this.list.replaceChildren(...items)
-    // The button that had the focus may be gone. Otherwise the focus stays, since the user may be about to press a key.
+    // Move the focus only if the focused button was removed, since the user may be about to press a key.
     if (document.activeElement === document.body) this.list.focus()
     this.list.scrollTop = 0
     const starts = [first - ITEMS_SHOWN, first + ITEMS_SHOWN, all.length - 1 - ((all.length - 1) % ITEMS_SHOWN)]

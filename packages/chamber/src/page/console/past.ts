@@ -19,7 +19,7 @@ import { difference } from './difference.js'
 import { PagedDialog } from './paged-dialog.js'
 import { showUndo } from './undo.js'
 
-// The dialogs for the history of a key, for that of a folder, and for its deleted keys.
+// The dialogs for key history, folder history and deleted keys.
 
 const OUT_OF_REACH =
   'The value before this is out of reach: no priest has the state of that time, or they run a release before 0.8. Look into a backup.'
@@ -111,7 +111,7 @@ function deletedKey(
   return [html('div', { class: 'head' }, name, html('span', {}, ...actions)), causeOf(change)]
 }
 
-/** @param within the prefix of the list, beyond which a team may have no right */
+/** @param within the list's prefix, outside which a team may have no access */
 function deletedFolder(viewer: Viewer, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
   const prefix = deletion.folder.length > within.length ? deletion.folder : within
   const decrees = [...new Set(deletion.keys.map(({ decree }) => decree))].reverse()
@@ -164,7 +164,7 @@ const causeOf = ({ time, who, operation, decree, value }: HistoryChange): HTMLEl
   )
 
 interface PastDialog {
-  /** @param news what the user has just achieved */
+  /** @param news a success message to show */
   readonly reload: (news?: string) => void
   readonly attempt: PagedDialog['attempt']
 }

@@ -1,14 +1,14 @@
 import { asSentence } from '../../scene/explain.js'
 import { breakable, type Child, html } from '../elements.js'
 
-/** What a link within the console leads to. It stands after the `#`, which browsers send to no server. */
+/** A location within the console. It is stored in the URL fragment, which browsers do not send to servers. */
 export interface Place {
   readonly view: string
-  /** What the view's list is narrowed to. */
+  /** Filters the view's list. */
   readonly prefix?: string | undefined
-  /** The account or entry that the tab of clients is narrowed to. */
+  /** Filters the Clients tab by account or rights-file entry. */
   readonly team?: string | undefined
-  /** The key that is open. */
+  /** The key that is open in the editor. */
   readonly key?: string | undefined
   /** The key whose history is open. */
   readonly history?: string | undefined
@@ -24,16 +24,16 @@ export function placeNow(): Place {
   return { view, prefix, team, key, history }
 }
 
-/** It never has a token or a secret, so a copied link gives away only the name of a key. */
+/** Returns a link without token or secret, so sharing it reveals at most a key's name. */
 export function hrefOf(place: Place): string {
   const fields = new URLSearchParams(Object.entries(place).filter(([, text]) => text))
   return `#${fields.toString().replaceAll('%2F', '/')}`
 }
 
-/** Lets the address say what is shown already, without a further step for the browser's Back. */
+/** Updates the URL without adding a browser history entry. */
 export const notePlace = (place: Place): void => history.replaceState(history.state, '', hrefOf(place))
 
-/** @param act what a plain click does instead of following the link. With Ctrl and the like, the browser decides. */
+/** @param act runs on a plain click instead of navigation. Clicks with modifier keys are left to the browser. */
 export function link(place: Place, label: string, style = 'link', act?: () => void): HTMLAnchorElement {
   const element = html('a', { href: hrefOf(place), class: style }, ...breakable(label))
   if (act !== undefined)
@@ -45,7 +45,10 @@ export function link(place: Place, label: string, style = 'link', act?: () => vo
   return element
 }
 
-/** The build puts the runbook beside the page. @param runbook as a verdict names a section */
+/**
+ * Links to a section of the runbook, which the build puts beside the page.
+ * @param runbook the reference in a health verdict, ending in `#section`
+ */
 export function runbookLink(runbook: string | null | undefined): Child {
   const section = runbook?.split('#')[1]
   if (section === undefined) return ''

@@ -13,14 +13,14 @@ const LABELS: Readonly<Record<string, string>> = {
 
 interface Acting {
   readonly token: string
-  /** What god offers to do. */
+  /** The actions that god (the supervisor) supports. */
   readonly changes: readonly string[]
   readonly drawing: Drawing
-  /** Shows at once what has become of the process. */
+  /** Called after an action, to refresh the process state immediately. */
   readonly onChanged: () => unknown
 }
 
-/** The entries of a priest's menu. One that is only silent may be slow or frozen, so everything is offered for it. */
+/** Returns a priest's menu items. A merely silent priest may be slow or frozen, so it gets every action. */
 export function actionsFor(priest: LivePriest, acting: Acting): MenuItem[] {
   const absence = absenceOf(priest)
   return acting.changes
@@ -40,7 +40,7 @@ async function perform(priest: string, change: string, { token, drawing, onChang
   if (at !== null) showMenu(at, [why], [])
 }
 
-/** The text above these entries. */
+/** Returns the status text at the top of a priest's menu. */
 export function about(name: string, priest: LivePriest | undefined): string {
   const { status = null, silence = null } = priest ?? {}
   const absence = priest ? absenceOf(priest) : null

@@ -5,9 +5,7 @@ import { dateText, oneLine } from '../../live/value-texts.js'
 import { shortNumber } from '../../scene/labels.js'
 import { byId, html, patch, remark, table } from '../elements.js'
 
-// The table of priests on the first page, and the one in their own tab.
-
-/** @param isWide there is room for addresses and seats */
+/** @param isWide whether to add the address and role columns */
 export function showPriests(follower: Follower, isWide: boolean): void {
   const { priests, verdict, roll } = follower
   const { rows: places, change } = rollOf(roll, priests)
@@ -48,7 +46,7 @@ const waiting = (change: string | null): HTMLElement[] =>
 
 const FIGURES = ['release', 'free disk', 'memory in use', 'heap limit', 'certificate ends', 'history since']
 
-/** Each priest's place on the roll, and its machine. A figure is marked where the verdict has a problem with it. */
+/** Renders the Priests tab, marking the figures for which the health verdict reports a problem. */
 export function showMachines(follower: Follower): void {
   const { priests, verdict, roll } = follower
   const { rows: places, change } = rollOf(roll, priests)

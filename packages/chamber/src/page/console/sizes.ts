@@ -12,12 +12,12 @@ interface Measurement {
   failure: string | null
 }
 
-/** What takes the space in a folder. That needs all its values, so it is read only on request. */
+/** Shows what takes up space in a folder. This reads all its values, so it runs only on request. */
 export class SizesPanel {
   readonly element = html('section', { class: 'list sizes', 'aria-label': 'Sizes', hidden: true })
   private readonly linkTo: (name: string, isFolder: boolean) => Child
   private readonly onChange: () => void
-  /** Of the open folder and of those around it, so that going back needs no second reading. */
+  /** The measurements of the open folder and its ancestors, so that going back needs no reread. */
   private kept: readonly Measurement[] = []
   private prefix = ''
 

@@ -8,20 +8,23 @@ import { button, html, remark } from '../elements.js'
 import { askFirst, openDialog, textOf } from './dialog.js'
 import { hrefOf } from './place.js'
 
-// The dialogs that give an account limits and lift them. Each then leads to the account, as the president tells it.
+// The dialogs that set and lift an account's rate limits. On success they navigate to the account and reread it.
 
 const presentText = (limits: Limits): string => `It has ${limitsText(limits, 'a limit of ')} now`
 
-/** The page reloads itself when priests come or go, so the tab's storage keeps what it has replaced. */
+/**
+ * The `sessionStorage` key for an account's previous limits, which must survive the page's reloads when priests join or
+ * leave.
+ */
 const memoryKey = ({ parliament }: Follower, { name }: Account): string => `limits ${parliament} ${name}`
 
-/** The limits that an account had before this tab slowed it; null if it has not, or they were changed since. */
+/** Returns the account's limits from before this tab changed them; null if it did not, or they have changed again. */
 export function limitsBefore(follower: Follower, account: Account): Limits | null {
   const { set, before } = JSON.parse(storage()?.getItem(memoryKey(follower, account)) ?? '{}')
   return set?.rate === account.rate && set?.bandwidth === account.bandwidth ? before : null
 }
 
-/** A browser that blocks cookies throws here. */
+/** Accessing `sessionStorage` throws if the browser blocks cookies. */
 function storage(): Storage | null {
   try {
     return sessionStorage
@@ -62,7 +65,7 @@ function askForLimits(follower: Follower, title: string, account: Account, propo
     field(proposed.bandwidth && proposed.bandwidth / 1_024, 2 ** -10, 'any'),
   ]
   const set = async () => {
-    // A field with text that is no number seems empty, and must not pass for "no limit".
+    // A number field with invalid text reads as empty, which must not be taken for "no limit".
     if (!rate.validity.valid) return 'Nothing was changed: the writes must be a whole number from 1 to a billion.'
     if (!kib.validity.valid) return 'Nothing was changed: the KiB must be a number from 0.001 to a billion.'
     if (rate.value === '' && kib.value === '') return 'Nothing was changed: give at least one limit.'
@@ -102,7 +105,7 @@ export function askToPutBack(follower: Follower, account: Account, before: Limit
   )
 }
 
-/** @param kept what this tab may put back */
+/** @param kept the previous limits, remembered for "Put back" */
 async function replaceLimits(
   follower: Follower,
   account: Account,
@@ -113,7 +116,7 @@ async function replaceLimits(
   storage()?.setItem(memoryKey(follower, account), JSON.stringify({ set: limits, before: kept }))
   const before = location.hash
   location.assign(hrefOf({ view: 'clients', team: account.name }))
-  // The tab reads the accounts at once whenever it is opened.
+  // If the URL did not change, fire `hashchange` anyway, so that the tab rereads the accounts immediately.
   if (location.hash === before) window.dispatchEvent(new HashChangeEvent('hashchange'))
   return null
 }

@@ -8,7 +8,7 @@ import { asSentence } from '../../scene/explain.js'
 import { byId, type Child, html, patch, remark } from '../elements.js'
 import { link } from './place.js'
 
-// Shows use against limits: the overview's panel of teams, and the figures that accounts and clients share.
+// The overview's panel of team usage and limits, and the rate cells shared by the account and client tables.
 
 export const RATES = ['reads/s', 'writes/s', 'refused/s', 'written/s']
 
@@ -19,7 +19,7 @@ export const rateCells = (rates: ClientCounts): Child[] => [
   passedText(sizeText, rates.passedBytes, rates.writtenBytes),
 ]
 
-/** Priests up to 0.9 count only the tries. */
+/** Priests up to 0.9 count only attempted writes, which are shown as an upper bound. */
 const passedText = (text: (count: number) => string, passed: number | undefined, tried: number): string =>
   `${passed === undefined && tried > 0 ? '≤ ' : ''}${text(passed ?? tried)}`
 
@@ -57,7 +57,10 @@ const SLOWED = 'After a short burst, writes beyond the limit wait, and fail at t
 const FULL =
   'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
 
-/** A team sees its own limits first. An operator sees the teams that have reached theirs, beside the charts. */
+/**
+ * Shows a team its own limits at the top. An operator sees the teams that have reached their limits, next to the
+ * charts.
+ */
 export function showTeams(
   { team, priests }: Follower,
   teams: readonly TeamUse[],

@@ -18,17 +18,20 @@ import { PagedDialog } from './paged-dialog.js'
 
 export interface UndoWish {
   readonly what: Watched
-  /** These are undone, and none between them, until the user chooses another span. The oldest comes first. */
+  /** The decrees to undo, oldest first. Those in between are left alone unless the user picks another range. */
   readonly decrees: readonly number[]
   /** The last decree that has changed these keys. */
   readonly latest: number
-  /** The decrees that may belong to one action with those. */
+  /** The range of decrees that may be part of the same user action as `decrees`. */
   readonly burst: Span
-  /** Something may have been written. @param news says so if all is done */
+  /**
+   * Called after each attempt to write the undo.
+   * @param news a success message, or empty if the undo did not complete
+   */
   readonly onWritten: (news: string) => void
 }
 
-/** Shows the plan that undoes a span of decrees, and writes that very plan when the user confirms it. */
+/** Shows the plan for undoing a range of decrees, and writes exactly that plan when the user confirms. */
 export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst, onWritten }: UndoWish): void {
   const [oldest = 0, newest = 0] = [given[0], given.at(-1)]
   const field = (value: number) => html('input', { class: 'decree', type: 'number', min: 1, step: 1, value })
@@ -63,13 +66,13 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
     head: [span],
     buttons: [confirm],
   })
-  /** Those of the plan that is shown. */
+  /** The parts of the displayed plan. */
   let parts: readonly PlanPart[] = []
   from.oninput = to.oninput = () => plan()
   plan()
   dialog.list.focus()
 
-  /** @param trouble why the plan is made again */
+  /** @param trouble the failure that caused replanning */
   function plan(trouble = ''): void {
     const decrees = { from: from.valueAsNumber, to: to.valueAsNumber }
     hint.hidden = !(decrees.from > burst.from || decrees.to < burst.to)
@@ -85,7 +88,7 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
       })
       signal.throwIfAborted()
       parts = partsOf(made)
-      // What is left out comes first, so that nobody misses it behind many pages.
+      // List skipped keys first, so that they are not overlooked on a later page.
       dialog.show([...made.leftOut, ...made.changes], itemOf, () => summaryOf(made, parts.length))
       confirm.disabled = parts.length === 0
       return trouble

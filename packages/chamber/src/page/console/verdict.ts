@@ -6,7 +6,7 @@ import { asSentence } from '../../scene/explain.js'
 import { byId, html, patch } from '../elements.js'
 import { runbookLink } from './place.js'
 
-// Says above every view, and in the title of the tab, which parliament this is and how it is.
+// Shows the parliament's id and hosts above every view.
 
 export function showParliament({ parliament, team }: Follower, priests: readonly { readonly url: string }[]): void {
   const hosts = [...new Set(priests.map(({ url }) => new URL(url).hostname))].join(', ')
@@ -15,7 +15,7 @@ export function showParliament({ parliament, team }: Follower, priests: readonly
 }
 
 export function showBanner({ health, word, summary, runbook, items }: Banner): void {
-  // A long list of problems scrolls, which the keyboard can do only with the focus.
+  // Make the list of problems focusable, so that the keyboard can scroll it.
   Object.assign(byId('verdict'), { className: health, tabIndex: items.length > 0 ? 0 : -1 })
   document.title = `${word} · Paxon`
   const headline = [html('b', { class: 'sign' }, `${word}: `), `${summary}. `, runbookLink(runbook)]

@@ -12,14 +12,14 @@ import { link } from './place.js'
 
 const DECREES_SHOWN = 40
 const LINES_SHOWN = 8
-/** The history is read at most so often. */
+/** The minimum interval between history reads. */
 const READ_MS = 1_000
-/** Each prefix of a team costs a reading of its own, so the writes of only so many are shown. */
+/** The most prefixes of a team to show writes for, since each needs its own request. */
 const PREFIXES_MAX = 8
-/** How a priest tells of a decree that is too long for it to keep. */
+/** Matches a priest's placeholder for a decree too long to keep. */
 const LARGE = /^a decree of \d+ bytes$/
 
-/** The latest writes on the first page. A discreet page shows values and housekeeping only on request. */
+/** The overview's list of latest writes. With `isDiscreet`, values and housekeeping decrees are hidden by default. */
 export class WritesPanel {
   private readonly follower: Follower
   private readonly isDiscreet: boolean
@@ -41,7 +41,7 @@ export class WritesPanel {
     }, onChange)
   }
 
-  /** The priests with as much in their ledgers as this panel shows. */
+  /** The priests, with their ledgers reduced to what this panel shows. */
   get priests(): readonly LivePriest[] {
     if (this.showsAll) return this.follower.priests
     return this.follower.priests.map((priest) => {
