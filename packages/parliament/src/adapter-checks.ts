@@ -1,7 +1,7 @@
 import { checkOptionsOf } from '@paxon/messenger'
 import { badRequest, nameValue, type OptionNames } from '@paxon/wire'
 
-/** Checks what an adapter is made with, so that a mistake shows at the start and not at the first request. */
+/** Validates the arguments of an adapter, so that a mistake is reported at startup and not at the first request. */
 export function checkAdapter(
   what: string,
   citizen: unknown,

@@ -11,8 +11,8 @@ import { runningCommand } from './running-command.js'
 import { readOrRefuse, type Setting, yesOrNo } from './settings/settings.js'
 import { shownPath } from './settings/value-parsers.js'
 
-// Reads command lines with yargs, and prints help and completions. It works in two steps: the first words name the
-// command, whose module is then loaded and tells yargs which flags there are.
+// Parses command lines with yargs, and prints help and shell completions. Parsing has two steps: the first words select
+// the command, then its module is loaded and declares its flags to yargs.
 
 /**
  * Runs the command that a command line names, or prints help.
@@ -30,7 +30,7 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
   const { command, path } = target
   const asksForHelp = flags.help === true || (command?.args === undefined && _.length === 1 && _[0] === 'help')
   if (asksForHelp) {
-    // Declared only here: yargs would also accept a flag by the name of an argument.
+    // Declare positional arguments only for help: otherwise yargs would also accept them as flags of the same name.
     for (const [name, describe] of Object.entries(command?.args ?? {})) line.positional(name, { describe })
     const help = await line.getHelp()
     printText(`${target.commands === COMMANDS ? mainHelp(help, target.argv.includes('--all')) : help}\n`)
@@ -45,12 +45,12 @@ export async function runCommandLine(argv: readonly string[]): Promise<number> {
   return await runCommand(command, flags, args, program)
 }
 
-/** The script of `parliament completion` calls `parliament` with this, its name, and the words so far. */
+/** The shell completion script calls `parliament` with this flag, the program's name, and the words typed so far. */
 const COMPLETIONS = '--get-yargs-completions'
 
-/** What the first words of a command line name: a command, or a group of commands of which none is named yet. */
+/** What the first words of a command line select: a command, or a group whose subcommand is not given yet. */
 interface Target {
-  /** `parliament decree put` */
+  /** The words that selected the target, such as `parliament decree put`. */
   readonly path: string
   readonly describe: string
   readonly command: Command | null
@@ -59,7 +59,6 @@ interface Target {
   readonly argv: readonly string[]
 }
 
-/** @throws ParliamentError USAGE where a word is no command */
 async function findTarget(
   argv: readonly string[],
   group: Pick<Target, 'path' | 'describe' | 'commands'> = {
@@ -87,12 +86,11 @@ async function findTarget(
   return await findTarget([entry.byDefault, ...others], { ...below, commands: members })
 }
 
-/** The command that the user most likely meant; null if none is likely. */
 function meantBy(word: string, commands: readonly Entry[]): string | null {
   const names = commands.map(commandName)
   const other = nameOfOther(word) ?? COMMANDS.map(commandName).find((name) => name === word)
   if (other === undefined) return nearestName(word, names)
-  // In a group it may be a command that is in none: `decree get` means `parliament get`.
+  // Inside a group, the word may name a top-level command: for `decree get`, suggest `parliament get`.
   return commands === COMMANDS || names.includes(other) ? other : `parliament ${other}`
 }
 
@@ -134,7 +132,10 @@ const EXAMPLES = [
 const HELP_WIDTH_MAX = 110
 const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns || HELP_WIDTH_MAX)
 
-/** Puts the commands into sections, which yargs can do only with flags. The short form ends after the usual ones. */
+/**
+ * Regroups yargs' help with the commands in sections; yargs can group only flags. Without `showsAll`, the output ends
+ * after `USUAL_SECTIONS`.
+ */
 function mainHelp(help: string, showsAll: boolean): string {
   const [head, optionsAndExamples] = help.split(/^Commands:\n.*?\n\n/ms)
   if (showsAll) return `${head}${commandSections(Object.keys(HELP_SECTIONS))}${optionsAndExamples}`
@@ -142,7 +143,7 @@ function mainHelp(help: string, showsAll: boolean): string {
   return `${head}${commandSections(USUAL_SECTIONS)}${wrap(more, helpWidth()).join('\n')}`
 }
 
-/** Scripts find the commands by the heading and by the beginning of their lines, so both are as yargs writes them. */
+/** Formats the command list. The heading and the start of each line keep yargs' format, since scripts parse them. */
 function commandSections(shown: readonly string[]): string {
   const start = '  parliament '
   const indent = start.length + Math.max(...COMMANDS.map((entry) => commandName(entry).length)) + 2
@@ -159,7 +160,11 @@ function commandSections(shown: readonly string[]): string {
   return `Commands:\n${sections.join('')}`
 }
 
-/** @param choices for completions only: gives yargs the allowed values, about which its messages are several lines */
+/**
+ * Builds the yargs parser for a target.
+ * @param choices whether to declare each flag's allowed values. Only for completions, since yargs' error messages about
+ * them span several lines
+ */
 function parserFor({ path, describe, command, commands }: Target, choices = false): Argv {
   const args = command === null ? ['<command>'] : command.usage.split(' ').slice(1)
   const groupExamples = commands.flatMap(({ examples = [] }) => examples.slice(0, 1))
@@ -171,7 +176,7 @@ function parserFor({ path, describe, command, commands }: Target, choices = fals
     .parserConfiguration(PARSING)
     .locale('en')
     .wrap(helpWidth())
-    // yargs' own help would also answer to a last argument `help`, which may be a key or a value.
+    // Disable yargs' built-in help: it would also trigger on a last argument `help`, which may be a key or a value.
     .help(false)
     .options(COMMON_FLAGS)
     .version('version', 'show the version', version())
@@ -201,9 +206,9 @@ const optionOf = ({ kind, describe, env, defaultText }: Setting<unknown>) => ({
 })
 
 /**
- * Writes `--json` as `--json=true`. yargs takes an argument `true` or `false` behind a switch for the value of the
- * switch, and has no setting against it that would still allow `--json=false`. It also takes every other value than
- * `true` for false, so `--json=yes` is read here.
+ * Gives each boolean flag an explicit value: `--json` becomes `--json=true`. Otherwise yargs would consume a following
+ * argument `true` or `false`, and no option prevents that while still allowing `--json=false`. yargs also treats every
+ * value but `true` as false, so values such as `--json=yes` are parsed here.
  */
 function withClosedSwitches({ argv, command }: Target): string[] {
   const { settings = {}, aliases = {} } = command ?? {}
@@ -216,7 +221,10 @@ function withClosedSwitches({ argv, command }: Target): string[] {
   })
 }
 
-/** yargs would read `-at` as the flags `-a` and `-t`, where a value was meant, or `--at`. */
+/**
+ * Returns known long flags typed with a single dash. yargs would read `-at` as `-a -t`, although the user meant `--at`
+ * or a value.
+ */
 function flagsWithOneDash({ command, argv }: Target): string[] {
   const end = argv.includes('--') ? argv.indexOf('--') : argv.length
   const known = [...Object.keys(command?.settings ?? {}), ...Object.keys(COMMON_FLAGS), 'version']
@@ -224,8 +232,8 @@ function flagsWithOneDash({ command, argv }: Target): string[] {
 }
 
 /**
- * yargs leaves unknown flags among the arguments, or takes them for the value of the flag before them. An argument may
- * begin with dashes too, but only a flag has a letter behind them. `--if=--x` gives such a value all the same.
+ * Throws a usage error for unknown flags, which yargs leaves among the arguments or takes as the value of the preceding
+ * flag. A word counts as a flag if a letter follows its dashes. Such a value can still be given as `--if=--x`.
  */
 function refuseUnknownFlags(
   args: readonly string[],
@@ -236,7 +244,7 @@ function refuseUnknownFlags(
   const taken = Object.entries(values).flatMap(([flag, value]) =>
     [value].flat().flatMap((text) => (isFlag(String(text)) ? [{ flag, text: String(text) }] : [])),
   )
-  // A secret may begin with a dash.
+  // The word may be a secret that begins with a dash, so mask it in the error.
   const asShown = taken.map(({ flag, text }) => (command?.settings[flag]?.isSecret ? shownPath(text) : text))
   const flags = [...args.filter(isFlag), ...asShown]
   const unknown = flags.map((text) => text.replace(/=.*/s, ''))
@@ -258,7 +266,7 @@ function refuseUnknownFlags(
   )
 }
 
-/** yargs can demand arguments, but does not find those behind `--`. */
+/** Checks the number of arguments. yargs' own check would miss those after `--`. */
 function refuseWrongCount(args: readonly string[], command: Command, path: string): void {
   const [, ...names] = command.usage.split(' ')
   const missing = names.filter((name) => name.startsWith('<')).slice(args.length)
@@ -274,7 +282,6 @@ function refuseWrongCount(args: readonly string[], command: Command, path: strin
   throw wrongUse(`too many arguments${advice}`, path)
 }
 
-/** ` (did you mean status?)` */
 function hint(likely: readonly (string | null)[]): string {
   const names = [...new Set(likely)].filter((name) => name !== null)
   return names.length === 0 ? '' : ` (did you mean ${names.join(', ')}?)`
@@ -284,14 +291,15 @@ const wrongUse = (what: string, path: string): ParliamentError =>
   new ParliamentError('USAGE', `${what}: see ${path} --help`)
 
 /**
- * Prints what may come next, a word a line.
+ * Prints the shell completions, one per line.
  * @param words the command line so far; the last one is being typed, and may be empty
  */
 async function printCompletions(words: readonly string[]): Promise<number> {
   const [typed, current = ''] = [words.slice(0, -1), words.at(-1)]
   const target = await findTarget(typed)
   const offered = await parserFor(target, true).getCompletion([...target.argv, current])
-  // If nothing is offered, the shell completes the names of files. If only flags are offered, it types their dashes.
+  // For free text, drop the flags: the shell would insert their common dashes. With nothing offered, it completes file
+  // names.
   const isFreeText = current === '' && expectsFreeText(target)
   const shown = isFreeText ? offered.filter((word) => target.command !== null && !word.startsWith('-')) : offered
   printText(shown.map((word) => `${word}\n`).join(''))

@@ -1,19 +1,18 @@
 import type { Command } from './define-command.js'
 import type { Settings } from './settings/settings.js'
 
-/** A command in the list. Its module is loaded only when it is called, since loading all takes half a second. */
+/** An entry of the command table. Its module is loaded on demand, since loading all commands takes half a second. */
 export interface Entry {
   readonly usage: string
   readonly describe: string
-  /** For the help of the group that the command is in. */
+  /** Examples shown in the help of the command's group. */
   readonly examples?: Command['examples']
-  /** The command of a group that runs if none is named. */
+  /** For a group: the subcommand that runs if none is given. */
   readonly byDefault?: string
-  /** Several commands are those of a group, such as `decree put` and `decree delete`. */
+  /** Loads the command, or the subcommands of a group, such as `decree put` and `decree delete`. */
   readonly load: () => Promise<Command | readonly Command[]>
 }
 
-/** The name of a command, which begins its usage. */
 export const commandName = ({ usage }: Pick<Entry, 'usage'>): string => usage.split(' ')[0] ?? ''
 
 /** The headings of the help, in their order. */
@@ -32,10 +31,9 @@ export const HELP_SECTIONS = {
 /** The sections of a plain `parliament --help`, which must fit on one screen. `--all` adds the others. */
 export const USUAL_SECTIONS: readonly (keyof typeof HELP_SECTIONS)[] = ['everyday', 'operating', 'inside']
 
-/** All that is known of a command before its module is loaded. */
 interface Row extends Entry {
   readonly section: keyof typeof HELP_SECTIONS
-  /** What other stores and tools call it. They are suggestions for an unknown command, and run nothing. */
+  /** The command's names in other tools. They are not aliases, and only feed the "did you mean" hint. */
   readonly otherNames?: readonly string[]
 }
 
@@ -377,10 +375,10 @@ export const COMMANDS: readonly Row[] = [
 ]
 
 /**
- * Looks for names in the settings of all commands. It loads only as many commands as that takes, and usually none.
- * @param own the settings of the command that runs
- * @param namesOf the names that settings declare, such as their variables
- * @returns the names that no command declares; if there are any, `known` has all that are declared
+ * Checks `names` against the settings of all commands. It loads commands only until every name is found, usually none.
+ * @param own the settings of the running command
+ * @param namesOf extracts the names that settings declare, such as their environment variables
+ * @returns `unknown`, the names that no command declares; if there are any, `known` has all declared names
  */
 export async function undeclared(
   names: readonly string[],
@@ -395,7 +393,7 @@ export async function undeclared(
   return { unknown: names.filter((name) => !known.has(name)), known: [...known] }
 }
 
-/** Other names that stand for more than the name of a command. */
+/** Like `otherNames`, for "did you mean" hints that need a subcommand or a flag. */
 const OTHER_FORMS: Readonly<Record<string, readonly string[]>> = {
   'decree transact': ['transact', 'txn', 'multi'],
   'decree propose': ['propose', 'apply', 'exec'],
@@ -404,7 +402,7 @@ const OTHER_FORMS: Readonly<Record<string, readonly string[]>> = {
   '--version': ['version'],
 }
 
-/** The command that goes by another name elsewhere. */
+/** Returns the command that other tools call `word`, such as `put` for `set`. */
 export function nameOfOther(word: string): string | undefined {
   const row = COMMANDS.find(({ otherNames }) => otherNames?.includes(word))
   return row ? commandName(row) : Object.entries(OTHER_FORMS).find(([, others]) => others.includes(word))?.[0]

@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
 /**
- * Lets Node 22 and later keep the compiled code of this program for its next start. Only the command line calls this,
- * since the setting belongs to the whole process. Without a folder that it can write to, the program only starts later.
+ * Enables the compile cache of Node 22 and later, for a faster next start. Only the command line calls this, since the
+ * setting is process-wide. Without a writable folder, the program merely starts more slowly.
  */
 export function useCompileCache(): void {
   const enable: unknown = Reflect.get(Module, 'enableCompileCache')
@@ -15,12 +15,12 @@ export function useCompileCache(): void {
 }
 
 /**
- * Node runs what it finds in the cache, so no other user may be able to write there. Its default folder is shared.
- * @returns null if there can be no such folder
+ * Returns a cache folder that only this user can access, or null. Node executes what it finds in the cache, so its
+ * default folder, which all users share, is not safe.
  */
 export function privateFolder(parent: string): string | null {
   const user = process.geteuid?.()
-  // Without the dot it could be the folder of a priest, as for `audit /tmp` in docker-compose.yml.
+  // The leading dot keeps it from being taken for a priest's folder, as by `audit /tmp` in docker-compose.yml.
   const folder = join(parent, `.paxon-compile-cache-${user}`)
   try {
     if (lstatSync(folder, { throwIfNoEntry: false }) === undefined) mkdirSync(folder, { mode: 0o700 })

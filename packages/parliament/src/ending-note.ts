@@ -2,34 +2,35 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-// Watchers such as nodemon signal a whole tree of processes, and may start the next one at once. So while `up` ends an
-// island with a law of the user's own, a file says how far it is. Its priests and the next `up` wait for that.
+// File watchers such as nodemon signal a whole process tree, and may start the next run immediately. So while `up`
+// shuts down a cluster with a custom law, it records its current step in a file. Its priests and the next `up` wait on
+// that file.
 
 export type Step = 'pausing' | 'leaving'
 
-/** How much later than its priests `up` may get the same signal, ms. */
+/** How much later than its priests `up` may receive the same signal. */
 const SIGNAL_MS = 300
 const POLL_MS = 50
-/** No step takes so long, ms. The number of a process that was killed may belong to another one by now. */
+/** The longest wait for one step. The limit is needed because the pid of a killed `up` may have been reused. */
 const STEP_MS_MAX = 30_000
 
 const noteIn = (dir: string): string => join(dir, 'ENDING')
 
-/** @param step null removes the note */
+/** Records this process's shutdown step in `dir`. A null `step` removes the file. */
 export function noteEnding(dir: string, step: Step | null): void {
   try {
     if (step === null) return rmSync(noteIn(dir), { force: true })
     writeFileSync(`${noteIn(dir)}.new`, `${process.pid} ${step}`)
     renameSync(`${noteIn(dir)}.new`, noteIn(dir))
   } catch {
-    // The island must end on a full disk too.
+    // Ignore the error: shutdown must work on a full disk too.
   }
 }
 
-/** Resolves when no other `up` is ending this island. */
+/** Resolves when no other `up` is shutting down the cluster in `dir`. */
 export const afterEnding = (dir: string): Promise<void> => waitWhile(() => stepIn(dir) !== null)
 
-/** Lets a priest act on a signal, but not before an `up` that has got the same one has paused the law. */
+/** Delays a priest's reaction to a signal until an `up` that received the same signal has paused the law. */
 export async function afterPausing(dir: string, act: (isEnding: boolean) => void): Promise<void> {
   if (existsSync(join(dir, 'island.json'))) await sleep(SIGNAL_MS)
   await waitWhile(() => stepIn(dir) === 'pausing')

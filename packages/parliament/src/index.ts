@@ -1,3 +1,39 @@
+/*
+ * Package parliament is the outer layer of Paxon: the `parliament` command line, and the exports of the npm package
+ * `paxon`. It has no consensus logic. It turns flags, files and signals into a running priest (replica), god
+ * (supervisor) or citizen (client), and turns their results into output and exit codes.
+ *
+ * The executable, parliament.ts, calls `run(argv)` and passes the exit code to `endProcess`. `run` takes three steps:
+ *
+ * 1. Find the `Command` in `COMMANDS` and import only its module, to keep startup fast.
+ * 2. Resolve each of its `Setting`s from a flag, else an environment variable, else the config file, else the default.
+ * 3. Call the command's `run` with the resulting `Call`. Most commands connect through `asCitizen`. A thrown
+ *    `ParliamentError` becomes a message and an exit code.
+ *
+ * Programs do not import this file. They get library.ts (`paxon`), or a file in entries/ (`paxon/client` and others).
+ *
+ * The folders:
+ *
+ * - commands/: the commands, each with its flags, help and examples
+ * - settings/: shared flags, value parsers, and how a command finds the priests
+ * - output/: printing, exit codes, logs and backup files
+ * - charter/: the folder of secrets, CA and founders that a parliament's machines share, and the checks for rotating
+ *   them
+ * - serving/: running a priest from a charter, founding a parliament, and installing a restored ledger
+ * - reloading/: rereading secrets and certificates while a process runs
+ * - running/: the child commands of `lock` and `watch`, and the guard process that stops them if this one dies
+ * - importing/: the file formats of `import`, and writing the changes of `import --sync` and `undo`
+ * - console/: the local server of the web console
+ * - entries/: the subpaths of `paxon`, including adapters for other libraries
+ *
+ * Read define-command.ts first, then run-command.ts, settings/settings.ts, commands/get-and-put.ts (a client command)
+ * and serving/serve.ts (a server). See also:
+ *
+ * - docs/internals/ARCHITECTURE.md: the packages below this one, and how data flows through them
+ * - docs/internals/HACKING.md: how to add a setting or an operation
+ * - docs/internals/README.md: the vocabulary
+ */
+
 import { COMMANDS, commandName } from './command-list.js'
 import { type Command, mostArguments, splitProgram } from './define-command.js'
 import { handleOutputErrors, printFailure } from './output/print-and-exit-codes.js'
@@ -24,7 +60,7 @@ export async function run(argv: readonly string[]): Promise<number> {
     const { runCommandLine } = await import('./command-line.js')
     return await runCommandLine(argv)
   } catch (error) {
-    // Behind `--` the text is an argument.
+    // Look for `--json` only before `--`; after it, the word is an ordinary argument.
     const end = argv.indexOf('--')
     return printFailure(error, argv.slice(0, end < 0 ? argv.length : end).includes('--json'))
   }
@@ -38,9 +74,9 @@ interface PlainCall {
 }
 
 /**
- * Reads a command line that begins with the name of its command and has no mistake. That needs no yargs, see
+ * The fast path: parses a valid command line that begins with the command's name, without loading yargs. See
  * {@link readPlainly}.
- * @returns null for any other one
+ * @returns null for any other command line
  */
 async function plainCall([name, ...rest]: readonly string[]): Promise<PlainCall | null> {
   const loaded = await COMMANDS.find((entry) => commandName(entry) === name)?.load()

@@ -2,10 +2,14 @@ import { appendFileSync, writeSync } from 'node:fs'
 import { workerData } from 'node:worker_threads'
 import type { WatchdogData } from './stuck-calls.js'
 
-// The thread that stuck-calls.ts starts. It writes to the log by itself, since the main thread may never do so again.
+// The watchdog thread that stuck-calls.ts starts. It writes to the log directly, since the main thread may be stuck
+// forever.
 
 const LOOK_MS = 1_000
-/** Looks are counted instead of time, so that a process that was frozen blames no call. */
+/**
+ * A call counts as stuck after this many polls. Counting polls instead of time avoids false alarms after a process
+ * pause.
+ */
 const LOOKS = 3
 const STDOUT = 1
 

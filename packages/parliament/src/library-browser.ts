@@ -1,4 +1,6 @@
-/** What pages import as `paxon`. `library.ts` adds what only runs in Node, and says why each name is listed. */
+/**
+ * The entry point `paxon` for browsers. `library.ts` adds the Node-only exports, and explains why each name is listed.
+ */
 
 export {
   type CasCondition,

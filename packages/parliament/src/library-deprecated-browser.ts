@@ -1,6 +1,6 @@
 /**
- * Names that `paxon` exports only because a release has exported them. The manual does not offer them, and no name is
- * added. Each has a mark of its own, since editors ignore a mark on a whole list.
+ * Names that `paxon` exports only for compatibility with earlier releases. They are undocumented; do not add any. Each
+ * has its own deprecation tag, since editors ignore a tag on a whole list.
  */
 
 export {

@@ -1,6 +1,6 @@
 /**
- * What programs import as `paxon`; `scripts/build-package.js` makes that package. Each name is listed, since it can
- * never be taken back: the packages also export what only their neighbours need. `checks/exports.test.ts` pins them.
+ * The entry point `paxon`, packaged by `scripts/build-package.js`. Names are listed one by one, since a published
+ * export can never be removed and the workspace packages also export internals. `checks/exports.test.ts` pins the list.
  */
 
 export {

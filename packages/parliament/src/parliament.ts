@@ -7,6 +7,7 @@ endOnSignals()
 outliveTerminal()
 leaveWithNpm()
 useCompileCache()
-// The rest is loaded afterwards. That takes a tenth of a second, in which a signal must end the process too.
+// Import the rest only after the signal handlers are installed: loading takes a tenth of a second, and must be
+// interruptible.
 const { endProcess, run } = await import('./index.js')
 await endProcess(await run(process.argv.slice(2)))

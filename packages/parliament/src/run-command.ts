@@ -8,8 +8,8 @@ import { variableWarnings } from './settings/variables.js'
 
 /**
  * Resolves the settings of a command, and runs it.
- * @param flags by their names, `json` and `config` included
- * @param args the arguments without a flag
+ * @param flags by name, including `json` and `config`
+ * @param args the positional arguments
  * @param program the command line of another program
  * @returns the exit code. @throws ParliamentError
  */
@@ -22,7 +22,7 @@ export async function runCommand(
   const [file, second] = [flags.config ?? []].flat()
   if (second !== undefined) throw new ParliamentError('USAGE', `--config ${file} and ${second}: give it once`)
   for (const warning of await variableWarnings(process.env, command.settings)) warn(warning)
-  // The reader of JSON is loaded only where there is a file, so that other calls start sooner.
+  // Load the config reader only if there is a file, for faster startup.
   const reader = file === undefined ? null : await import('./settings/config-file.js')
   const config = (await reader?.readConfig(String(file), command.settings)) ?? null
   const sources = { flags, env: process.env, config }
@@ -40,7 +40,8 @@ export async function runCommand(
     Object.assign(resolved.values, await supply?.(value, resolved))
   }
   for (const warning of reader?.overrideWarnings(resolved, sources) ?? []) warn(warning)
-  // For other commands, such as `serve`, the same flags mean something else.
+  // Remember the connection flags for suggested commands. Skip commands such as `serve`, where they mean something
+  // else.
   if ('url' in resolved.values || ['found', 'charter'].includes(command.usage)) {
     runningCommand.reach = reachingFlags(flags, resolved)
     runningCommand.typedReach = reachingFlags(flags, resolved, { hasVariables: true })

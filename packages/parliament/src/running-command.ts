@@ -2,14 +2,13 @@ import type { ShellFlags } from '@paxon/wire'
 
 /** The command that this process runs. */
 export const runningCommand = {
-  /** What its connections call themselves at the priests, such as `parliament lock`. */
+  /** The client name reported to the priests, such as `parliament lock`. */
   name: 'parliament',
-  /** Whether it prints JSON. */
   json: false,
   /** The flags with which another command reaches the same parliament. */
   reach: {} as ShellFlags,
-  /** The same without those that the environment gives. */
+  /** Like `reach`, without the flags that came from environment variables. */
   typedReach: {} as ShellFlags,
-  /** Who was present after a call had failed for lack of a majority, as a sentence. */
+  /** A sentence on how many priests were present, set when a call fails for lack of a majority. */
   attendance: null as string | null,
 }

@@ -6,8 +6,8 @@ import { isatty } from 'node:tty'
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const
 
 /**
- * Lets signals end the process as long as no command handles them. The first process of a container needs this, since
- * signals do nothing there by default. The exit code is 128 plus the number of the signal, as in a shell.
+ * Makes unhandled signals exit the process when it is a container's PID 1, which ignores them by default. The exit code
+ * is 128 plus the signal's number, as in a shell.
  */
 export function endOnSignals(): void {
   if (process.pid !== 1) return
@@ -18,8 +18,8 @@ export function endOnSignals(): void {
 }
 
 /**
- * Lets the process die of a signal instead of exiting. After Ctrl-C, bash ends a script only if its child has died of
- * SIGINT: an exit code says that the child has handled it.
+ * Re-raises `signal` at exit. After Ctrl-C, bash stops a script only if its child died of SIGINT; an exit code means
+ * that the child handled it.
  */
 export function dieOfSignal(signal: NodeJS.Signals): void {
   process.once('exit', () => process.removeAllListeners(signal).kill(process.pid, signal))
@@ -39,12 +39,12 @@ export function hasTerminal(): boolean {
 let outlivesTerminal = false
 
 /**
- * Lets a process that was started with `nohup` go on when its terminal closes. Node handles SIGHUP again that nohup had
- * it ignore, and cannot tell that it was ignored. But nohup leaves no terminal to read from or to write to.
+ * Keeps a process that was started with `nohup` running when its terminal closes. Node resets the SIGHUP that nohup
+ * ignored, so nohup is inferred from stdin, stdout and stderr not being terminals.
  */
 export function outliveTerminal(): void {
   const usesTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
-  // On macOS nohup leaves stdin as it is, so the name that most shells pass on counts too.
+  // On macOS nohup leaves stdin attached, so also check `$_`, which most shells set to the program's name.
   outlivesTerminal = hasTerminal() && (!usesTerminal || basename(process.env._ ?? '') === 'nohup')
   if (outlivesTerminal) process.on('SIGHUP', leaveUnlessTerminalCloses)
 }
@@ -52,7 +52,10 @@ export function outliveTerminal(): void {
 /** Whether a signal has told the running command to end. */
 let isEnding = false
 
-/** Waits a little, since the shell may pass a hangup on before the terminal is gone. */
+/**
+ * Sends this process SIGTERM, unless it runs under `nohup` and its terminal has closed. It waits briefly first, since
+ * the shell may forward SIGHUP before the terminal is gone.
+ */
 function leaveUnlessTerminalCloses(): void {
   const leave = () => {
     if (!isEnding && (!outlivesTerminal || hasTerminal())) process.kill(process.pid, 'SIGTERM')
@@ -61,16 +64,16 @@ function leaveUnlessTerminalCloses(): void {
 }
 
 const PARENT_MS = 500
-/** A script of npm that is nothing but this program, and does not run it in the background. */
+/** Matches an npm script that runs only this program, in the foreground. */
 const ONLY_THIS_PROGRAM = /^(?:node )?['"]?(?:[^\s'"]*\/)?(?:parliament|paxon)(?:\.js)?['"]?(?:\s[^&;|]*)?$/
 
 /**
- * Lets a process that npm has started (`npx parliament up`) leave once npm was killed. npm runs programs by a shell and
- * passes SIGTERM on to that shell only, which dies of it.
+ * Shuts down a process started by npm (`npx parliament up`) once npm is killed. npm runs programs through a shell and
+ * forwards SIGTERM only to that shell, so this polls for a change of parent.
  */
 export function leaveWithNpm(): void {
   if (!ONLY_THIS_PROGRAM.test(process.env.npm_lifecycle_script ?? '')) return
-  // Priests that this process starts have to outlive it.
+  // Keep the priests that this process starts from inheriting this behaviour: they must outlive it.
   delete process.env.npm_lifecycle_script
   const parent = process.ppid
   const timer = setInterval(() => {
@@ -82,16 +85,15 @@ export function leaveWithNpm(): void {
 }
 
 /**
- * After Ctrl-C the terminal signals every process, and npm then forwards the signal to its child, which gets it twice.
- * A shell does the same with a hangup. The second signal comes within this time.
+ * A signal repeated within this time is a duplicate: the terminal sends Ctrl-C to every process, and npm forwards it
+ * again. A shell does the same with SIGHUP.
  */
 export const REPEAT_MS = 500
 
 /**
- * Calls back for each signal, with the number of signals so far and its name. The same signal again within REPEAT_MS
- * does not count.
- * @returns stops listening. If a repeated signal may still come, the listener stays until that time is over, so that
- * the signal does not end the program.
+ * Calls `act` for each signal, with the count so far and its name. Duplicates within `REPEAT_MS` are ignored.
+ * @returns a function that stops listening. The listener stays while a duplicate may still arrive, which would
+ * otherwise kill the process.
  */
 export function onSignals(
   act: (count: number, signal: (typeof SIGNALS)[number]) => void,

@@ -1,8 +1,8 @@
 import { type BigIntStats, fstatSync } from 'node:fs'
 
 /**
- * What a descriptor is, for one that may be a pipe or a socket. Node keeps the result of the last plain `fstatSync`,
- * and while that is a pipe, `import` follows no symbolic links: a module behind one does not find its packages. With
- * `bigint` the result is kept elsewhere.
+ * An `fstat` that is safe for pipes and sockets. Node keeps the last plain `fstatSync` result in a shared buffer, and
+ * while that is a pipe, `import` does not resolve symlinks, so linked modules miss their packages. `bigint` uses
+ * another buffer.
  */
 export const statOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true })

@@ -4,7 +4,7 @@ import { type DefinedLaw, observeCalls } from '@paxon/law'
 import { programPath } from './programs.js'
 
 export interface WatchdogData {
-  /** Shared memory: a serial number of the call that runs, or else 0; the index of its name; and its decree. */
+  /** Shared memory: the serial number of the running law call (0 if none), its index in `names`, and its decree. */
   readonly running: Float64Array
   readonly names: readonly string[]
   readonly priest: string
@@ -14,9 +14,9 @@ export interface WatchdogData {
 }
 
 /**
- * Lets another thread log a call of the law that does not end. It never interrupts the call, since priests would then
- * differ by their speed.
- * @returns stops that thread
+ * Starts a watchdog thread that logs a law call that does not return. It never interrupts the call, since priests of
+ * different speeds would then diverge.
+ * @returns a function that stops the thread
  */
 export async function logStuckCalls(
   law: DefinedLaw,
@@ -26,7 +26,7 @@ export async function logStuckCalls(
   const indexes = new Map(names.map((name, index) => [name, index]))
   const running = new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT))
   const workerData: WatchdogData = { ...log, running, names }
-  // Without these two options, it would load what the user preloads, such as a tracer.
+  // Empty `execArgv` and `env` keep the worker from loading the user's preloads, such as a tracer.
   const worker = new Worker(programPath('law-watchdog'), { workerData, execArgv: [], env: {} })
   await once(
     worker.on('error', () => {}),

@@ -2,8 +2,8 @@ import { writeSync } from 'node:fs'
 import { isDefinedLaw } from '@paxon/law'
 import { lawFrom } from './settings/law-module.js'
 
-// The program of the process in which `checkLaw` loads a law. It writes to file descriptor 3 what it has found,
-// since the law may print to stdout and stderr.
+// The child process in which `checkLaw` loads a law. It writes its result to file descriptor 3, since the law may print
+// to stdout and stderr.
 const ANSWER_FD = 3
 const [, , file = ''] = process.argv
 process.stdin.on('close', () => process.exit()).resume()

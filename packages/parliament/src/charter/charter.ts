@@ -7,10 +7,10 @@ import { SECRET_BYTES_MAX, secretIn } from '../settings/shared-flags.js'
 import { fileBytes, shownPath } from '../settings/value-parsers.js'
 import { type Founder, foundersFrom } from './hosts.js'
 
-// A charter is a folder with all that the machines of a parliament share. It needs no folder within it, and its files
-// may be links, so that it can be a Secret of Kubernetes.
+// A charter is a folder with the secrets, the CA and the configuration that all machines of a parliament share. It
+// needs no subfolders and its files may be symlinks, so that it can be mounted as a Kubernetes Secret.
 
-/** The files of a charter. Each but the authority's key is one that a flag takes too. */
+/** Each of a charter's files except the CA key can also be given with a flag. */
 export const charterFiles = (dir: string) => ({
   secret: join(dir, 'secret'),
   ca: join(dir, 'ca.crt'),
@@ -19,25 +19,24 @@ export const charterFiles = (dir: string) => ({
   config: join(dir, 'config.json'),
 })
 
-/** The files with the two main secrets during a change. */
+/** Names of the files that hold the old and the new main secret during a rotation. */
 export const OLD_SECRET = 'accepted-old'
 export const NEW_SECRET = 'accepted-new'
 
-/** A charter as it was when it was read. */
 export interface Charter {
   readonly dir: string
   readonly files: ReturnType<typeof charterFiles>
   readonly founders: readonly Founder[]
   readonly secret: string
-  /** Every certificate of `ca.crt`, as clean PEM. */
+  /** Every CA certificate in `ca.crt`, as normalized PEM. */
   readonly authorities: readonly string[]
 }
 
 export const CONFIG_BYTES_MAX = 65_536
 
 /**
- * Reads what it takes to connect. The rights and the authority's key are read where they are used, by priests.
- * @throws ParliamentError USAGE, which names the file and shows nothing secret
+ * Reads the charter files that are needed to connect. Priests read `rights.json` and the CA key separately.
+ * @throws ParliamentError USAGE, which names the file and reveals no secret
  */
 export function readCharter(dir: string): Charter {
   if (!isFolder(dir))
@@ -56,8 +55,8 @@ export function readCharter(dir: string): Charter {
 }
 
 /**
- * The charter and the priests for which `restore` and `refound` write folders. Other names than the founders' would
- * leave each founder with an empty folder.
+ * Returns the charter and the names of the priests for which `restore` and `refound` write data folders. The names must
+ * match the charter's founders, or the founders would start with empty folders.
  * @throws ParliamentError USAGE
  */
 export function restoredFor(values: { readonly charter: string | null; readonly priests: readonly string[] | null }) {
@@ -71,7 +70,7 @@ export function restoredFor(values: { readonly charter: string | null; readonly 
   return { charter, priests: priests ?? undefined }
 }
 
-/** A folder that cannot be looked at counts too, so that the error names the file that is not readable. */
+/** Also returns true if permission is denied, so that the later error names the unreadable file. */
 function isFolder(dir: string): boolean {
   try {
     return statSync(dir).isDirectory()
@@ -81,7 +80,8 @@ function isFolder(dir: string): boolean {
 }
 
 /**
- * @param make may throw a RangeError that ends a sentence which begins with the path
+ * Reads one file of a charter and parses it with `make`.
+ * @param make may throw a RangeError, whose message is shown after the file's path
  * @throws ParliamentError USAGE
  */
 export function charterFile<T>(path: string, bytesMax: number, make: (bytes: Uint8Array) => T): T {
@@ -104,7 +104,7 @@ export const configOf = (founders: readonly Founder[]) => ({
   at: founders.map(({ url }) => url),
 })
 
-/** @throws RangeError which ends a sentence that begins with the path of `config.json` */
+/** Parses `config.json`. @throws RangeError whose message is meant to follow the file's path */
 export function foundersIn(bytes: Uint8Array): readonly Founder[] {
   const { priests, at, ...others } = Object(inputJson(bytes)) as Record<string, unknown>
   if (!Array.isArray(priests) || !Array.isArray(at) || priests.length !== at.length)

@@ -8,15 +8,15 @@ import { hostPortText, isWildcard, name as nameFrom } from '../settings/value-pa
 
 export const DEFAULT_PORT = 4_701
 
-/** What was left out is null. */
+/** A parsed `[NAME=]HOST[:PORT]`. Omitted parts are null. */
 export interface Host {
   readonly name: Name | null
-  /** In small letters; an IPv6 address in its shortest form, without brackets. */
+  /** Lowercase. An IPv6 address is in its shortest form, without brackets. */
   readonly host: string
   readonly port: number | null
 }
 
-/** A priest that a charter names. */
+/** A founding priest named in a charter. */
 export interface Founder {
   readonly name: Name
   readonly host: string
@@ -25,7 +25,7 @@ export interface Founder {
   readonly url: string
 }
 
-/** `a.example.org`, `delta=10.0.0.4:4711`, `fd00::4`, `[fd00::4]:4711`. @throws RangeError which says what to write */
+/** Parses `a.example.org`, `delta=10.0.0.4:4711`, `fd00::4` or `[fd00::4]:4711`. @throws RangeError with advice */
 export function hostFrom(given: string): Host {
   const text = cleanText(given)
   const at = text.indexOf('=')
@@ -40,7 +40,6 @@ export function hostFrom(given: string): Host {
   return { name: at < 0 ? null : nameFrom(text.slice(0, at)), host, port: port === undefined ? null : Number(port) }
 }
 
-/** A name or an address for a certificate. @throws RangeError which says what to write */
 export function bareHostFrom(given: string): string {
   if (!/[=/*]/.test(given)) {
     const { host, port } = hostFrom(given)
@@ -52,7 +51,7 @@ export function bareHostFrom(given: string): string {
 const ipv6From = (text = ''): string | null =>
   isIP(text) === 6 && !text.includes('%') ? new URL(`wss://[${text}]`).hostname.slice(1, -1) : null
 
-/** `URL` reads `10.1` as 10.0.0.1, so a host counts only if it stays as it is written. */
+/** Returns the host, or null if it is invalid or `URL` would rewrite it, as it rewrites `10.1` to 10.0.0.1. */
 function nameOrIpv4From(text = ''): string | null {
   const hasLabels = text.length <= 253 && text.split('.').every((label) => /^\w[\w-]{0,62}$/.test(label))
   return hasLabels && URL.canParse(`wss://${text}`) && new URL(`wss://${text}`).hostname === text ? text : null
@@ -63,12 +62,15 @@ export const founderAt = (name: Name, { host, port }: Pick<Host, 'host' | 'port'
   return { name, ...address, url: `wss://${hostPortText(address)}` }
 }
 
-/** The shortest text by which `serve --host` finds this founder. */
+/**
+ * Returns the shortest `serve --host` value that identifies this founder: the host, plus the port if the host is
+ * shared.
+ */
 export const hostText = (founder: Founder, all: readonly Founder[]): string =>
   all.some((other) => other !== founder && other.host === founder.host) ? hostPortText(founder) : founder.host
 
 /**
- * Hosts without a name get the first Greek letters that no other has.
+ * Parses the founders' hosts. Those without a name get the first unused Greek letters (alpha, beta…).
  * @throws ParliamentError USAGE
  */
 export function foundersFrom(texts: readonly string[]): readonly Founder[] {
@@ -89,7 +91,6 @@ export function foundersFrom(texts: readonly string[]): readonly Founder[] {
   return founders
 }
 
-/** @throws ParliamentError USAGE in place of the RangeError of `read` */
 export function hostOrRefuse<T>(text: string, read: (text: string) => T): T {
   try {
     return read(text)

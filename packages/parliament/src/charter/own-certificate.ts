@@ -19,22 +19,24 @@ export const CERTIFICATE_MS = 90 * 86_400_000
 export interface OwnCertificateOptions {
   /** The folder of the charter. */
   readonly charter: string
-  /** The names and addresses that others dial, without ports or brackets. Those of loopback are added. */
+  /** Host names and IP addresses for the certificate, without ports or brackets. Loopback names are always added. */
   readonly hosts: readonly string[]
-  /** More of them, as a user has written them. */
+  /** Additional names for the certificate, as unparsed user input. */
   readonly tlsNames?: readonly string[] | undefined
   readonly allowPlain?: boolean | undefined
-  /** The next certificate is issued after a third of it. Default: {@link CERTIFICATE_MS} */
+  /** The certificate's lifetime. It is renewed after a third of this time. Default: {@link CERTIFICATE_MS} */
   readonly lifetimeMs?: number | undefined
   readonly clock?: Clock | undefined
 }
 
-/** For commands and probes on the priest's own machine, for a forwarded port, and for nginx, which checks one name. */
+/**
+ * Names in every certificate, for local commands and probes, forwarded ports, and nginx, which checks a single name.
+ */
 const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 
 /**
- * Issues a priest's certificate from the authority of a charter, in memory. While it is followed, it is issued again
- * long before it ends and when the authority's key changes, and `ca.crt` is read again.
+ * Issues a priest's TLS certificate from the charter's CA, in memory. While `follow` is active, the CA files are
+ * reread, and the certificate is reissued when they change and long before it expires.
  * @throws ParliamentError USAGE
  */
 export async function ownCertificate(options: OwnCertificateOptions): Promise<TlsFiles> {
@@ -50,7 +52,7 @@ export async function ownCertificate(options: OwnCertificateOptions): Promise<Tl
     const bytesOf = (path: string) => files.read("the charter's file", path, PEM_BYTES_MAX, (bytes) => bytes)
     const [ca, caKey] = [await bytesOf(paths.ca), await bytesOf(paths.caKey)]
     const [at, pems] = [clock.wallNow?.() ?? Date.now(), Buffer.concat([ca, caKey])]
-    // A clock that is put back may leave the certificate in the future.
+    // Also reissue if the clock was set back, since the certificate might then not be valid yet.
     const isFresh = last !== null && at - last.at < lifetimeMs / 3 && last.at - at < SET_BACK_MS
     if (isFresh && last?.pems.equals(pems)) return last.tls
     const tls = { ...newCertificate(authorityIn(ca, caKey, paths), hosts, at, lifetimeMs), ca }
@@ -68,7 +70,7 @@ export async function ownCertificate(options: OwnCertificateOptions): Promise<Tl
 
 const SET_BACK_MS = 3_600_000
 
-/** `ca.crt` may have several authorities, and the key says which of them issues. */
+/** Returns the issuing CA: the certificate in `ca.crt`, which may hold several, that matches `ca.key`. */
 function authorityIn(ca: Uint8Array, caKey: Uint8Array, paths: ReturnType<typeof charterFiles>): Authority {
   const key = createPrivateKey(cleanPrivateKey(caKey, paths.caKey))
   const certificate = cleanCertificates(ca, paths.ca)

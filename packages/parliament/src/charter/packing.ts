@@ -3,8 +3,8 @@ import { dirname, join, relative, resolve, sep } from 'node:path'
 import { fileJson } from '@paxon/wire'
 
 /**
- * The package.json above a folder whose `files` may include that folder; null if there is none. yarn and pnpm then pack
- * it, whatever an ignore file in it says.
+ * Returns the path of a parent package.json whose `files` may include `folder`, or null. yarn and pnpm would then
+ * publish the folder, regardless of any ignore file in it.
  */
 export function manifestThatPacks(folder: string): string | null {
   for (let above = resolve(folder); above !== dirname(above); ) {

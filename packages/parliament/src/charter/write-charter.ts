@@ -8,17 +8,17 @@ import { type Founder, foundersFrom } from './hosts.js'
 
 /** The options of {@link writeCharter}. */
 export interface WriteCharterOptions {
-  /** The folder for it. It is made if it does not exist, and a new or empty one gets a `.gitignore`. */
+  /** The folder to write the charter to. It is created if necessary, and a new or empty folder gets a `.gitignore`. */
   readonly charter: string
-  /** Where the founders will run, each as `HOST` or `NAME=HOST:PORT`. Default names: alpha, beta…; default port: 4701. */
+  /** The founders' addresses, each as `HOST` or `NAME=HOST:PORT`. Default names: alpha, beta…; default port: 4701. */
   readonly hosts: readonly string[]
-  /** The secret of a parliament that runs already. Default: a random one. */
+  /** The main secret to keep, for a parliament that is already running. Default: a random one. */
   readonly secret?: string | undefined
 }
 
 /**
- * Writes a new charter, as `parliament init` does: a secret, an authority for certificates, and the founders. It never
- * overwrites one, and only their owner can read the files.
+ * Writes a new charter, as `parliament init` does: a secret, a certificate authority, and the list of founders. It
+ * never overwrites an existing charter. The files are readable only by their owner.
  * @returns the founders, each with its `name`, `host`, `port` and `url`
  * @throws ParliamentError `USAGE`; no file is written then
  */
@@ -46,8 +46,8 @@ export async function writeCharter(options: WriteCharterOptions): Promise<readon
 export const newSecret = (): string => randomBytes(32).toString('hex')
 
 /**
- * Writes new files for their owner alone.
- * @param ifExists ends the sentence for a file that exists already
+ * Creates files that only their owner can read. If one fails, those already created are removed.
+ * @param ifExists the end of the error message for a file that already exists
  * @throws ParliamentError USAGE
  */
 export async function writeAllOrNone(dir: string, ifExists: string, texts: Record<string, string>): Promise<void> {

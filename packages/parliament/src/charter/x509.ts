@@ -3,8 +3,8 @@ import { isIP } from 'node:net'
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema'
 import * as x509 from '@peculiar/asn1-x509'
 
-// Writes certificates. The library only encodes them, and Node makes keys and signatures. Import this file with
-// `import()`, so that only a process which issues a certificate loads the library.
+// Issues X.509 certificates. The ASN.1 library only encodes them; Node generates the keys and signatures. Import this
+// file with `import()`, so that only a process that issues a certificate loads the library.
 
 /** A certificate and its private key, as PEM. */
 export interface Issued {
@@ -20,7 +20,7 @@ export interface Authority {
 const DAY_MS = 86_400_000
 const AUTHORITY_MS = 20 * 365.25 * DAY_MS
 
-/** Each has a name of its own, since OpenSSL looks authorities up by name, and two are trusted during a change. */
+/** Creates a CA with a unique name, since OpenSSL looks CAs up by name and two are trusted during a rotation. */
 export function newAuthority(now: number): Issued {
   return issue(`Paxon charter ${randomBytes(4).toString('hex')}`, null, now, AUTHORITY_MS, [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 }), true),
@@ -41,7 +41,7 @@ export function newCertificate(by: Authority, hosts: readonly string[], now: num
 const COMMON_NAME = '2.5.4.3'
 const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 
-/** @param by null: the certificate signs itself */
+/** @param by the issuing CA, or null for a self-signed certificate */
 function issue(name: string, by: Authority | null, now: number, lifetimeMs: number, uses: x509.Extension[]): Issued {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
   const value = new x509.AttributeValue({ utf8String: name })
@@ -64,13 +64,13 @@ function issue(name: string, by: Authority | null, now: number, lifetimeMs: numb
     serialNumber: Uint8Array.of(1, ...randomBytes(16)).buffer,
     signature: signatureAlgorithm,
     issuer: issuer.subject,
-    // It is valid from a day ago, since the clocks of machines differ.
+    // Backdate by a day to tolerate clock skew between machines.
     validity: new x509.Validity({ notBefore: inSeconds(now - DAY_MS), notAfter: inSeconds(now + lifetimeMs) }),
     subject,
     subjectPublicKeyInfo,
     extensions: new x509.Extensions([
       ...uses,
-      // Python refuses certificates without these two.
+      // Python rejects certificates without these two key identifiers.
       extension(x509.id_ce_subjectKeyIdentifier, new x509.SubjectKeyIdentifier(keyId(subjectPublicKeyInfo))),
       extension(x509.id_ce_authorityKeyIdentifier, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
     ]),
@@ -87,7 +87,10 @@ function issue(name: string, by: Authority | null, now: number, lifetimeMs: numb
 const extension = (extnID: string, content: object, critical = false): x509.Extension =>
   new x509.Extension({ extnID, critical, extnValue: new OctetString(AsnConvert.serialize(content)) })
 
-/** A user's own CA may name its key in any way, and OpenSSL finds it only by that very identifier. */
+/**
+ * Returns the issuer's key identifier, preferring the one stated in its certificate. A user's own CA may have computed
+ * it in any way, and OpenSSL needs an exact match.
+ */
 function keyIdOf(issuer: Pick<x509.TBSCertificate, 'subjectPublicKeyInfo' | 'extensions'>): x509.KeyIdentifier {
   const stated = issuer.extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier)
   if (stated === undefined) return new x509.KeyIdentifier(keyId(issuer.subjectPublicKeyInfo))

@@ -17,7 +17,7 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
 import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
 
-// A config file sets none of these flags, since it is not meant for one account.
+// Defines `--read` or `--write`. A config file cannot set them, since it is not specific to one account.
 
 const prefixes = (what: string): Setting<readonly string[] | null> => ({
   kind: 'list',
@@ -26,7 +26,7 @@ const prefixes = (what: string): Setting<readonly string[] | null> => ({
   isFlagOnly: true,
   read: (texts) => {
     const given = texts.flatMap((text) => {
-      // Other lists are split at spaces too, but the part of a prefix before a space would reach more keys.
+      // Split at commas only, unlike other lists: a prefix cut at a space would grant access to more keys.
       const parts = cleanText(text).split(',').map(cleanText).filter(Boolean)
       return parts.length === 0 ? [''] : parts
     })
@@ -214,7 +214,10 @@ function warnOfRest({ account, entryAt, unanswered }: AccountChanged): number {
   return EXIT.DONE
 }
 
-/** Restarting a service with the new URL ends a use too, so this cannot be a refusal. */
+/**
+ * Warns about past uses of an account's older secret. It is only a warning, since those clients may have been restarted
+ * with the new URL since.
+ */
 function warnOfUses(name: string, uses: readonly AccountUse[] = []): void {
   if (uses.length === 0) return
   const more = uses.length - CLIENTS_SHOWN_MAX
@@ -258,7 +261,7 @@ const firstLines = (lines: readonly string[], most: number): readonly string[] =
 
 function accountLines(account: ListedAccount): string[] {
   const { name, isRotating, clients, olderSecretUses = [], olderSecretUnusedMs, quotas = [] } = account
-  // Those that still have to move come first.
+  // List the clients that still use an old secret first.
   const lines = [...clients]
     .sort((a, b) => Number(b.olderSecret || b.otherMainSecret) - Number(a.olderSecret || a.otherMainSecret))
     .map(({ label, priests, olderSecret, otherMainSecret }) => {

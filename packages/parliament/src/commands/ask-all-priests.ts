@@ -23,9 +23,13 @@ import { secretFrom } from '../settings/shared-flags.js'
 // Finds all priests of a parliament, starting from a few addresses, and asks each for its status.
 
 /**
- * One line of `parliament status`. Of a priest that does not tell its status, only the address is known, and perhaps
- * the name. `absent`: it was made absent, and says no more than that. `unresolved`: its host name was not found in
- * time. `refusesSecret`: it runs, and has refused the secret. `doubtsSecret`: it cannot judge the secret yet.
+ * One line of `parliament status`. For a priest that reported no status, only the address and perhaps the name are
+ * known, and these fields may give the reason:
+ *
+ * - `absent`: it was cut off on purpose, as by `parliament absent`.
+ * - `unresolved`: the DNS lookup was too slow.
+ * - `refusesSecret`: it is running, but rejected the secret.
+ * - `doubtsSecret`: it cannot verify the secret yet.
  */
 export type StatusLine =
   | (PriestStatus & { readonly present: boolean; readonly absent: boolean; readonly parliament: string | null })
@@ -41,15 +45,15 @@ export type StatusLine =
       readonly [K in Exclude<keyof PriestStatus | 'parliament', 'name' | 'url' | 'present'>]: null
     })
 
-/** The same name may occur in several parliaments. Null: not known. */
+/** Identifies a priest; the same name may occur in several parliaments. Null means unknown. */
 interface Identity {
   readonly parliament: string | null
   readonly name: string | null
 }
 
 /**
- * Asks the priests at the given addresses, and those that they know of, each address once.
- * @param ask gives null for an address where no priest answers, and 'absent' for a priest that was made absent
+ * Queries the priests at `addresses` and all priests that they know of, each address once.
+ * @param ask returns null if no priest answers at the address, and 'absent' for a priest that was made absent
  */
 export async function survey(
   addresses: PriestAddresses,
@@ -78,7 +82,7 @@ export async function survey(
     const absent = answer === 'absent'
     if (answer !== null && !absent) return []
     const identity = expected.get(url) ?? { parliament: null, name: nameInUrl(url, expected) }
-    // A priest that answers at another address is not missing. Nor is anybody at an address that was only guessed.
+    // Do not report a priest as missing if it answered at another address, or if the address was only a guess.
     if (identity.name === null ? addresses.guessed && !absent : known.some((other) => mayBeSame(other, identity)))
       return []
     known.push(identity)
@@ -93,13 +97,15 @@ const mayBeSame = (one: Identity, other: Identity): boolean =>
   one.name === other.name &&
   (one.parliament === other.parliament || one.parliament === null || other.parliament === null)
 
-/** In a network of containers the host is often named like the priest, while citizens outside use another address. */
+/**
+ * Guesses a priest's name from the URL's host. In a container network the two are often equal, although outside clients
+ * use another address.
+ */
 function nameInUrl(url: string, expected: ReadonlyMap<string, Identity>): string | null {
   const { hostname } = new URL(url)
   return [...expected.values()].find(({ name }) => name === hostname)?.name ?? null
 }
 
-/** The line of an address where no priest tells its status. */
 export const untoldLine = (url: string, name: string | null, absent = false): StatusLine => ({
   name,
   incarnation: null,
@@ -150,16 +156,18 @@ export const untoldLine = (url: string, name: string | null, absent = false): St
   pid: null,
 })
 
-/** What a priest reports. */
 export interface StatusAnswer {
   readonly status: PriestStatus
-  /** Null while the priest belongs to none yet. */
+  /** The id of the priest's parliament, or null if it has not joined one yet. */
   readonly parliament: string | null
   /** The addresses of all priests that it knows, by name. */
   readonly priests: Readonly<Record<string, string>>
 }
 
-/** If TLS fails, stderr says why: the line of such a priest only says that it cannot be reached. */
+/**
+ * Builds the network and credentials for querying priests. TLS failures are explained on stderr, since a status line
+ * would only show the priest as unreachable.
+ */
 export function accessWith(
   secretFile: string | null,
   tls: TlsOptions,
@@ -170,7 +178,7 @@ export function accessWith(
   return { ...environment, network, ...secretFrom(secretFile, url) }
 }
 
-/** @param parliament priests of any other parliament refuse to answer; null: any may answer */
+/** Asks one priest for its status. @param parliament if not null, priests of other parliaments refuse to answer */
 export function askStatus(
   url: string,
   parliament: string | null,
@@ -182,20 +190,24 @@ export function askStatus(
   return askPriest(url, access, { request: () => request, parliament, leftMs, isFinal: isAnswered })
 }
 
-/** Only a slow try is repeated. A priest ends a handshake that takes seconds, as it may on a busy machine. */
+/**
+ * Whether an attempt is final. Only slow failures are retried, since a priest aborts a handshake that takes seconds, as
+ * it may on a busy machine.
+ */
 export const isAnswered = (answer: PriestAnswer, isAtOnce: boolean): boolean =>
   isAtOnce || answer.reply !== null || answer.isAbsent || isShutOut(answer)
 
-/** A timer may fire a little early. */
+/** Whether the deadline has passed, with 10 ms of slack because timers may fire early. */
 export const isOver = (leftMs: () => number): boolean => leftMs() < 10
 
 export const statusIn = ({ reply }: PriestAnswer): PriestStatus | null =>
   reply?.type === 'status' ? reply.status : null
 
 /**
- * A {@link survey} for a command.
- * @param ask gets the parliament of the user's folder, as {@link askStatus} takes it
- * @throws ParliamentError WRONG_SECRET if that is why none answers; UNREACHABLE if none does at guessed addresses
+ * Runs a {@link survey} for a command, and adds to each silent priest's line the reason, if known.
+ * @param ask receives the parliament id from the user's data folder, to pass on to {@link askStatus}
+ * @throws ParliamentError WRONG_SECRET if none answers and one rejected the secret; UNREACHABLE if none answers at
+ * guessed addresses
  */
 export async function surveyPriests(
   addresses: PriestAddresses,
@@ -203,7 +215,7 @@ export async function surveyPriests(
 ): Promise<StatusLine[]> {
   const secretErrors = new Map<string, string>()
   const unsure = new Set<string>()
-  // The island may be deleted and founded again while it is watched.
+  // Reread the id each time: the local cluster may be deleted and founded again during `status --watch`.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
   const lines = await survey(addresses, async (url) => {

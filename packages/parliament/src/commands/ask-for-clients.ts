@@ -26,7 +26,7 @@ type Where = Values<typeof citizenSettings>
 export async function askForClients(values: Where, question: ClientsQuestion, ms: number): Promise<ClientList> {
   const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)
   const leftMs = countdown(ms)
-  // By the address that a priest reports, since it may answer at several.
+  // Keyed by the name and URL that a priest reports, since it may answer at several addresses.
   const answers = new Map<string, ClientsAnswer>()
   const lines = await surveyPriests(await priestAddresses(values), async (url, parliament) => {
     const answer = await askStatus(url, parliament, access, leftMs, question)
@@ -42,12 +42,12 @@ export async function askForClients(values: Where, question: ClientsQuestion, ms
   )
 }
 
-/** A priest that hangs holds up the list of locks for so many times as long as one of `status --watch`. */
+/** How long a hung priest may delay the list of locks, as a multiple of the timeout of `status --watch`. */
 const PATIENCE = 3
 
 /**
- * Adds to each holder and waiter the client that keeps its lease.
- * @returns null for a team whose priests are too old to tell it its clients
+ * Adds to each lock holder and waiter the client that renews its lease.
+ * @returns null if the caller has a team's secret and the priests are too old to list a team's clients
  */
 export async function nameClients<L extends HeldAndAwaited>(
   values: Where,

@@ -15,9 +15,9 @@ import { accessWith, askStatus, isOver, surveyPriests } from './ask-all-priests.
 const ASK_AGAIN_MS = 500
 
 /**
- * Why `backup --if-older` has nothing to do; null if a backup is due. Only whole files of the parliament that runs now
- * count, so one is due after a restore. Those from the future or in subfolders do not count.
- * @throws ParliamentError NO_PRESIDENT if that cannot be told
+ * Returns the reason why `backup --if-older` has nothing to do, or null if a backup is due. Only intact backups of the
+ * current parliament count, so one is due after a restore. Files dated in the future or in subfolders are ignored.
+ * @throws ParliamentError NO_PRESIDENT if no priest with a president answers
  */
 export async function whyNotDue(folder: string, ageMs: number, values: Values<typeof citizenSettings>) {
   const { parliament, store, ownLaw } = await workingPriest(values)
@@ -32,7 +32,7 @@ export async function whyNotDue(folder: string, ageMs: number, values: Values<ty
   return `the last one is from ${recent.date}`
 }
 
-/** A file that this command may not read, or that a newer release has written, is taken on trust. */
+/** Verifies a backup file. One that we may not read, or that a newer release wrote, is assumed to be intact. */
 async function isDamaged(file: string): Promise<boolean> {
   try {
     await checkBackupFile(file, file.endsWith('.gz'))
@@ -45,7 +45,10 @@ async function isDamaged(file: string): Promise<boolean> {
   }
 }
 
-/** A priest without a president may have missed a restore. Asking for statuses costs no decree and no snapshot. */
+/**
+ * Returns the status of the most up-to-date priest that has a president; one without may have missed a restore. Status
+ * requests are cheap: they need no decree or snapshot.
+ */
 async function workingPriest(values: Values<typeof citizenSettings>) {
   const addresses = await priestAddresses(values)
   const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls, values.url)

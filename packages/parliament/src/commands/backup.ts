@@ -50,7 +50,7 @@ export const backup = command({
       const skipped = ageMs === null ? null : await (await import('./backup-due.js')).whyNotDue(file, ageMs, values)
       if (skipped !== null) {
         if (json) process.stderr.write(`${jsonLine({ skipped })}\n`)
-        // A scheduler would fill its log, or send a mail each time.
+        // Print only on a terminal: under cron the note would fill the log, or send a mail on each run.
         else if (process.stderr.isTTY) printNote(`no backup is due, since ${skipped}`)
         return EXIT.DONE
       }
@@ -60,7 +60,8 @@ export const backup = command({
         'USAGE',
         'a backup cannot be printed on a terminal: write it to a file, as with --to island.backup',
       )
-    // If the reader stops before the end, the process ends with this code: what it has is no backup.
+    // Preset a failure code: if the reader of stdout quits early, the process exits with it, since the backup is
+    // partial.
     process.exitCode = EXIT.NOT_DONE
     const { parliament, decree, bytes, digest, added } = await asCitizen(values, async (citizen, signal) => {
       const check = new BackupCheck()
@@ -74,7 +75,7 @@ export const backup = command({
       if (file === null) await printPieces(pieces)
       else if (keep === null) await writeBackupFile(file, pieces)
       else {
-        // The first piece tells the parliament, after which the file is named.
+        // The file is named after the parliament, whose id is in the first chunk.
         const first = await pieces.next()
         const { parliament } = check.head ?? check.finish()
         added = await addBackup({ folder: file, keep, parliament }, startingWith(first.value, pieces))
@@ -92,7 +93,10 @@ async function* startingWith(first: Uint8Array | undefined, rest: AsyncIterable<
   yield* rest
 }
 
-/** @throws ParliamentError LEDGER_FAILED, at the latest after the last piece, if they are no intact backup */
+/**
+ * Yields the chunks of a backup while verifying them.
+ * @throws ParliamentError LEDGER_FAILED, at the latest after the last chunk, if the backup is corrupt
+ */
 async function* checkedPieces(
   citizen: Citizen,
   options: CallOptions,

@@ -22,7 +22,7 @@ export const chamber = command({
     const gods = givenGods({ values, origins }) ?? [godOf(values.dir)]
     await tryGodsInTurn(gods, values.deadline, async (god, { reachMs }) => {
       const { origin, hasSecret } = await pageOf(god, tls, reachMs)
-      // Browsers send the part after `#` to no server, so it gets into no log.
+      // Put the credentials in the URL fragment, which browsers do not send, so they stay out of server logs.
       const fields = new URLSearchParams()
       if (values['chamber-token'] !== null) fields.set('token', values['chamber-token'])
       if (hasSecret) fields.set('secret', secret ?? refuseWithoutSecret())
@@ -38,14 +38,16 @@ function refuseWithoutSecret(): never {
 }
 
 /**
- * Asks a god where browsers find its page, which may be another address than the one at which it is asked.
- * @throws ParliamentError UNREACHABLE where it does not answer; USAGE where it has no page that may get the secret
+ * Asks god for the origin of its web console, which may differ from the address at which we reach god.
+ * @throws ParliamentError UNREACHABLE if god does not answer; USAGE if it has no console that can be trusted with the
+ * secret
  */
 async function pageOf(god: string, { ca }: TlsOptions, ms: number): Promise<{ origin: string; hasSecret: boolean }> {
   const url = new URL('/parliament.json', god.replace(/^ws/, 'http'))
   const isSecure = url.protocol === 'https:'
   const trusted = ca === undefined ? {} : { ca: [ca].flat().map((pem) => Buffer.from(pem)) }
-  // Also with NODE_TLS_REJECT_UNAUTHORIZED=0, since the answer decides which page gets the secret.
+  // Verify the certificate even with NODE_TLS_REJECT_UNAUTHORIZED=0, since the answer decides which page gets the
+  // secret.
   const options = { ...trusted, rejectUnauthorized: true, agent: false, signal: AbortSignal.timeout(ms) }
   const answer = await new Promise<IncomingMessage>((resolve, reject) => {
     const request = isSecure ? secureGet(url, options, resolve) : plainGet(url, options, resolve)
@@ -57,7 +59,8 @@ async function pageOf(god: string, { ca }: TlsOptions, ms: number): Promise<{ or
   const page = await factsIn(answer).catch(() => {
     throw new ParliamentError('USAGE', `${god} serves no console: name a god that was started with --chamber`)
   })
-  // Without TLS anybody on the way could name a page of their own, which would get the secret.
+  // Without TLS, accept only a loopback origin: an attacker could substitute their own page, which would get the
+  // secret.
   if (isSecure || isLoopback(new URL(page.origin).hostname.replace(/^\[|\]$/g, ''))) return page
   throw new ParliamentError(
     'USAGE',

@@ -36,7 +36,7 @@ export const charter = command({
     const environment = godEnvironment()
     let reached: string[] = []
     for (let told = ''; ; await sleep(Math.min(LOOK_AGAIN_MS, waitMs()))) {
-      // In a pod the local copy changes too.
+      // Reread the charter on each attempt: in a Kubernetes pod the local copy changes too.
       const local = await readLocalCharter(dir)
       const network = new TlsNetwork(environment.network, { ca: local.authorities }, environment)
       const given = values.at?.map(withTls) ?? local.founders.map(({ url }) => url)

@@ -11,10 +11,9 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { type Settings, value } from '../settings/settings.js'
 import { duration, name } from '../settings/value-parsers.js'
 
-/** It writes the key of this prefix and its name, and competes for this lock. */
 const KEY_PREFIX = 'citizens/'
 const LOCK = 'citizens/floor'
-/** For how many pauses between two writes it holds the lock. */
+/** How long the demo client holds the lock, as a multiple of `--every`. */
 const HOLDS_PAUSES = 3
 
 const settings = {
@@ -38,7 +37,7 @@ export const citizen = command({
     runningCommand.name = name
     try {
       await asCitizen(values, async (citizen, signal, onServed) => {
-        // The log says why there is no answer.
+        // Turn off the usual notes about waiting for an answer: this command logs failures itself.
         onServed()
         const failed = new AbortController()
         const part = { citizen, name, log, pauseMs, signal: AbortSignal.any([signal, failed.signal]) }
@@ -72,7 +71,7 @@ async function holdLock({ citizen, name, log, pauseMs, signal }: Part): Promise<
       log.info({ event: 'lock taken', token }, `is told that it has the lock, with token ${token}`)
       await pause(HOLDS_PAUSES * pauseMs, lost, signal)
       lost.throwIfAborted()
-      // The next holder may hear of the release before this client does, so the line must come first.
+      // Log before releasing: the next holder may learn of the release first, and its line would then precede ours.
       log.info({ event: 'lock released', token }, 'is done with the lock')
     },
     { value: name, signal },
@@ -101,7 +100,7 @@ async function repeat(act: (part: Part) => Promise<void>, event: keyof typeof FA
   }
 }
 
-/** Ends early, and without an error, when a signal aborts. */
+/** Sleeps for `ms`. Returns early, without an error, if a signal aborts. */
 async function pause(ms: number, ...signals: AbortSignal[]): Promise<void> {
   await sleep(ms, undefined, { signal: AbortSignal.any(signals) }).catch(() => {})
 }

@@ -50,7 +50,8 @@ export const clients = command({
     if ((await priestAddresses(values)).guessed) sayGuessed()
     const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
     if (forbidden !== undefined && asked.clients.length === 0) throw new ParliamentError('FORBIDDEN', forbidden.message)
-    // The list names this command too. A script that was given the wrong file must not take a team's for the whole.
+    // A full list would include this command with a null `entry`; otherwise the secret is a team's. Fail then, so that
+    // a script given the wrong secret file does not mistake one team's clients for all.
     const isOfTeam =
       asked.clients.length > 0 && asked.leftOut === 0 && asked.clients.every(({ entry }) => entry !== null)
     if (isOfTeam && values.url === null)
@@ -59,7 +60,7 @@ export const clients = command({
         'this is the secret of a team, which cannot see all clients. To see its own, give its URL with --url or PARLIAMENT_URL',
       )
     const list = values.by === 'load' ? asked : { ...asked, clients: [...asked.clients].sort(mostWrittenFirst) }
-    // Each priest that tells its clients names this command among them.
+    // Any priest that answers lists at least this command, so an empty list means that none did.
     const exit = list.clients.length > 0 ? EXIT.DONE : EXIT.NOT_DONE
     if (json) print(true, list, '')
     else if (exit === EXIT.DONE) await printLines(tableOf(list, values.by === 'load' ? 'recent' : 'total', values.all))
@@ -73,8 +74,9 @@ const mostWrittenFirst = (a: ListedClient, b: ListedClient): number => b.total.w
 const HEADS = ['reads', 'writes', 'refused', 'written', 'received']
 
 /**
- * Two lines for each client. Any client chooses its name and its keys, so they are escaped also in a pipe.
- * @param counts those by which the list is ordered
+ * Formats two lines per client. Clients choose their own names and keys, so control characters are escaped even in a
+ * pipe.
+ * @param counts which counters to show: the ones that the list is sorted by
  */
 function tableOf({ clients, recentMs, leftOut }: ClientList, counts: 'recent' | 'total', showsAll: boolean): string[] {
   const shown = showsAll ? clients : clients.filter((client) => !isBystander(client, counts)).slice(0, SHOWN_MAX)

@@ -10,7 +10,7 @@ export const completion = command({
     ['completion >> ~/.zshrc', 'the same, where SHELL is zsh'],
   ],
   run: async () => {
-    // Other commands load this module to see its settings, and do without yargs.
+    // Import lazily: other commands load this module just for its settings, and do not need yargs.
     const { default: yargs } = await import('yargs')
     yargs([]).scriptName('parliament').showCompletionScript()
     return EXIT.DONE

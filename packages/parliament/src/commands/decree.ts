@@ -18,20 +18,19 @@ import {
 } from '../settings/value-parsers.js'
 
 /**
- * A write to a key. `decree put` prints a line for people, with the exit codes that all commands have; `put` is for
- * scripts (`get-and-put.ts`).
+ * A write operation shared by two commands: `decree put` prints a line for humans and uses the common exit codes, while
+ * plain `put` is meant for scripts (see `get-and-put.ts`).
  */
 export interface Write<S extends Settings = Settings> extends Omit<Command<S>, 'run'> {
   readonly write: (call: Call<S>) => Promise<Written>
 }
 
 interface Written {
-  /** What `--json` prints. */
   readonly result: object
   readonly line: string
   /** False where the condition of a `cas` did not hold. */
   readonly ok: boolean
-  /** What a script gets instead of the line, if anything. */
+  /** The bare value that the short form of the command prints instead of `line`, if any. */
   readonly value?: string
 }
 
@@ -40,7 +39,7 @@ const writing = <S extends Settings>(of: Write<S>): Write => of as unknown as Wr
 
 const KEY = 'the key, UTF-8'
 
-/** A config file may have a `ttl` for `lock`, which must not make keys expire. */
+/** Defines `--ttl` as flag-only: a config file's `ttl` is meant for `lock`, and must not make keys expire. */
 const ttlFlag = (describe: string) =>
   value<number | undefined>(describe, keyTtl, { default: undefined, defaultText: 'never', isFlagOnly: true })
 const ttl = ttlFlag('delete the key after this time, such as 10s, 1h or 30d')
@@ -92,8 +91,8 @@ async function putKeepingLease(citizen: Citizen, key: string, text: string, sign
 }
 
 /**
- * Warns if a write has taken the lease from its key. The answer to a write does not tell that, so the key is read while
- * the write waits for its session. That delays nothing, and a read that fails only costs the warning.
+ * Runs `write`, and warns if it detached the key from its lease. The write's result does not show that, so the key is
+ * read while the write waits for its session to open. This adds no latency, and a failed read only loses the warning.
  */
 async function warningOfLease<Result extends { readonly decree: number; readonly ok?: boolean }>(
   citizen: Citizen,
@@ -114,7 +113,7 @@ async function warningOfLease<Result extends { readonly decree: number; readonly
 const remove = writing({
   usage: 'delete <key>',
   describe: 'delete a key, or all keys with a prefix',
-  // A config file may have a `prefix` for `watch`, which must not delete more keys.
+  // `prefix` is flag-only: a config file's `prefix` is meant for `watch`, and must not widen a delete.
   settings: {
     ...citizenSettings,
     prefix: { ...flag('delete all keys that begin with <key>'), isFlagOnly: 'silently' },
@@ -238,7 +237,7 @@ const limit = command({
   describe: 'set how much memory all keys and values may take, or those with a prefix, on every priest',
   settings: {
     ...citizenSettings,
-    // A config file may have a `prefix` for `watch`, which must not change what is limited.
+    // Flag-only: a config file's `prefix` is meant for `watch`, and must not change what is limited.
     prefix: value<string | null>('limit only the keys that begin with this', (given) => given, {
       default: null,
       isFlagOnly: true,
@@ -255,7 +254,7 @@ const limit = command({
   run: async ({ values, args: { size: given = '' }, json }) => {
     if (values.prefix !== null) return await limitPrefix(values, values.prefix, given, json)
     const bytes = memoryArgument(given)
-    // Node would print the library's warning too, in a form for programmers.
+    // Stop Node from printing the library's process warning, since it is printed in plainer form below.
     process.removeAllListeners('warning')
     const { decree, ...result } = await asCitizen(values, (citizen, signal) => citizen.limitMemory(bytes, { signal }))
     if (result.warning !== undefined) process.stderr.write(`parliament: ${result.warning}\n`)
@@ -302,9 +301,9 @@ const transact = command({
   },
 })
 
-/** Only its form is read here; the client library checks the rest. @throws ParliamentError USAGE */
+/** Parses the transaction's JSON; the client library validates its content. @throws ParliamentError USAGE */
 async function transactionFrom(bytes: Uint8Array) {
-  // Loaded only here, since `put` and the other writes are to start soon.
+  // Imported lazily, so that `put` and the other writes start quickly.
   const { inputJson } = await import('../settings/json-input.js')
   try {
     return inputJson(bytes) as TransactRequest<readonly TransactStep[], readonly TransactStep[]>

@@ -8,12 +8,12 @@ import { keyArgument } from '../settings/value-parsers.js'
 import { WRITES, type Write } from './decree.js'
 import { readKey, readSettings, recencyOf } from './inquire.js'
 
-// Reads and writes for scripts: nothing but the value is printed where no person looks, and the exit code says whether
-// a key is absent, a condition did not hold, or the parliament did not answer.
+// Reads and writes for scripts. Unless stdout is a terminal, only the value is printed. The exit code distinguishes a
+// missing key, a failed condition, and a parliament that did not answer.
 
 const getSettings = {
   ...readSettings,
-  // In a config file, `wait` is the duration for `lock`.
+  // Flag-only, since a config file's `wait` is the duration for `lock`.
   wait: {
     ...flag('wait until the key exists: as long as it takes, or until --deadline if that is given'),
     isFlagOnly: 'silently',
@@ -41,7 +41,7 @@ export const get = command({
     }),
 })
 
-/** A watch only says when to read again. So the result is always that of a read, which a priest has answered. */
+/** Waits until the key exists. The watch only triggers another read, so the result always comes from a real read. */
 async function awaitKey({ values, origins, args }: Call<typeof getSettings>): Promise<{ key: string; got: Got }> {
   const key = keyArgument(args.key ?? '')
   const isLimited = origins.deadline === '--deadline'

@@ -60,7 +60,10 @@ const requiresTls = (values: Values<typeof settings>): boolean => values['tls-ce
 const servesHttps = (values: Values<typeof settings>): boolean =>
   values['tls-cert'] !== null && values.chamber?.startsWith('https:') === true
 
-/** The chamber page, if it is asked for. This god starts no processes, so the page can only make priests absent. */
+/**
+ * Returns the web console's pages if `--chamber` is given. This god does not manage processes, so the console can only
+ * make priests absent and bring them back.
+ */
 function pagesOf(values: Values<typeof settings>, god: () => God, hasSecret: boolean): { readonly pages?: Pages } {
   const { chamber: origin, 'chamber-token': token } = values
   const site = chamberSite()
@@ -89,7 +92,7 @@ const byName = (a: { readonly name: string }, b: { readonly name: string }) => (
 
 const CHECK_MS = 5_000
 
-/** The check of `parliament health`, which is loaded only for `--greet`. */
+/** Imports the health check lazily, since only `--greet` needs it. */
 async function checkHealth(urls: readonly string[], secretFile: string | null, tls: TlsOptions): Promise<HealthReport> {
   const [{ examine }, { accessWith }] = await Promise.all([import('./health.js'), import('./ask-all-priests.js')])
   const addresses = { urls, names: new Map(), guessed: false, folder: null, parliament: null }
@@ -139,7 +142,7 @@ export const god = command({
           onStopped: (why) => reject(new ParliamentError('USAGE', why)),
           onDown: async () => {
             await god.dismissAll()
-            // Closing ends all connections, so the answer to `parliament down` must be sent first.
+            // `end` closes all connections, so defer it until the reply to `parliament down` has been sent.
             setImmediate(() => end())
           },
         },

@@ -2,10 +2,10 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { HealthReport } from '@paxon/wire'
 import type { Logger } from 'pino'
 
-// Without writers the priests of docker-compose.yml log nothing once they are up. So god says that they work.
+// The priests of docker-compose.yml log nothing while idle, so god logs a greeting to show that they work.
 
 const LOOK_AGAIN_MS = 1_000
-/** Each check passes a decree, so a parliament that stays degraded is not checked for ever. */
+/** Limits the health checks of a parliament that stays degraded, since each check passes a decree. */
 const CHECKS_MAX = 300
 
 interface Greeting {
@@ -14,7 +14,7 @@ interface Greeting {
   readonly check: () => Promise<Pick<HealthReport, 'health' | 'president'>>
   readonly log: Pick<Logger, 'info'>
   readonly isJson: boolean
-  /** Aborts when god ends, which does not wait for the greeting. */
+  /** Aborts when god shuts down. God does not wait for the greeting. */
   readonly signal: AbortSignal
 }
 

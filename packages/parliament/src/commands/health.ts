@@ -15,11 +15,11 @@ import { parliamentUrl } from '../settings/url.js'
 import { duration } from '../settings/value-parsers.js'
 import { accessWith, askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-all-priests.js'
 
-/** After this part of the deadline without a result, another priest is asked for the decree too. */
+/** The fraction of the deadline after which, without a result, the test decree is also sent to the next priest. */
 const TURN_SHARE = 1 / 5
-/** How often a priest is asked that has not carried out the decree yet: it hears of it with the next heartbeat, ms. */
+/** Polling interval for a priest that has not applied the test decree yet. It learns of it with the next heartbeat. */
 const ASK_AGAIN_MS = 100
-/** The pause of `--wait` between two trials, each of which is a decree. */
+/** With `--wait`, the pause between health checks, each of which costs a decree. */
 const LOOK_AGAIN_MS = 1_000
 
 const EXIT_OF = { healthy: EXIT.DONE, degraded: EXIT.DEGRADED, unavailable: EXIT.NOT_DONE } as const
@@ -62,7 +62,7 @@ export const health = command({
     const report = await (values.wait === null ? look() : untilAtWork(look, waitMs))
     if (addresses.guessed) sayGuessed()
     print(json, report, withReach(report.text))
-    // Scripts expect one line, and find the sections in the JSON.
+    // Print runbook links only on a terminal: scripts expect one line, and can get the links from `--json`.
     if (!json && process.stderr.isTTY)
       for (const section of new Set([report, ...report.problems].flatMap(({ runbook }) => runbook ?? [])))
         process.stderr.write(`parliament: see ${section}\n`)
@@ -71,7 +71,8 @@ export const health = command({
 })
 
 /**
- * Says on stderr what it waits for. The last look is not cut short, since it would then blame priests that are well.
+ * Repeats the health check until the parliament works or time is up, printing the reason on stderr. The last check gets
+ * its full deadline, since a shortened one would blame healthy priests.
  */
 async function untilAtWork(look: () => Promise<HealthReport>, leftMs: () => number): Promise<HealthReport> {
   for (let told = ''; ; await sleep(Math.min(LOOK_AGAIN_MS, leftMs()))) {
@@ -85,7 +86,10 @@ async function untilAtWork(look: () => Promise<HealthReport>, leftMs: () => numb
   }
 }
 
-/** Every priest has until the deadline. So that a frozen one holds up nothing, the decree is tried meanwhile. */
+/**
+ * Runs one health check: collects all statuses and tries to pass a test decree. Each priest has until the deadline to
+ * answer, so the decree is tried concurrently and a frozen priest does not delay it.
+ */
 export async function examine(
   addresses: PriestAddresses,
   access: Access,
@@ -106,7 +110,7 @@ export async function examine(
   const passed = new Promise<Trial>((resolve) => {
     pass = resolve
   })
-  /** One priest after the other, but a slow one goes on trying beside the next. */
+  /** Tries priests in sequence, starting the next after at most `turnMs` without cancelling the slow attempt. */
   const tryInTurn = (url: string) => {
     const attempt = lastTurn.then(async () => {
       const trial = hasPassed || isOver(leftMs) ? null : await passDecree(url, addresses.parliament, access, leftMs)
@@ -121,7 +125,7 @@ export async function examine(
     const asked = askStatus(url, parliament, access, leftMs)
     firstAnswers.set(url, asked)
     const status = statusIn(await asked)
-    // The president comes first, since its reason for a refusal says most.
+    // Try the president first, since its reason for a refusal is the most informative.
     if (status !== null && status.president === status.name) attempts.unshift(tryInTurn(url))
     else if (status !== null) attempts.push(othersTurn.then(() => tryInTurn(url)))
     return asked
@@ -144,8 +148,8 @@ const NOBODY: Trial = { passed: false, code: 'UNREACHABLE', why: 'no priest answ
 const TOO_LATE: Trial = { passed: false, code: 'NO_MAJORITY', why: 'no decree passed in time' }
 
 /**
- * Opens a session, as each client does before its first write. That is a decree for every law and release, it needs
- * the disks of a majority, is refused like any write if they are full, and changes no key.
+ * Passes the test decree by opening a session, as each client does before its first write. That takes a decree under
+ * every law and release, needs the disks of a majority, is refused like any write if they are full, and changes no key.
  * @returns null if the priest does not answer
  */
 async function passDecree(
@@ -154,16 +158,14 @@ async function passDecree(
   access: Access,
   leftMs: () => number,
 ): Promise<Trial | null> {
-  // The priest gives up first, so that its reason arrives.
+  // Give the priest a shorter deadline than ours, so that its error arrives before we time out.
   const request = () => ({ type: 'session', id: 1, left: Math.ceil(leftMs() * 0.8), ownId: true }) as const
   const { reply } = await askPriest(url, access, { request, parliament, leftMs, isFinal: isAnswered })
   if (reply?.type === 'answer') return { passed: true, decree: reply.decree, parliament: reply.parliament }
   return reply?.type === 'error' ? { passed: false, code: reply.code, why: reply.message } : null
 }
 
-/**
- * Asks a priest again, until it has synced and carried out the decree. When the time is over, its last answer counts.
- */
+/** Polls a priest until it has synced and applied the test decree. On timeout, returns its last answer. */
 async function statusAfter(
   trial: Trial,
   first: Promise<PriestAnswer> | undefined,
@@ -177,7 +179,7 @@ async function statusAfter(
     const next = await ask()
     if (!next.isLate) answer = next
     const status = statusIn(next)
-    // Waiting would not change what is said of a priest without a vote, or of another parliament.
+    // Wait only for voting members of this parliament; for other priests, waiting would not change the verdict.
     const isAwaited = trial.passed && status?.state === 'legislator' && next.welcome?.parliament === trial.parliament
     if (!isAwaited || progressOf(status) >= trial.decree) break
     await new Promise((resolve) => setTimeout(resolve, Math.min(ASK_AGAIN_MS, leftMs())))

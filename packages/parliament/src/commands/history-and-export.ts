@@ -62,7 +62,7 @@ export const history = command({
 
 type Printer = (changes: readonly PastChange[]) => Promise<void>
 
-/** @returns which decrees were read */
+/** Prints the history as a priest reports it. @returns a description of the range of decrees covered */
 const printFromPriest = (values: Values<typeof historySettings>, key: string, print: Printer): Promise<string> =>
   asCitizen(values, async (citizen, signal) => {
     const changes = citizen.history(values.prefix ? { prefix: key } : { key }, {
@@ -79,7 +79,7 @@ const printFromPriest = (values: Values<typeof historySettings>, key: string, pr
     return `the history has decrees ${from} to ${to}${since === null ? '' : `, since ${since}`}`
   })
 
-/** @returns which decrees were read */
+/** Prints the history from a priest's data folder. @returns a description of the range of decrees covered */
 async function printFromFolder(
   folder: string,
   isWanted: (key: string) => boolean,
@@ -103,7 +103,7 @@ async function printFromFolder(
   return knownIn(folder, store)
 }
 
-/** The changes in the archives of a folder, and then those in its ledger. Each gap between them is told. */
+/** Yields the changes in a folder's archives, then those in its ledger, with a warning for each gap. */
 function* withArchives(folder: string, latest: PastStore, isWanted: (key: string) => boolean, progress: Progress) {
   let readTo: number | null = null
   const tellGapBefore = ({ from }: PastStore) => {
@@ -113,7 +113,7 @@ function* withArchives(folder: string, latest: PastStore, isWanted: (key: string
   for (const archive of archivesIn(new NodeDisk(), folder)) {
     try {
       const store = openFolder(archive.folder, progress, true)
-      // A ledger that has begun anew may have got the same decrees again.
+      // Avoid duplicates: a ledger that was started afresh may have received decrees that the archive also has.
       const to = Math.min(store.to, archive.before - 1, latest.from - 1)
       const after: number = readTo ?? 0
       if (to < store.from || to <= after) continue
@@ -134,7 +134,7 @@ function* withArchives(folder: string, latest: PastStore, isWanted: (key: string
   yield* advance(latest, latest.to, isWanted, progress)
 }
 
-/** The ledger of a folder, or its archive if the state before that decree is older. */
+/** Opens a folder's ledger, or one of its archives if the ledger does not reach back to decree `before`. */
 function openBefore(folder: string, before: number | null, progress: Progress) {
   const store = openFolder(folder, progress)
   const archive =
@@ -171,7 +171,8 @@ export const exportKeys = command({
     const [first = '', second = ''] = all
     const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
     const isSure = all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
-    // A word that is nothing on this machine may be a misspelt backup, which must not pass for an empty export.
+    // An argument that is not a local path may be a misspelt backup name. Treat it as a key prefix only if something
+    // else suggests so, or the typo would look like an empty export.
     const asksPriest = !namesSource(all) && (isSure || hasAddress || first.endsWith('/') || values.before !== null)
     const prefix = utf8Argument('the prefix', asksPriest ? first : second, 'leave its last character out')
     await withProgress(json, (progress) =>
@@ -193,11 +194,17 @@ function mayBePrefix(error: unknown): never {
 
 const isFolderOfPriest = (path: string): boolean => existsSync(`${path}/ledger`) && existsSync(`${path}/lock`)
 
-/** A folder that is no priest's is not one, since settings with the prefix `config/` often come from such a folder. */
+/**
+ * Whether the first argument is a backup or a priest's folder, rather than a key prefix. Other folders do not count,
+ * since keys under `config/` are often imported from a local folder of that name.
+ */
 const namesSource = ([first = '', second]: readonly string[]): boolean =>
   second !== undefined || first === '-' || (existsSync(first) && (isFile(first) || existsSync(`${first}/ledger`)))
 
-/** It prints nothing before it has the whole state. @param isSure the user cannot have meant a file by the prefix */
+/**
+ * Exports keys from a running priest. Prints nothing until all of them have arrived.
+ * @param isSure true if `prefix` cannot be a mistyped file name
+ */
 const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean, progress: Progress): Promise<void> =>
   asCitizen(values, async (citizen, signal, onServed) => {
     const before = values.before ?? (await citizen.page({ prefix }, { limit: 1, values: false, signal })).decree + 1
@@ -228,8 +235,9 @@ const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean,
   })
 
 /**
- * A history does not say which decrees belong to one call, as a folder does.
- * @returns the first of the deletions of prefixes that directly precede one in this decree; null if there are none
+ * Detects whether decree `before` may be in the middle of a prefix deletion that took several decrees. This is a guess,
+ * since the history API, unlike a ledger, does not show which decrees belong to one call.
+ * @returns the first decree of the run of prefix deletions just before `before`, if `before` is one too; otherwise null
  */
 async function deletionAround(citizen: Citizen, prefix: string, before: number, signal: AbortSignal) {
   let isDeletion = false
@@ -270,7 +278,7 @@ async function exportFromSource(
       if (!values.expiring && ('ttlMs' in entry || 'lease' in entry)) leftOut.add(entry.key)
       else {
         printed += 1
-        // A bar would stand among the keys.
+        // Show no progress when stdout is a terminal, where it would be mixed in with the keys.
         if (!process.stdout.isTTY && printed % SHOWN_EVERY === 0) progress.show('keys printed', printed)
         yield jsonLine(entry)
       }
@@ -289,11 +297,11 @@ async function exportFromSource(
     )
 }
 
-/** A shorter export shows no count, which would get in the way of a pager. */
+/** Keys between progress updates. A shorter export shows none, which would get in the way of a pager. */
 const SHOWN_EVERY = 50_000
 const PIECE_CHARS = 64 * 1024
 
-/** Lines that wait as bytes outside of the heap, which may be far smaller than the store. */
+/** Buffers output lines outside the JavaScript heap, which may be far smaller than the store. */
 class KeptLines {
   count = 0
   private readonly pieces: Buffer[] = []
@@ -307,14 +315,13 @@ class KeptLines {
     this.text = ''
   }
 
-  /** Many lines at a time, without the last line end. */
   *inPieces(): Generator<string, undefined> {
     for (const piece of this.pieces) yield piece.toString()
     if (this.text !== '') yield this.text
   }
 }
 
-/** The keys with a TTL or a lease that an export lacks. */
+/** Counts the keys that an export omits because they have a TTL or a lease. */
 class LeftOut {
   count = 0
   private first = ''
@@ -366,7 +373,10 @@ async function openBackup(file: string, name: string, progress: Progress): Promi
   }
 }
 
-/** Yields only steps that have changes. The progress makes way for them if they go to the terminal too. */
+/**
+ * Replays `store` up to decree `to`, yielding each non-empty batch of changes. If stdout is a terminal, the progress
+ * bar is cleared before each batch.
+ */
 function* advance(store: PastStore, to: number, isWanted: ((key: string) => boolean) | null, progress: Progress) {
   const first = store.decree
   try {
@@ -382,7 +392,7 @@ function* advance(store: PastStore, to: number, isWanted: ((key: string) => bool
   }
 }
 
-/** An empty result often comes from a typo, or from a character that cannot be seen. */
+/** Quotes the search text if nothing was found, to reveal a typo or an invisible character. */
 const soughtIfNone = (count: number, text: string): string => (count === 0 && text !== '' ? ` for ${quoted(text)}` : '')
 
 const knownIn = (source: string, { from, to, hasLater }: PastStore): string =>
@@ -390,7 +400,7 @@ const knownIn = (source: string, { from, to, hasLater }: PastStore): string =>
 
 const REMARKS_MAX = 20
 
-/** What has no column. Scripts rely on the lines of stdout, so it goes to stderr. */
+/** Returns the details of a change that have no column. They go to stderr, since scripts rely on stdout's format. */
 function remarksOn({ decree, key, previous, ttlMs, lease }: PastChange): string[] {
   return [
     previous && `before decree ${decree}, ${key} was ${jsonLine(previous.value)} (version ${previous.version})`,
@@ -399,7 +409,7 @@ function remarksOn({ decree, key, previous, ttlMs, lease }: PastChange): string[
   ].filter((remark) => typeof remark === 'string')
 }
 
-/** The value stands in quotes, so that none can be taken for a deletion. */
+/** Formats one change. The value is quoted, so that it cannot be mistaken for `(deleted)`. */
 const lineOf = ({ decree, time, who, operation, key, value }: PastChange): string =>
   [`${decree}`, time ?? '-', who ?? '-', operation, key, value === null ? '(deleted)' : jsonLine(value)]
     .map((part) => withoutControls(part))

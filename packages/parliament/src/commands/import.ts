@@ -12,7 +12,7 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, readOrRefuse, type Settings, type Values, value } from '../settings/settings.js'
 import { oneOf, path, slipIn, utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 
-// In a config file, `prefix` and `format` are the settings of `watch` and `ledger`.
+// `prefix` and `format` are flag-only, since in a config file they are meant for `watch` and `ledger`.
 const settings = {
   prefix: value<string | null>('a text to put before each key, such as app/', (given) => given, {
     default: null,
@@ -155,7 +155,10 @@ function documentsFrom(text: string): number[] {
   throw new RangeError('name each document once, in the order of the file, as in 1,3')
 }
 
-/** An entry of the rights may not undo over all keys. This ends before any character that no argument can have. */
+/**
+ * Returns the keys' common prefix for the suggested `undo` command, since a client with limited rights may not undo
+ * over all keys. It is cut before any character that cannot be passed as an argument.
+ */
 const sharedPrefix = (entries: ReadonlyMap<string, string>): string =>
   commonPrefix(entries.keys()).split(/[\p{Cc}\uFFFD]/u, 1)[0] ?? ''
 
@@ -173,7 +176,10 @@ function checkSync(values: Values<typeof settings>, prefix: string, separator: s
     )
 }
 
-/** What `export` and `list` print has whole keys. @returns whether these have the prefix twice */
+/**
+ * Warns, and returns true, if every key would get `prefix` twice. This happens with the output of `export` and `list`,
+ * which has full keys.
+ */
 function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>): boolean {
   const [first] = entries.keys()
   if (prefix === '' || first === undefined) return false
@@ -184,14 +190,17 @@ function noteDoubledPrefix(prefix: string, entries: ReadonlyMap<string, string>)
   return true
 }
 
-/** `--prefix config` is mostly meant as `config/`. */
+/** Warns about a prefix without a separator: `--prefix config` usually means `config/`. */
 function noteGluedPrefix(prefix: string, entries: ReadonlyMap<string, string>): void {
   const [first = ''] = entries.keys()
   if (/[\p{L}\p{N}]$/u.test(prefix) && /^[\p{L}\p{N}]/u.test(first.slice(prefix.length)))
     printNote(`nothing is put between --prefix and a name, as in ${quoted(first)}: for a folder, end it with /`)
 }
 
-/** The import has succeeded, also if it may not read the keys, or gets no answer now. */
+/**
+ * Reports keys under `prefix` that were not in the input. A denied or failed read is ignored, since the import has
+ * already succeeded.
+ */
 async function noteOtherKeys(
   citizen: Citizen,
   prefix: string,

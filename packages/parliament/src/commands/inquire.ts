@@ -45,7 +45,6 @@ export const inquire = command({
   },
 })
 
-/** Reads the key that the call names. */
 export async function readKey({ values, args }: Call<typeof readSettings>): Promise<{ key: string; got: Got }> {
   const key = keyArgument(args.key ?? '')
   const got = await asCitizen(values, (citizen, signal) => citizen.get(key, { signal, ...recencyOf(values) }))

@@ -45,7 +45,10 @@ const resume = command({
 const revisionIn = (law: PriestStatus['ownLaw']): number | null =>
   law === undefined ? null : (law.revisionInForce ?? 1)
 
-/** A follower may still be migrating. The law is resumed by now, so a priest that does not tell is no failure. */
+/**
+ * Returns the law's revision once the priest has applied `decree`; a follower may still be migrating. Returns null
+ * rather than failing if no answer comes, since the law is already resumed.
+ */
 async function revisionAsOf(
   decree: number,
   citizen: Citizen,
@@ -53,7 +56,7 @@ async function revisionAsOf(
   signal: AbortSignal,
 ): Promise<number | null> {
   for (const end = performance.now() + deadlineMs; performance.now() < end; ) {
-    // It waits a moment for the last decree that the citizen has seen.
+    // No sleep is needed: `status` itself waits briefly for the last decree that this client has seen.
     const status = await citizen.status({ signal }).catch(() => null)
     if (status === null || status.applied >= decree) return revisionIn(status?.ownLaw)
   }

@@ -25,7 +25,7 @@ const settings = {
   }),
 } satisfies Settings
 
-/** An entry is one line: line ends and other control characters are escaped. `--json` has the texts as they are. */
+/** Formats an entry as one line, escaping newlines and other control characters. `--json` keeps the exact strings. */
 const line = (...parts: readonly string[]): string => parts.map((part) => withoutControls(part)).join('\t')
 
 export const list = command({
@@ -73,7 +73,7 @@ export const list = command({
   },
 })
 
-/** All keys that begin with this text, which ends in a slash. */
+/** Stands for all keys that begin with `folder`, which ends in a slash. */
 interface Folder {
   readonly folder: string
 }
@@ -87,9 +87,9 @@ interface Level {
 }
 
 /**
- * Yields the keys and folders directly under a prefix, page by page from the present state. A page that ends in a
- * folder is followed by one that begins behind it. Each asks for twice as many keys as the last one gave lines, so the
- * keys that are read in vain grow only with the lines, however large the folders are.
+ * Yields the keys and folders directly under a prefix, page by page from the current state. If a page ends inside a
+ * folder, the next one skips the rest of that folder. Each page requests twice as many keys as the previous one
+ * produced lines, so wasted reads are proportional to the output, however large the folders are.
  */
 export async function* oneLevel(
   citizen: Pick<Citizen, 'page'>,
@@ -100,7 +100,7 @@ export async function* oneLevel(
     const slash = key.startsWith(prefix) ? key.indexOf('/', prefix.length) : -1
     return slash < 0 ? null : key.slice(0, slash + 1)
   }
-  // A zero follows the slash among the characters.
+  // Returns the position just past a key, or past its whole folder: '0' is the character after '/'.
   const behind = (key: string) => folderOf(key)?.replace(/\/$/, '0') ?? `${key}\0`
   let from = after === null ? undefined : behind(after)
   let left = limit ?? Number.POSITIVE_INFINITY

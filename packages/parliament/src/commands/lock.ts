@@ -57,16 +57,19 @@ export const lock = command({
 })
 
 /**
- * The signal of a lock aborts a fifth of its time before somebody else can get it. The command has this part of the
- * time to end by itself.
+ * The time that the command gets to exit by itself, as a fraction of the TTL. It fits into the fifth of the TTL between
+ * the lock's signal aborting and another client being able to acquire the lock.
  */
 const GRACE_PART = 0.15
 /**
- * The guard ends the command when the lease reaches this age, as a part of the TTL, so that the grace is over before
- * the lease. It is just above the 0.8 at which the lock's signal aborts, so the guard acts only if this process cannot.
+ * The lease age, as a fraction of the TTL, at which the guard process stops the command, so that the grace period ends
+ * before the lease. The lock's signal aborts at 0.8, so the guard acts only if this process cannot.
  */
 const GUARD_PART = 0.82
-/** The guard also ends the command if this process is stopped for this part of the TTL, even if the lease is fresh. */
+/**
+ * The guard process also stops the command if this process pauses for this fraction of the TTL, even with a fresh
+ * lease.
+ */
 const STALL_PART = 0.52
 const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT
 
@@ -88,11 +91,12 @@ async function runLocked(name: string, call: Call<typeof settings>): Promise<num
       onServed()
       return await runAndRelease(held, runner, call)
     })
-    // A command that has handled Ctrl-C ends in its own way, and so does the script around it.
+    // If Ctrl-C ended the command, re-raise SIGINT so that a calling shell script stops too. If the command handled it
+    // and exited with another code, pass that code on.
     if (isInterrupted && exit === EXIT_OF_SIGINT) dieOfSignal('SIGINT')
     return exit
   } catch (error) {
-    // The command was not run, whatever has become of our decrees.
+    // The command did not run, whether or not our request for the lock has passed.
     const exit = printFailure(error, call.json)
     if (isInterrupted) dieOfSignal('SIGINT')
     return quiet && error instanceof ParliamentError && isOutage(error.code) ? EXIT.NO_ANSWER : exit
@@ -124,7 +128,7 @@ function sayLocked(name: string, { values, json }: Call<typeof settings>): numbe
   return EXIT.NOT_MET
 }
 
-/** @returns the exit code */
+/** Runs the command and releases the lock. @returns its exit code, or `EXIT.UNKNOWN` if the lock was lost meanwhile */
 async function runAndRelease(held: HeldLock, runner: CommandRunner, call: Call<typeof settings>): Promise<number> {
   const { exit, hasStalled } = await runHolding(held, runner, call)
   if ((await held.release()) && !hasStalled) return exit
@@ -137,7 +141,7 @@ async function runAndRelease(held: HeldLock, runner: CommandRunner, call: Call<t
 
 async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<typeof settings>): Promise<Outcome> {
   const stopForwarding = onSignals((_, how) => runner.signal(how))
-  // A stopped process could not renew the lock.
+  // Ignore Ctrl-Z: a suspended process could not renew the lock.
   const ignore = () => {}
   process.on('SIGTSTP', ignore)
   held.signal.addEventListener('abort', runner.end)
@@ -148,7 +152,7 @@ async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<type
     return await outcome
   } catch (error) {
     if (!(error instanceof CannotRun)) throw error
-    // As a shell says it, also with --json: stdout belongs to the command.
+    // Report on stderr like a shell, even with --json: stdout belongs to the command.
     printFailure(error, false)
     return { exit: error.exit, hasStalled: false }
   } finally {

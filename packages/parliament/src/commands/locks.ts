@@ -9,8 +9,6 @@ import { flag, type Settings, value } from '../settings/settings.js'
 import { utf8Argument, wholeNumber } from '../settings/value-parsers.js'
 import { nameClients } from './ask-for-clients.js'
 
-// For whoever finds a lock stuck: `locks` shows its holder, and `unlock` takes it away.
-
 export const locks = command({
   usage: 'locks [prefix]',
   describe: 'print who holds each lock and who waits for it, all as of one decree',
@@ -31,7 +29,10 @@ export const locks = command({
   },
 })
 
-/** Each batch has as many holders and waiters as priests can be asked about at once, unless one lock has more. */
+/**
+ * Groups locks into batches of at most `LEASES_NAMED_MAX` holders and waiters, the limit of one query to the priests. A
+ * single lock may exceed it.
+ */
 async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readonly ListedLock[]> {
   let batch: ListedLock[] = []
   let places = 0
@@ -48,10 +49,10 @@ async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readon
   yield batch
 }
 
-/** Any client chooses names and values, so tabs and line ends in them are escaped. */
+/** Formats one line per holder and waiter. Clients choose the names and values, so tabs and newlines are escaped. */
 function linesOf({ name, holders, waiting }: ListedLock): string[] {
   const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
-  // Scripts read the columns by their place, also from the end. So the program gets no column of its own.
+  // Append the client to an existing column: scripts read columns by position, also counting from the end.
   const by = ({ client }: LockWaiter & { readonly client?: ClientIdentity | null }) =>
     client === undefined ? '' : ` by ${client === null ? 'a program that is not known' : keeperLabel(client)}`
   return [

@@ -49,9 +49,9 @@ export const logs = command({
 const STDOUT = 1
 
 /**
- * Ends the process when the reader of its pipe has gone, as in `logs -f | grep -m1 presides`. Node notices that only
- * when it writes the next line, which may never come. GNU's tail does notice, so one that has nothing to print watches
- * the same pipe; it ends with this process. Where there is no such tail, the next line ends the command.
+ * Exits when the reader of stdout's pipe has gone, as in `logs -f | grep -m1 presides`. Node only notices at its next
+ * write, which may never come. GNU tail notices without writing, so we spawn an idle one on the same pipe and wait for
+ * its SIGPIPE. Without GNU tail, the command exits at the next log line.
  */
 function endWithReader(): void {
   if (!statOf(STDOUT).isFIFO()) return
@@ -67,7 +67,7 @@ async function linePrinter(format: 'json' | 'prose', priests?: readonly string[]
   return (line) => printText(process.stdout.isTTY ? withoutCommands(textOf(line)) : textOf(line))
 }
 
-/** A law may print anything. On a terminal, only colours are left of what a terminal takes for commands. */
+/** Escapes terminal control sequences except colours, since a user's law may log anything. */
 const withoutCommands = (text: string): string =>
   text
     .split(COLOURS)
@@ -76,7 +76,6 @@ const withoutCommands = (text: string): string =>
 
 const COLOURS = new RegExp(`(${String.fromCharCode(27)}\\[[\\d;]*m)`)
 
-/** The names of all priests of an island. @throws ParliamentError USAGE */
 function priestsOf(dir: string): string[] {
   const island = readIsland(dir)
   if (island === null)

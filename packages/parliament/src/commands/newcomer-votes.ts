@@ -2,8 +2,8 @@ import type { Citizen, RollStatus } from '@paxon/citizen'
 import type { Clock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 
-// A change of the roll is settled by a majority of the new roll, which need not include the newcomers. Until they vote,
-// the parliament survives fewer failures than its seats suggest.
+// A roll change completes with a majority of the new roll, which need not include the added priests. Until those vote,
+// the parliament tolerates fewer failures than its size suggests.
 
 const VOTE_WAIT_MS = 30_000
 const ASK_AGAIN_MS = 100
@@ -17,8 +17,8 @@ interface Waiting {
 }
 
 /**
- * Waits until the president counts on these priests. The change is made, so neither the end of the time, a signal nor
- * an outage is a failure.
+ * Waits until the president reports the `newcomers` as ready to vote. The roll change has already passed, so a timeout,
+ * an abort or an outage ends the wait without an error.
  * @returns the settled roll, with the priests that were last known to be unready
  */
 export async function awaitVotes(
@@ -42,6 +42,9 @@ export async function awaitVotes(
   return roll
 }
 
-/** A priest with a seat is ready only while it answers heartbeats, and it answers them only if it may vote. */
+/**
+ * Returns those of `names` that are not ready. A member is ready only while it answers heartbeats, which it does only
+ * if it may vote.
+ */
 export const unreadyOf = ({ unready }: RollStatus, names: readonly string[]): string[] =>
   unready.map(({ name }) => name).filter((name) => names.includes(name))

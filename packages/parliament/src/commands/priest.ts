@@ -67,9 +67,9 @@ async function run(values: Values<typeof settings>): Promise<number> {
 type Prepared = { readonly law: unknown; readonly priest: Priest } & Pick<Priest, 'enter' | 'done'>
 
 /**
- * Gives this process to a priest until it has left: the log, the signals and the exit code.
+ * Runs a priest in this process until it shuts down, and handles its log, signals and uncaught errors.
  * @returns the exit code
- * @throws ParliamentError USAGE when it could not enter
+ * @throws ParliamentError USAGE if the priest could not start
  */
 export async function runPriest(
   values: Pick<Values<typeof settings>, 'law' | 'dir' | 'round-trip' | 'log-level' | 'log-format' | 'log-file'>,
@@ -92,7 +92,8 @@ export async function runPriest(
   const leftovers = values.law === null ? null : reportedLeftovers(log)
   const broken = (error: unknown, promise?: object): void => {
     const origin = leftovers?.originOf(error, promise)
-    // Otherwise one careless command would stop all priests, and again at each start.
+    // An error from async work that a law's command left running is logged, not fatal. Otherwise one careless command
+    // would crash all priests, and again at each restart.
     if (origin)
       return log.error(
         { event: 'late error', ...origin, err: error },
@@ -104,11 +105,11 @@ export async function runPriest(
   }
   process.on('uncaughtException', (error) => broken(error)).on('unhandledRejection', broken)
   const { law, priest, enter, done } = await prepare({ log, stoppedNote, hasOwnProcess: true })
-  // The hook finds nothing in a law of bytes, and slows each promise.
+  // Tracking leftover async work slows every promise, and only finds anything in a law made with `defineLaw`.
   if (!isDefinedLaw(law)) leftovers?.stop()
   const toLog = { priest: name, file: values['log-file'], isPretty: values['log-format'] !== 'json' }
   const logsErrors = isDefinedLaw(law) && log.isLevelEnabled('error')
-  // A priest runs without it where threads are not allowed.
+  // If worker threads are not allowed, run without the watchdog for stuck law calls.
   const stopWatchdog = logsErrors ? await logStuckCalls(law, toLog).catch(() => null) : null
   const obey = (act: (isEnding: boolean) => void) =>
     values.law === null ? act(false) : void afterPausing(values.dir, act)
@@ -116,7 +117,7 @@ export async function runPriest(
     if (count > 1) stop(EXIT.DONE)
     obey(() => {
       setTimeout(stop, timesOf(values).exitAfterMs, EXIT.DONE)
-      void priest.leave() // `priest.done` settles then.
+      void priest.leave() // The result is reported through `priest.done`.
     })
   })
   const togglePresence = () => obey((isEnding) => isEnding || priest.setPresent(!priest.status().present))
@@ -142,7 +143,7 @@ export async function runPriest(
   }
 }
 
-/** Logs each place once. */
+/** Returns a tracker that warns, once per code location, when a call of the law leaves async work running. */
 function reportedLeftovers(log: Log): Leftovers {
   const places = new Set<string>()
   return new Leftovers(({ call, where }) => {
@@ -157,24 +158,23 @@ function reportedLeftovers(log: Log): Leftovers {
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error))
 
-/** @returns null for wrong use, which is thrown on and reported like that of any other command */
+/** Maps a fatal error to an exit code. Returns null for a usage error, which the caller rethrows. */
 function exitCodeOf(error: unknown): number | null {
   if (!(error instanceof ParliamentError)) return EXIT_INVARIANT
   if (error.code === 'LEDGER_FAILED') return EXIT_LEDGER
   return error.code === 'INVARIANT_BROKEN' ? EXIT_INVARIANT : null
 }
 
-/** Any other error at the start comes from a wrong folder or flag, so it gets the exit code of wrong use. */
+/** Any other startup error comes from a wrong folder or flag, so report it as a usage error. */
 const asUsageError = (error: unknown): unknown =>
   error instanceof ParliamentError ? new ParliamentError('USAGE', error.message, 'none', { cause: error }) : error
 
-/** God does not restart the priest after such an exit, so the log says what the user has to do. */
+/** Returns advice for the log after a fatal exit, since god does not restart the priest after one. */
 const adviceFor = (exit: number): string =>
   exit === EXIT_LEDGER
     ? 'check the disk first, then start it with --resume'
     : 'keep its folder and its log, and report this; --resume starts it all the same'
 
-/** `--print-config` of a command with these settings. */
 export async function printConfig(
   table: Settings,
   { values, origins, json }: Call<Settings> & { readonly values: Parameters<typeof readSecrets>[0] },
@@ -195,14 +195,14 @@ export async function printConfig(
   return EXIT.DONE
 }
 
-/** Plain numbers and switches keep their type, for `--json`. */
+/** Formats a setting's value, masking secrets. Plain numbers and booleans keep their type, for `--json`. */
 function shownValue(setting: Setting<unknown>, of: unknown): unknown {
   if (of === null || (setting.write === undefined && typeof of !== 'string' && !Array.isArray(of))) return of
   const text = textsFor(setting, of).join(',')
   return setting.isSecret ? shownPath(text) : text
 }
 
-/** @throws ParliamentError USAGE where other priests would be told an address such as 0.0.0.0 */
+/** @throws ParliamentError USAGE if the priest would advertise a wildcard address such as 0.0.0.0 */
 function refuseUnreachable({ listen, advertise }: Values<typeof settings>): void {
   if (advertise !== null || !isWildcard(listen.host)) return
   throw new ParliamentError(

@@ -87,8 +87,8 @@ export const refound = command({
 })
 
 /**
- * A command that is carried out again leaves the same timers and promises behind. Priests have ignored their errors,
- * so these must not prevent a new founding. The law never sees such a promise, and only the process can catch it.
+ * Ignores uncaught errors from timers and promises that a law's commands leave running when they are replayed. The old
+ * priests ignored these errors too, so they must not abort the refounding. Only a process-level handler can catch them.
  */
 function outliveOldCommands(json: boolean): void {
   const leftovers = new Leftovers()
@@ -97,7 +97,6 @@ function outliveOldCommands(json: boolean): void {
   process.on('uncaughtException', (error) => onError(error)).on('unhandledRejection', onError)
 }
 
-/** Says which decrees may be missing. */
 function missingText({ decree, isMajority, lacking, uncertain, missing }: Refounded['from']): string[] {
   const numbers = (ranges: Refounded['from']['missing']) =>
     ranges.map(([from, to]) => (from === to ? String(from) : `${from} to ${to}`)).join(', ')

@@ -93,7 +93,8 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
   const tell = waitingTeller()
   const newcomers = wish.add ?? []
   const founders = await founderNames(values)
-  // "serve" and "up" run god themselves.
+  // The user may be running `parliament god` separately, unless `serve` or `up`, which have it built in, runs the
+  // priests.
   const mayRunGod = values.charter === null && (await priestAddresses(values)).folder === null
   const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
   const roll = await asCitizen(reaching, async (citizen, signal) => {
@@ -129,7 +130,10 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
   return EXIT.DONE
 }
 
-/** After a lost disk and with the network cut, a god that knows only the old names would found a second parliament. */
+/**
+ * After a disk loss plus a network partition, a god still given the old names with `--found` would found a second
+ * parliament.
+ */
 const DROP_FOUND = 'if you run "parliament god" yourself, start it without --found from now on'
 
 function withAdvice(error: unknown): never {
@@ -138,10 +142,10 @@ function withAdvice(error: unknown): never {
   throw new ParliamentError(error.code, `${error.message} ${next}`, error.outcome, { cause: error })
 }
 
-/** A change that takes less needs no explanation, and progress is told no more often, ms. */
+/** The minimum time before the first progress message, and between two of them. */
 const TELL_MS = 1_000
 
-/** Says on stderr what the command waits for, whenever that is something else. */
+/** Returns a function that prints on stderr what the command is waiting for, whenever that text changes. */
 function waitingTeller(): (text: string | null) => void {
   let told: { readonly text: string | null; readonly at: number } = { text: null, at: performance.now() }
   return (text) => {

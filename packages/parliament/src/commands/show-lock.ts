@@ -6,16 +6,17 @@ import { EXIT, print, shown } from '../output/print-and-exit-codes.js'
 import { asCitizen, type citizenSettings } from '../settings/priests.js'
 import { nameClients } from './ask-for-clients.js'
 
-/** `client` is missing for an entry of the rights, and null where it is not known. */
+/**
+ * A holder or waiter with its client: null if unknown, and omitted if the caller's rights do not allow listing clients.
+ */
 type Named<P> = P & { readonly client?: ClientIdentity | null }
 
 interface Shown extends LockStatus {
   readonly holders: readonly Named<LockHolder>[]
-  /** Those who wait, as of a moment later than `waiting`, which has only their values. */
+  /** The waiters in detail, read slightly later than `waiting`, which has only their values. */
   readonly waiters?: readonly Named<LockWaiter>[] | undefined
 }
 
-/** `lock --show`. @returns the exit code */
 export async function showLock(name: string, { values, json }: Pick<Call<typeof citizenSettings>, 'values' | 'json'>) {
   const { status, waiters } = await asCitizen(values, async (citizen, signal) => {
     const status = await citizen.lockStatus(name, { signal })
@@ -27,7 +28,10 @@ export async function showLock(name: string, { values, json }: Pick<Call<typeof 
   return EXIT.DONE
 }
 
-/** Only the list of locks has their leases. Undefined where the rights or the feature level allow no such list. */
+/**
+ * Returns a lock's waiters with their leases, which only `listLocks` reports. Returns undefined if the caller's rights
+ * or the feature level do not allow that call.
+ */
 async function waitersFor(name: string, citizen: Citizen, signal: AbortSignal) {
   try {
     for await (const first of citizen.listLocks({ prefix: name }, { signal }))

@@ -28,7 +28,9 @@ import { duration, name } from '../settings/value-parsers.js'
 import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all-priests.js'
 
 const WATCH_MS = 1_000
-/** Where the width is not known. Through `ssh` or `kubectl exec`, a pipe ends on a terminal too. */
+/**
+ * The width to assume if it is unknown. It applies to pipes too, which reach a terminal under `ssh` or `kubectl exec`.
+ */
 const COLUMNS = 80
 /** Clears the terminal. */
 const CLEAR = '\u001b[2J'
@@ -101,7 +103,7 @@ export const status = command({
         // Some terminals do not know their size, and report 0 columns.
         const columns = process.stdout.columns || COLUMNS
         const table = statusTable(lines, wantsColours(process.stdout), values.wide ? undefined : columns)
-        // In a pipe a note stays one line, for grep.
+        // Wrap notes only on a terminal, so that grep finds each on one line.
         const shown = [...table, ...notes.flatMap((note) => (process.stdout.isTTY ? wrap(note, columns - 1) : note))]
         printText(redraws ? redrawn(shown) : `${shown.join('\n')}\n`)
       }

@@ -9,7 +9,7 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { fileBytes, keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
 
-/** Enough for the largest import, even if no two of its decrees are neighbours. */
+/** Large enough to list the decrees of the largest import, even if none of them are consecutive. */
 export const DECREES_FILE_BYTES_MAX = 32 * 1024 * 1024
 
 const settings = {
@@ -40,7 +40,8 @@ export const undo = command({
     return await asCitizen(values, async (citizen, signal, onServed) => {
       const plan = await planShown(citizen, topic, decrees, signal, json).catch((error: unknown) => {
         if (!(topic.key === undefined && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
-        // An import without --prefix prints a line for what all its keys begin with.
+        // An import without `--prefix` suggests an undo for its keys' common prefix, which may exceed the caller's
+        // rights.
         const instead = 'If the keys have several of your prefixes, give each with --prefix, one after the other.'
         throw new ParliamentError(error.code, `${error.message.replace(/\.?$/, '.')} ${instead}`, 'none', {
           cause: error,
@@ -99,7 +100,10 @@ function spansFrom(text: string): Span[] {
   })
 }
 
-/** Whoever gives one decree of an import would otherwise take the part that comes back for the whole. */
+/**
+ * Warns if the decrees seem to be only part of one import or deletion, so that a partial undo is not mistaken for a
+ * full one.
+ */
 async function noteBurst(citizen: Citizen, topic: Watched, { ends, hasGap, changes }: UndoPlan, signal: AbortSignal) {
   if (topic.key !== undefined || ends === null || changes.length === 0) return
   const { from, to } = await burstBeside(citizen, topic, ends, { signal })

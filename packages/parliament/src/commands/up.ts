@@ -21,7 +21,7 @@ import { flag, orNull, type Settings, type Values } from '../settings/settings.j
 import { wholeNumber } from '../settings/value-parsers.js'
 import { onSignals } from '../signals.js'
 
-// The help of `up` lists these two further down.
+// Take these two out, so that the help of `up` can list them further down.
 const { 'round-trip': roundTrip, 'log-level': logLevel, ...passedOn } = passedOnSettings
 
 const settings = {
@@ -75,7 +75,7 @@ export const up = command({
       if (count === 1) void leave()
       else island.kill()
     })
-    // nodemon asks for a restart with this signal, and repeats it.
+    // nodemon sends SIGUSR2 to request a restart, and may send it repeatedly.
     process.on('SIGUSR2', leave)
     if (values.law !== null) island.note = (step) => noteEnding(values.dir, step)
     let secret = secrets?.value.secrets.secret
@@ -108,7 +108,7 @@ export const up = command({
             }, POLL_MS)
         }
       } catch (error) {
-        // Otherwise the priests would go on running without god.
+        // Stop the priests, which would otherwise keep running without their supervisor.
         await island.giveUp()
         await island.done
         throw error
@@ -125,7 +125,7 @@ export const up = command({
   },
 })
 
-/** Pauses a law of the user's own before the priests leave, so that the next start may have an edited one. */
+/** A local cluster that pauses a custom law before shutting down, so that the next start may use an edited law. */
 class PausingIsland extends Island {
   pause: ((signal: AbortSignal) => Promise<void>) | null = null
   note: ((step: Step | null) => void) | null = null
@@ -152,7 +152,9 @@ class PausingIsland extends Island {
   }
 }
 
-/** How long the end waits for the decree of the pause, which never comes without a majority, and for its snapshot. */
+/**
+ * How long shutdown waits for the pause decree, which cannot pass without a majority, and for the snapshot after it.
+ */
 const PAUSE_MS = 2_000
 const SNAPSHOT_MS = 25_000
 
@@ -181,13 +183,14 @@ async function pauseLaw(
 const WHAT_IT_LACKS =
   'If a majority has lost its ledgers for good, "parliament refound" founds another parliament from those that are left; "parliament status" says what each priest lacks.'
 
-/** These errors come from the law. It is asked only once a president has a majority, so they count as an answer. */
+/** Errors from the law itself. They count as answers, since the law is queried only once a president has a majority. */
 const ANSWERED: readonly ErrorCode[] = ['TOO_LARGE', 'REFUSED_BY_LAW']
 
 /**
- * Waits until a linearizable inquiry is answered, which shows that there is a president with a majority. The question
- * does not matter: the law may even throw at it.
- * @returns null when the island ends first. @throws ParliamentError USAGE when too few priests are left for a majority
+ * Waits until a linearizable read is answered, which proves that there is a president with a majority. The query does
+ * not matter: the law may even reject it.
+ * @returns null if the cluster shuts down first. @throws ParliamentError USAGE if too few priests are left for a
+ * majority
  */
 async function answered(
   island: Island,
@@ -206,7 +209,8 @@ async function answered(
         if (!(error instanceof ParliamentError)) throw error
         if (ANSWERED.includes(error.code)) return true
         if (!isOutage(error.code)) throw error
-        // Each try takes some seconds. If a majority has lost its ledgers, none ever succeeds.
+        // Warn after the first failure: each try takes seconds, and none ever succeeds if a majority has lost its
+        // ledgers.
         const advice = error.code === 'OVERLOADED' ? '' : ` ${WHAT_IT_LACKS}`
         if (tries === 1) log.warn({ event: 'no answer yet' }, `${error.message}${advice}`)
       }
@@ -219,14 +223,13 @@ async function answered(
   }
 }
 
-/** A write and a read for each kind of law. */
+/** Example write and read commands to suggest, for each kind of law. */
 const TRIES = {
   store: ['put colour blue', 'get colour'],
   defined: ['call COMMAND ARGUMENTS', 'ask QUESTION ARGUMENTS'],
   bytes: ['decree propose DECREE', 'inquire --raw QUESTION'],
 }
 
-/** The addresses, the folders, and a few commands to try. */
 function readyText(
   { record: { god, priests }, chamber, advertised }: Island,
   parliament: string,

@@ -16,7 +16,7 @@ import { url as addressFrom } from '../settings/value-parsers.js'
 import { accessOf } from './account.js'
 import { accessWith, askStatus, surveyPriests } from './ask-all-priests.js'
 
-/** The flags that choose a secret, which `token` has too. */
+/** The flags that select a secret, shared by `url` and `token`. */
 export const secretSettings = {
   for: orNull('an account or an entry of the rights file, whose last secret it gets', cleanText, 'all rights'),
   charter,
@@ -29,7 +29,7 @@ export const secretSettings = {
   'round-trip': roundTrip,
 } satisfies Settings
 
-/** Linux starts no program with a variable of over 128 KiB. */
+/** The maximum URL length. Linux refuses to start a program with an environment variable over 128 KiB. */
 const LONGEST = 100_000
 
 function pairFrom(text: string): [inner: string, outer: string] {
@@ -61,7 +61,8 @@ export const url = command({
     ['url --charter charter --present', 'after a change of the roll'],
   ],
   run: async ({ values, origins, json }) => {
-    // A flag may name another parliament than the one that a variable publishes.
+    // Ignore `published-at` if a higher-priority source, such as a flag over a variable, selects the parliament: it may
+    // be another one.
     const isOutranked = [origins.at, origins.dir, origins.charter].some(
       (of) => rankOf(of) > rankOf(origins['published-at']),
     )
@@ -82,7 +83,7 @@ export const url = command({
   },
 })
 
-/** The addresses of the priests that have seats or are about to, also of those that are down. */
+/** Returns the addresses of the priests that are on the roll or about to join it, including those that are down. */
 async function presentUrls(values: Values<typeof secretSettings>): Promise<string[]> {
   const addresses = await priestAddresses(values)
   const access = accessWith(values['secret-file'], (await tlsFilesFrom(values)).tls)
@@ -95,7 +96,9 @@ async function presentUrls(values: Values<typeof secretSettings>): Promise<strin
 
 type SecretValues = Values<typeof secretSettings> & { readonly url?: ParliamentUrl | null }
 
-/** An entry of the rights file needs no connection. The priests are asked only for a name that the file lacks. */
+/**
+ * Returns the secret of a rights file entry or of an account. The priests are asked only if the file has no such entry.
+ */
 export async function secretFor(name: string, values: SecretValues): Promise<{ readonly secret: string }> {
   const entry = await secretOfEntry(name, values)
   if ('secret' in entry) return entry
@@ -109,7 +112,10 @@ export async function secretFor(name: string, values: SecretValues): Promise<{ r
   }
 }
 
-/** Reads the rights as a priest does, which refuses an entry that has the parliament's secret. */
+/**
+ * Looks up an entry's secret. The rights file is validated as a priest would, so an entry with the main secret is an
+ * error.
+ */
 async function secretOfEntry(name: string, values: SecretValues): Promise<{ secret: string } | { missing: string }> {
   const file = values.rights ?? (values.charter === null ? null : charterFiles(values.charter).rights)
   if (file === null)
@@ -120,7 +126,7 @@ async function secretOfEntry(name: string, values: SecretValues): Promise<{ secr
     const meant = nearestName(name, Object.keys(rights))
     return { missing: `${file} has no entry ${quoted(name)}${meant === null ? '' : ` (did you mean ${meant}?)`}` }
   }
-  // While a secret is being changed, the new one is listed behind the old.
+  // Take the last secret: during a rotation, the new one is listed after the old.
   const secret = rights[name]?.secrets.at(-1)
   if (secret === undefined) throw usage(`the entry ${name} in ${file} has no secret: name a file in its "secretFiles"`)
   return { secret: secretText(secret) }

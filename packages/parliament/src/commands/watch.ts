@@ -65,7 +65,10 @@ export const watch = command({
   },
 })
 
-/** Stores the cursor of each event once the next is asked for, and says where a cursor has led to a state. */
+/**
+ * Passes `events` through, saving each one's cursor once the consumer asks for the next. Notes on stderr when the
+ * history does not reach back to the cursor and the full state is sent instead.
+ */
 async function* keepingPlace(
   events: AsyncIterable<WatchEvent>,
   after: number | string | undefined,
@@ -79,7 +82,7 @@ async function* keepingPlace(
         `parliament: the changes after ${shown(String(place))} are not in the history, so the state as of decree ${event.decree} comes instead\n`,
       )
     yield event
-    // A command that was interrupted has not handled its event.
+    // Do not advance the cursor after an interrupted command or an incomplete state: the event is not handled yet.
     if (signal.aborted || (event.kind === 'state' && event.more)) continue
     place = event.cursor
     file?.store(place)
@@ -98,11 +101,11 @@ function* linesOf(event: WatchEvent, key: string): Iterable<string> {
       yield `${withoutControls(each)} ${text === null ? 'is deleted' : `= ${withoutControls(text)}`}\t(decree ${event.decree})`
 }
 
-/** If this process is killed, its command has so long between SIGTERM and SIGKILL. */
+/** If this process is killed, the time that its child command gets between SIGTERM and SIGKILL. */
 const GRACE_MS = 5_000
 
 /**
- * Runs the command for one event after the other, with the event as JSON on stdin. The pieces of a long state become
+ * Runs the command for each event in turn, with the event as JSON on stdin. The chunks of a large state are merged into
  * one event, since a command cannot act on a part.
  */
 async function runForEach(
@@ -112,7 +115,8 @@ async function runForEach(
   signal: AbortSignal,
   onServed: () => void,
 ): Promise<void> {
-  // No lock is at stake, so it matters more that sudo and ssh can ask at the terminal.
+  // Share the terminal session so that sudo and ssh can prompt. Unlike in `lock`, no lock depends on killing the
+  // command.
   const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
   signal.addEventListener('abort', () => runner.signal('SIGTERM'))
   let input: Buffer[] = []
@@ -122,7 +126,7 @@ async function runForEach(
       if (event.kind === 'seen' || signal.aborted) continue
       if (event.kind === 'change') input = [Buffer.from(`${jsonLine(event)}\n`)]
       else {
-        // A state may begin anew before its end.
+        // The state may restart from its first chunk before it is complete.
         if (event.first) input = []
         addState(input, event)
       }
@@ -139,7 +143,10 @@ async function runForEach(
   }
 }
 
-/** Adds a piece to the JSON of a whole state. That stays in parts, since it may be longer than a string can be. */
+/**
+ * Appends a chunk to the JSON of a whole state. The JSON is kept in parts, since it may exceed the maximum string
+ * length.
+ */
 function addState(
   parts: Buffer[],
   { decree, cursor, entries, first, more, unconfirmed }: WatchEvent & { readonly kind: 'state' },

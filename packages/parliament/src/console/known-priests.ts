@@ -3,14 +3,16 @@ import { askEachPriest, learntAddress } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 
-/** Each search costs every priest a handshake, so this is the least pause between two. */
+/** The minimum pause between two searches, since each costs every priest a handshake. */
 const SEARCH_PAUSE_MS = 5_000
 
 type Answers = ReadonlyMap<string, PriestAnswer>
 
 /** The priests to which a console relays: those that the user has named, and those that verified priests name. */
 export class KnownPriests {
-  /** It changes only when no priest of it answers and those of another do, as after a restore. */
+  /**
+   * The parliament's id. It changes only if none of its priests answers while those of another do, as after a restore.
+   */
   parliament: string | null
   /** Addresses by name. Until a priest has answered, its host and port stand for its name. */
   urls: ReadonlyMap<string, string>
@@ -26,8 +28,8 @@ export class KnownPriests {
   }
 
   /**
-   * The first search. That nobody answers is no error, since the console is meant for outages.
-   * @throws ParliamentError if the secret or the authority is why, or if the addresses were only guessed
+   * Runs the first search. It is not an error if no priest answers, since the console must work during outages.
+   * @throws ParliamentError if none answers and the secret or TLS failed, or the addresses were only guessed
    */
   async find(): Promise<void> {
     const answers = [...(await this.search()).values()]
@@ -39,7 +41,6 @@ export class KnownPriests {
     if (this.given.guessed) throw noPriestFound()
   }
 
-  /** Searches again in the background, if that is due. */
   refresh(): void {
     if (performance.now() >= this.searchAt) void this.search()
   }
@@ -70,12 +71,15 @@ export class KnownPriests {
     const needed = new Set([...named.map(([name]) => name), ...seats.map(({ name }) => name)])
     const kept = [...this.urls].filter(([name]) => needed.has(name))
     const confirmed = named.filter(([name, url]) => answers.get(url)?.welcome?.name === name)
-    // Later entries win. A priest's own address may be out of reach from here, but a given one may be a balancer's.
+    // Later entries win. A priest's advertised address may be unreachable from here, but one given by the user may be a
+    // load balancer, so a verified advertised address is best.
     const best = new Map([...named, ...kept, ...reached, ...confirmed])
     this.urls = new Map([...best].sort(([a], [b]) => a.localeCompare(b)))
   }
 
-  /** A priest with an empty disk belongs to no parliament yet. */
+  /**
+   * Whether a priest of that parliament is accepted. Null is, since a priest with an empty disk has no parliament yet.
+   */
   admits(parliament: string | null): boolean {
     return parliament === null || this.parliament === null || parliament === this.parliament
   }

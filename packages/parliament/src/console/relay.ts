@@ -3,20 +3,23 @@ import { BadFrame, CLOSE, decodeReplies, PEER_FRAME_BYTES_MAX } from '@paxon/wir
 import type { WebSocket } from 'ws'
 import type { KnownPriests } from './known-priests.js'
 
-/** With more unread bytes in one direction, both connections end. A page of keys can have 25 MiB. */
+/**
+ * If more bytes than this are buffered in either direction, both connections are closed. One page of keys can be 25
+ * MiB.
+ */
 const UNREAD_BYTES_MAX = 64 * 2 ** 20
 
 export interface RelayOptions {
   readonly priests: KnownPriests
-  /** It verifies the priest's certificate, and proves the secret. */
+  /** A network that verifies the priest's certificate and authenticates with the secret. */
   readonly network: Network
   readonly dialMs: number
 }
 
 /**
- * Joins a page to the citizens' door of a priest. The page's socket is accepted before the dial, because a browser
- * makes one handshake with a host at a time, and a frozen priest would hold up the others. An empty frame then tells
- * the page that the priest is there, and a close tells it why not.
+ * Relays a browser's WebSocket to a priest's `/citizen` endpoint. The browser's socket is accepted before connecting to
+ * the priest, because a browser does one handshake per host at a time, so a frozen priest would block the others. An
+ * empty frame then signals that the priest is connected, and a close frame says why not.
  */
 export function relay(page: WebSocket, url: string, { priests, network, dialMs }: RelayOptions): void {
   let priest: Connection | null = null

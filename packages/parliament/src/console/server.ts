@@ -9,9 +9,9 @@ import { WebSocketServer } from 'ws'
 import { hostPortText, isWildcard } from '../settings/value-parsers.js'
 import { type RelayOptions, relay } from './relay.js'
 
-/** A tab needs one for each priest, and up to three more. */
+/** The maximum number of relayed WebSockets. A browser tab needs one per priest, and up to three more. */
 const RELAYS_MAX = 256
-/** A browser adds the cookies of every program that was ever served from localhost. */
+/** Generous, because a browser sends the cookies of every program that was ever served from localhost. */
 const HEADER_BYTES_MAX = 64 * 1024
 const NOT_FOUND: HttpAnswer = { status: 404, body: 'not found\n' }
 
@@ -23,14 +23,15 @@ interface ConsoleOptions extends RelayOptions {
 }
 
 /**
- * Serves the page's files to anybody on this machine. `/parliament.json` needs the token as a bearer, and a WebSocket
- * to `/NAME/citizen` needs it as its nonce, since a page cannot give a WebSocket headers.
+ * Starts the web console's server. Static files are open to anybody on this machine. `/parliament.json` needs the
+ * link's token as a bearer token, and a WebSocket to `/NAME/citizen` needs it in the `nonce` parameter, since browsers
+ * cannot set WebSocket headers.
  * @throws ParliamentError USAGE if it cannot listen
  */
 export async function serveConsole(options: ConsoleOptions): Promise<{ link: string; close: () => void }> {
   const { listen, site, priests, founders } = options
   const token = randomBytes(16).toString('hex')
-  // Without priests, the policy of these files lets the page talk to this server alone.
+  // With no priests listed, the page's content security policy allows connections to this server only.
   const facts = () => ({ priests: [], hasSecret: false, changes: [] })
   const files = chamberPages({ site, token: null, origin: () => '', facts, change: async () => {} })
 
@@ -46,7 +47,10 @@ export async function serveConsole(options: ConsoleOptions): Promise<{ link: str
     return { ...file, body: JSON.stringify({ ...facts(), ...known, founders, isDiscreet: true, isRelayed: true }) }
   }
 
-  /** The address of the priest that a WebSocket may reach. The request chooses only among known names. */
+  /**
+   * Returns the address of the priest that a WebSocket request names, or undefined if it is unauthorized or names no
+   * known priest.
+   */
   function priestFor(request: IncomingMessage): string | undefined {
     const [path, query] = (request.url ?? '').split('?')
     if (!isFromOwnPage(request) || !isSame(new URLSearchParams(query).get('nonce'), token)) return undefined
@@ -79,8 +83,8 @@ export async function serveConsole(options: ConsoleOptions): Promise<{ link: str
 }
 
 /**
- * Another site can let its own name resolve to this machine, so the host must be one of loopback. Any port will do,
- * since `ssh -L` may change it. Browsers name the origin of each WebSocket, and of each fetch from another page.
+ * Guards against DNS rebinding and cross-site requests: Host must be loopback, and Origin, if present, must match it.
+ * Browsers send Origin with every WebSocket and cross-site fetch. Any port is accepted, since `ssh -L` may change it.
  */
 function isFromOwnPage({ headers: { host = '', origin } }: IncomingMessage): boolean {
   const name = host.replace(/:\d{1,5}$/, '').replace(/^\[(::1)\]$/, '$1')

@@ -1,4 +1,4 @@
-/** What programs import as `paxon/client`: the client library, without anything that only priests need. */
+/** The entry point `paxon/client`: the client library, without the server code. */
 
 export { Refused } from '@paxon/law'
 export type { Secret, TlsTrust } from '@paxon/messenger'

@@ -1,4 +1,4 @@
-/** What programs import as `paxon/express-rate-limit`. */
+/** The entry point `paxon/express-rate-limit`. */
 
 import { createHash } from 'node:crypto'
 import type { Citizen, ParliamentError, TransactStep } from '@paxon/citizen'
@@ -10,7 +10,7 @@ import { checkAdapter } from '../adapter-checks.js'
 interface Counter {
   readonly value: number
   readonly ttlMs?: number | undefined
-  /** What to report, if that is not the stored value. */
+  /** The hit count to report, if it differs from the stored `value`. */
   readonly hits?: number
 }
 
@@ -19,26 +19,26 @@ interface Hits {
   resetTime: Date
 }
 
-/** The parliament may report this much more of a TTL than is left. */
+/** The parliament may overstate a key's remaining TTL by this much. */
 const TTL_SLACK_MS = 1_000
 const WARN_EVERY_MS = 60_000
 
 /**
- * A `Store` of express-rate-limit that counts for all servers together. Each request costs a synced write. Strangers
- * choose how many keys there are, so give the prefix a limit with `limitPrefix`.
+ * A `Store` for express-rate-limit that shares its counters between all servers. Each request costs one durable write.
+ * Outside clients control how many keys are created, so limit the prefix's memory with `limitPrefix`.
  */
 export class PaxonStore {
   readonly prefix: string
   readonly #citizen: Citizen
   readonly #failFast: boolean
   #windowMs = 60_000
-  /** Null if a function computes it for each request. */
+  /** The limiter's `limit` option, or null if it is a function. */
   #limit: number | null = null
   #warnedAt = Number.NEGATIVE_INFINITY
 
   /**
-   * @param options `prefix` begins the key of each client, and each limiter needs its own. Default `rate/`. With
-   * `failFast: false`, each request waits for its deadline even while the parliament is known to be away.
+   * @param options `prefix` is put before each client's key, and must be unique to each limiter. Default `rate/`. With
+   * `failFast: false`, each request waits for its deadline even while the parliament is known to be unreachable.
    */
   constructor(
     citizen: Citizen,
@@ -53,7 +53,7 @@ export class PaxonStore {
   init({ windowMs, limit }: { readonly windowMs: number; readonly limit?: unknown }): void {
     this.#windowMs = windowMs
     this.#limit = typeof limit === 'number' ? limit : null
-    // This comes last: express-rate-limit may only log the error, and must not go on with the default window then.
+    // Validate last: express-rate-limit may just log the error, and must not then continue with the default window.
     checkMs('windowMs', windowMs, KEY_TTL_MS_MAX)
   }
 
@@ -65,18 +65,18 @@ export class PaxonStore {
   async increment(client: string): Promise<Hits> {
     const key = this.#keyOf(client)
     const { value, ttlMs, hits = value } = await this.#count(key).catch((error) => this.#uncounted(key, error))
-    // The counter is from a longer window, or somebody has written it without a TTL.
+    // Reset the TTL if the counter was created with a longer window, or written without a TTL.
     if (ttlMs === undefined || ttlMs > this.#windowMs + TTL_SLACK_MS)
       await this.#ifPresent(key, { put: key, value: String(value), ttlMs: this.#windowMs })
-        // A full prefix has no room for a TTL.
+        // If the prefix is at its memory limit, adding a TTL is refused, so delete the counter instead.
         .catch((error) => (error.code === 'REFUSED_BY_LAW' ? this.resetKey(client) : Promise.reject(error)))
         .catch((error) => this.#warn('shorten a window', error))
     return this.#hits(hits, ttlMs)
   }
 
   /**
-   * The window may have ended meanwhile, so this neither creates the key nor leaves it below 0. It never rejects, since
-   * express-rate-limit 8.6 would leave that unhandled.
+   * Takes back one hit. The window may have expired meanwhile, so this neither creates the key nor leaves it below 0.
+   * It never rejects, since express-rate-limit 8.6 would leave the rejection unhandled.
    */
   async decrement(client: string): Promise<void> {
     const key = this.#keyOf(client)
@@ -94,7 +94,9 @@ export class PaxonStore {
     await this.#citizen.delete(this.#keyOf(client))
   }
 
-  /** A hit that only makes up for a decrement below 0 is counted again. */
+  /**
+   * Counts a hit. If a concurrent `decrement` had taken the counter below 0, sets it to 1 so that the hit is not lost.
+   */
   async #count(key: string): Promise<Counter> {
     const ttlMs = this.#windowMs
     for (;;) {
@@ -106,8 +108,9 @@ export class PaxonStore {
   }
 
   /**
-   * In a full prefix a counter cannot get another digit. With `passOnStoreError`, an error would let all further
-   * requests of its client pass, so the client is blocked even below the limit.
+   * Handles an increment that was refused because the prefix is at its memory limit and the counter needs another
+   * digit. It blocks the client, even below the rate limit: with `passOnStoreError`, an error would let all its
+   * requests through.
    */
   async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
     if (error.code !== 'REFUSED_BY_LAW') throw error
@@ -122,7 +125,7 @@ export class PaxonStore {
     return this.#citizen.transact({ if: [{ key, version: null }], then: [], else: [step] })
   }
 
-  /** Clients choose their names, so one that cannot be a key is hashed. */
+  /** Returns a client's key. Clients control their names, so a name that is too long or invalid Unicode is hashed. */
   #keyOf(client: string): string {
     const key = this.prefix + client
     if (Buffer.byteLength(key) <= KEY_BYTES_MAX && !/\p{Surrogate}/u.test(key)) return key

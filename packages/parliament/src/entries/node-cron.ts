@@ -1,9 +1,9 @@
-/** What programs import as `paxon/node-cron`. */
+/** The entry point `paxon/node-cron`. */
 
 import type { Citizen } from '@paxon/citizen'
 import { checkAdapter } from '../adapter-checks.js'
 
-/** A tick stays taken for at least this long, so that an instance whose clock is late does not run it again. */
+/** A tick stays claimed for at least this long, so that an instance whose clock is behind does not run it again. */
 const TAKEN_MS_MIN = 3_600_000
 
 /**
@@ -14,7 +14,7 @@ export class PaxonCoordinator {
   readonly #citizen: Citizen
   readonly #prefix: string
 
-  /** @param options `prefix` begins the key of each tick. Default `cron/`. */
+  /** @param options `prefix` is put before each tick's key. Default `cron/`. */
   constructor(citizen: Citizen, options: { readonly prefix?: string | undefined } = {}) {
     checkAdapter('a PaxonCoordinator', citizen, options)
     this.#citizen = citizen

@@ -1,4 +1,4 @@
-/** What programs import as `paxon/openfeature`. */
+/** The entry point `paxon/openfeature`. */
 
 import type { CallOptions, Citizen, Mirror, ParliamentError } from '@paxon/citizen'
 import { mayHeal } from '@paxon/wire'
@@ -6,7 +6,7 @@ import { checkAdapter } from '../adapter-checks.js'
 
 type Handler = (details?: unknown) => unknown
 
-/** What OpenFeature needs of an emitter. Its own class would make it a dependency. */
+/** A minimal event emitter for OpenFeature. Using OpenFeature's own class would make it a dependency. */
 class FlagEvents {
   readonly #handlers = new Map<string, readonly Handler[]>()
   #logger: { error(...what: unknown[]): void } = console
@@ -43,7 +43,7 @@ class FlagEvents {
 interface Resolved<T> {
   value: T
   reason: 'STATIC' | 'STALE'
-  /** A plain value has no name, so a short one stands for itself. */
+  /** The value as a string, if it is short. Stored values have no variant names. */
   variant?: string
   flagMetadata: { key: string }
 }
@@ -52,13 +52,13 @@ const VARIANT_LENGTH_MAX = 64
 
 const isFatal = (error: ParliamentError): boolean => !mayHeal(error) && error.code !== 'CLOSED'
 
-/** For how long a provider whose start has failed goes on waiting for the parliament: the longest deadline. */
+/** How long a provider keeps waiting for the parliament after a failed start. This is the longest allowed deadline. */
 const LATE_START_MS = 3_600_000
 
 /**
- * A provider for OpenFeature's server SDK that reads flags from a mirror, so an evaluation costs no request. A string
- * flag is the value of its key, and any other is JSON. While the mirror is out of touch, flags keep their last values,
- * and the provider's status and each `reason` are `STALE`.
+ * A provider for OpenFeature's server SDK. It reads flags from a local mirror of the keys, so an evaluation needs no
+ * request. A string flag is the plain value of its key; other types are stored as JSON. While the mirror has lost
+ * contact with the parliament, flags keep their last values, and the provider's status and each `reason` are `STALE`.
  */
 export class PaxonProvider {
   readonly metadata = { name: 'paxon' }
@@ -71,7 +71,7 @@ export class PaxonProvider {
   #isReady = false
 
   /**
-   * @param options `prefix` begins the key of each flag. Default `flags/`. With `json`, strings are JSON too, as
+   * @param options `prefix` is put before each flag's key. Default `flags/`. With `json`, strings are JSON too, as
    * `citizen.json(prefix)` writes them, so that `true` and `"true"` have different types.
    */
   constructor(
@@ -84,7 +84,10 @@ export class PaxonProvider {
     this.#prefix = options.prefix ?? 'flags/'
   }
 
-  /** If the parliament cannot be reached, this rejects, and the provider becomes ready when it can within an hour. */
+  /**
+   * Loads the flags. Rejects if the parliament is unreachable, but the provider still becomes ready if it is back
+   * within an hour.
+   */
   async initialize(): Promise<void> {
     await this.#follow().ready.catch((cause: ParliamentError) => {
       throw isFatal(cause) ? Object.assign(new Error(cause.message, { cause }), { code: 'PROVIDER_FATAL' }) : cause
@@ -127,7 +130,7 @@ export class PaxonProvider {
     mirror.onTouch((inTouch) => tell(inTouch ? 'PROVIDER_READY' : 'PROVIDER_STALE'))
     const failed = (error: ParliamentError) => {
       if (this.#mirror !== mirror) return
-      // A mirror that has ended is not followed by another, unless it has only missed its first deadline.
+      // Start a new mirror only if the first one missed its initial deadline. Other failures are final.
       if (mayHeal(error) && options === undefined && !this.#isReady) this.#follow({ deadlineMs: LATE_START_MS })
       this.events.emit('PROVIDER_ERROR', {
         message: error.message,
@@ -142,7 +145,7 @@ export class PaxonProvider {
     return mirror
   }
 
-  /** OpenFeature takes the `code` of what this throws, and answers with the default value. */
+  /** Evaluates a flag. If this throws, OpenFeature reports the error's `code` and returns the default value. */
   #resolve<T>(flag: string, type: 'boolean' | 'string' | 'number' | 'object'): Resolved<T> {
     const key = this.#prefix + flag
     const failure = (code: string, why: string) => Object.assign(new Error(`The key "${key}" ${why}.`), { code })

@@ -1,3 +1,3 @@
-/** What tests import as `paxon/testing`. */
+/** The entry point `paxon/testing`. */
 
 export { TestParliament, type TestParliamentOptions } from '@paxon/simulator'

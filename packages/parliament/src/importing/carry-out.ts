@@ -25,18 +25,18 @@ import {
 import { noteUnknown, notingUntil, spanText, undoLine } from '../output/undo-line.js'
 import { lackOfRoom } from './room.js'
 
-// What `import --sync` and `undo` do with a plan, and what they print.
+// Executes and prints the plans (lists of key changes) of `import --sync` and `undo`.
 
 export interface Job {
   readonly plan: Plan
   readonly topic: Watched
-  /** `--json` */
+  /** Whether `--json` was given. */
   readonly json: boolean
 }
 
 const LEFT_OUT_NAMED_MAX = 20
 
-/** For `--dry-run`. Only this shows values, since the output of a deploy is often kept in a log. */
+/** Prints the plan for `--dry-run`. A real run shows no values, since the output of a deploy is often kept in a log. */
 export async function printPlan(citizen: Citizen, { plan, json }: Job, signal: AbortSignal): Promise<number> {
   const parts = partsOf(plan)
   const tooLarge = await whyTooLarge(citizen, parts, signal)
@@ -60,9 +60,9 @@ export async function printPlan(citizen: Citizen, { plan, json }: Job, signal: A
 }
 
 interface Judging {
-  /** Is called after the last write, and gives a key that is not as planned, or null. */
+  /** Called after the last write. Returns a key whose state differs from the plan, or null. */
   readonly findConflict?: () => Promise<string | null>
-  /** The plan leaves out what was asked for, so that it is no success. */
+  /** Whether the plan omits requested changes, so that the command must report failure. */
   readonly isRefused?: boolean
 }
 
@@ -101,7 +101,6 @@ export async function carryOut(
   return await printWritten(job, done, own, done.conflict === null && !isRefused)
 }
 
-/** @returns null if the plan fits under the memory limits */
 async function whyTooLarge(citizen: Citizen, parts: readonly PlanPart[], signal: AbortSignal): Promise<string | null> {
   const lack = await lackOfRoom(citizen, parts, signal)
   if (lack === null) return null
@@ -130,12 +129,12 @@ async function printWritten(job: Job, done: PlanWritten, own: OwnWrites, ok: boo
   return exit
 }
 
-/** After a failure that has left some changes behind, or may have. */
+/** Reports a failure after which some of the changes have, or may have, been written. */
 async function printStopped(job: Job, done: PlanWritten, own: OwnWrites, error: unknown): Promise<number> {
   const undo = undoLine(job.topic, own, job.json)
   process.exitCode = EXIT.UNKNOWN
   noteUnknown(job.topic, own)
-  // Whoever reads why it has failed may not see stdout.
+  // Repeat the undo command on stderr, since whoever reads the error may not see the redirected stdout.
   if (undo !== null && !process.stdout.isTTY) printNote(`to undo what is known to have passed: ${undo}`)
   if (!job.json && undo !== null) await printLines(linesOf(job, done, own, undo), EXIT.UNKNOWN)
   const { decree, result } = resultOf(job, done, false, undo)
@@ -149,7 +148,7 @@ function resultOf({ plan }: Job, { changes, decrees }: PlanWritten, ok: boolean,
   return { decree: decrees?.to ?? 0, result: { ok, ...counts, changes: keys, leftOut: plan.leftOut, decrees, undo } }
 }
 
-/** A write for each line would take a large part of the whole command. */
+/** Lines per write to stdout. One write per line would take a large part of the command's time. */
 const LINES_AT_ONCE = 1_000
 
 function* linesOf({ plan }: Job, { changes, decrees }: PlanWritten, { spans }: OwnWrites, undo: string | null) {
@@ -165,7 +164,7 @@ function* linesOf({ plan }: Job, { changes, decrees }: PlanWritten, { spans }: O
   if (undo !== null) yield `to undo it: ${undo}`
 }
 
-/** Whether an undo leaves a key because of a write that it was not given. */
+/** Whether an undo skips a key because a decree outside `--decrees` has also changed it. */
 export const isConflict = ({ why }: Plan['leftOut'][number]): boolean =>
   why === 'changedLater' || why === 'changedBetween'
 

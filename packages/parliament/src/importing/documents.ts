@@ -1,20 +1,20 @@
-// YAML and .properties files may have several documents. Spring lays those of a profile over the shared ones.
+// YAML and .properties files may have several documents. Spring overlays a profile's documents on the shared ones.
 
 /** A document that has settings. */
 export interface Document {
-  /** From 1. Empty documents count, so that no number changes when a profile is emptied. */
+  /** The 1-based position in the file. Empty documents count, so that emptying a profile renumbers nothing. */
   readonly number: number
-  /** Spring reads it only for some profile. */
+  /** Whether Spring reads this document only for a certain profile. */
   hasProfile: boolean
 }
 
-/** Whether a setting makes its document one of a profile. Spring ignores the letter case. */
+/** Whether a setting of this name ties its document to a Spring profile. Spring ignores case. */
 export const namesProfile = (name: string): boolean => /^spring\.(?:config\.activate\.|profiles(?:\[|$))/i.test(name)
 
 /**
- * Checks the numbers of `--document`, and says which documents they leave out.
- * @param count of all documents, also the empty ones
- * @throws RangeError which ends a sentence that begins with the name of the file
+ * Validates the numbers given with `--document`, and reports which documents they leave out.
+ * @param count the number of documents, including empty ones
+ * @throws RangeError whose message is meant to follow the file name
  */
 export function checkChoice(
   chosen: ReadonlySet<number>,
@@ -35,7 +35,6 @@ export function checkChoice(
 
 const NAMED_MAX = 20
 
-/** Such as `document 2` and `documents 2, 3`. */
 export function documentsText(documents: readonly Document[]): string {
   const numbers = documents.slice(0, NAMED_MAX).map(({ number }) => number)
   return `document${numbers.length === 1 ? '' : 's'} ${numbers.join(', ')}${documents.length > NAMED_MAX ? ', …' : ''}`

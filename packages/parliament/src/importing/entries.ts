@@ -2,50 +2,54 @@ import { BODY_BYTES_MAX } from '@paxon/citizen'
 import { attachedPut, KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@paxon/law'
 import { placeIn, quoted } from '@paxon/wire'
 
-/** The most keys of one import. All are in memory, since all are checked before the first is written. */
+/** The maximum number of keys per import. All are held in memory, since all are validated before the first write. */
 export const IMPORT_KEYS_MAX = 1_000_000
 
-/** The most bytes of one import. */
 export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
 
 /** JSON needs up to six bytes for a code unit, so shorter values certainly fit into a decree. */
 export const SHORT_CHARS = BODY_BYTES_MAX / 8
 
 /**
- * The keys and values of a text that is being read. Each fault is a RangeError, which ends a sentence that begins with
- * the name of the file. It quotes keys but no values, which may be secrets.
+ * Collects and validates the keys and values parsed from an import file. Errors are RangeErrors whose message is meant
+ * to follow the file name. They quote keys but not values, which may be secrets.
  */
 export class ImportEntries {
   readonly text: string
-  /** Those of the document that is being read, until {@link endLayers} has been called. */
+  /** The entries of the current document; after {@link endLayers}, those of all documents merged. */
   all = new Map<string, string>()
-  /** How many of them had a TTL or a lease where they come from. */
+  /** How many entries had a TTL or a lease in the store that they were exported from. */
   expiring = 0
-  /** The nested settings without a value: `null`, `{}` and `[]`. */
+  /** The first name and the count of settings that were skipped for being `null`, `{}` or `[]`. */
   skipped: { readonly first: string; count: number } | null = null
-  /** The values of an env file that refer to a variable. */
+  /** The first name and the count of env file values that contain a `${VARIABLE}` reference. */
   referring: { readonly first: string; count: number } | null = null
   private readonly prefix: string
   private readonly stripped: string
-  /** Where each key of `all` stands in the text, in the same order. */
+  /** The offset in `text` of each key of `all`, in the same order. */
   private offsets: number[] = []
-  /** The settings of this document, each with its keys. A whole list is one setting. Null unless there are layers. */
+  /**
+   * The keys of each setting in the current document; a whole list is one setting. Null until `beginLayer` is called.
+   */
   private layer: Map<string, string[]> | null = null
   /** The settings of the earlier documents, each with its keys and values. */
   private readonly below = new Map<string, (readonly [string, string])[]>()
 
-  /** @param prefix is put before each key, in the place of `stripped` */
+  /** @param prefix is prepended to each key, after `stripped` has been removed from its start */
   constructor(text: string, prefix: string, stripped = '') {
     this.text = text
     this.prefix = prefix
     this.stripped = stripped
-    // The markers are valid lines of a properties file, in which the second side would win.
+    // Reject git conflict markers: they are valid lines in a properties file, where the second side would silently win.
     const conflict = text.search(/^<{7} /m)
     if (conflict >= 0 && /^>{7} /m.test(text.slice(conflict)))
       throw this.fault(conflict, 'has a merge conflict', 'resolve it, and remove its markers')
   }
 
-  /** @param setting the name of the outermost list that has the key, or else its own */
+  /**
+   * Adds one entry. @param setting the unit that a later document replaces: the outermost enclosing list, or else
+   * `name`
+   */
   add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse', setting = name): void {
     if (!name.startsWith(this.stripped)) {
       const advice = 'give a --strip-prefix that all keys have, or export only the keys with that prefix'
@@ -90,7 +94,7 @@ export class ImportEntries {
     this.offsets = []
   }
 
-  /** Lays the documents over each other, in `all`. */
+  /** Merges all documents into `all`, later ones overriding earlier ones. */
   endLayers(): void {
     if (this.layer === null) return
     this.beginLayer()
@@ -103,7 +107,7 @@ export class ImportEntries {
     return this.layer?.get(setting)
   }
 
-  /** A setting without a value also replaces that of an earlier document. */
+  /** Records a setting without a value. It writes no key, but still overrides the setting of an earlier document. */
   skip(name: string, setting = name): void {
     this.keysOf(setting)
     this.skipped ??= { first: name, count: 0 }

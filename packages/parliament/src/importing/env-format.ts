@@ -3,30 +3,28 @@ import { quoted } from '@paxon/wire'
 import { after, closingAfter } from '../settings/json-input.js'
 import type { ImportEntries } from './entries.js'
 
-// Reads files of environment variables. The usual libraries skip a broken line in silence, take the last of two equal
-// keys, and tell no places, so a part of the file could be lost unnoticed.
+// Parses .env files. The usual libraries silently skip broken lines, keep the last of duplicate keys, and report no
+// positions, so part of a file could be lost unnoticed.
 
-/** What may stand between two entries. A file that was joined from several has byte order marks there too. */
+/** Blank space between entries. It includes byte order marks, which concatenated files have there. */
 const BLANKS = /[\s\u200B-\u200D\u2060]*/y
 const REST_OF_LINE = /[^\r\n]*/y
-/** Up to the equals sign. */
+/** Matches an entry's name, up to and including the equals sign. */
 const NAME = /^(?:export\s+)?([^\s="'#“”‘’]+)\s*=/i
 const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '`': '`', '“': '”', '‘': '’' }
-/** Between double quotation marks. Any other backslash stays. */
+/** The escapes recognized inside double quotes. Any other backslash is kept. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
 /** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */
 const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
 /** The beginning of `${NAME}` or `${NAME:-default}`, and the escapes of dotenv-expand and Compose, which hide one. */
 const REFERENCE_OR_ESCAPE = /(\$\{[A-Za-z_])|\\[\\$]|\$\$/g
 
-/** @throws RangeError as {@link ImportEntries} does */
 export function readEnv(entries: ImportEntries): void {
   const { text } = entries
   for (let at = after(BLANKS, text, 0); at < text.length; at = after(BLANKS, text, at))
     at = text[at] === '#' ? after(REST_OF_LINE, text, at) : readEntry(entries, at)
 }
 
-/** @returns the end of its last line */
 function readEntry(entries: ImportEntries, at: number): number {
   const { text } = entries
   const end = after(REST_OF_LINE, text, at)
@@ -52,7 +50,7 @@ function readEntry(entries: ImportEntries, at: number): number {
     throw entries.fault(opening, `has a value for ${quoted(name)} that does not end with ${mark}`, advice)
   }
   const inner = text.slice(opening + 1, closing)
-  // It is too long whatever its escapes are, and to replace them would take much memory.
+  // Let `add` reject a value that is too long however it unescapes, since unescaping it would take a lot of memory.
   if (inner.length > 2 * VALUE_BYTES_MAX) entries.add(name, inner, at)
   if (mark === '"' && WINDOWS_PATH.test(inner))
     throw entries.fault(opening, 'has a path in which \\n, \\r or \\t is an escape', 'put it in single quotation marks')
@@ -62,7 +60,7 @@ function readEntry(entries: ImportEntries, at: number): number {
   return lastEnd
 }
 
-/** Compose and dotenv-expand fill in such a reference, so the author of the file may expect that here too. */
+/** Counts a value with a `${VARIABLE}`, for a warning. Compose and dotenv-expand expand these, but import does not. */
 function noteReference(entries: ImportEntries, name: string, written: string): void {
   if (!written.includes('${')) return
   for (const [, reference] of written.matchAll(REFERENCE_OR_ESCAPE)) {

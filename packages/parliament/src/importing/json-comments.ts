@@ -8,12 +8,13 @@ const COMMA_AFTER_VALUE = /[^{[,\s]\s*,$/
 const SPACE = 0x20
 
 /**
- * Replaces the comments and trailing commas of JSON by spaces, so that all else keeps its line and column.
- * @returns null if the text has neither, or if it does not begin with an object or a list after its first comments
- * @throws RangeError which ends a sentence that begins with the name of the file
+ * Replaces comments and trailing commas in JSON with spaces, so that everything else keeps its line and column.
+ * @returns null if the text has neither, or if it does not begin with an object or array after any leading comments
+ * @throws RangeError whose message is meant to follow the file name
  */
 export function strictJson(text: string): string | null {
-  // A text of millions of comments would take much more memory as a list of pieces.
+  // A UTF-16 copy that is edited in place. With millions of comments, a list of string slices would take far more
+  // memory.
   let units: Buffer | undefined
   const blank = (from: number, to: number) => {
     units ??= Buffer.from(text, 'utf16le')

@@ -4,13 +4,14 @@ import { refuseWindowsPath } from '../settings/json-input.js'
 import type { ImportEntries } from './entries.js'
 import { type Field, type FlatObject, JsonObjects } from './json-objects.js'
 
-// What the objects mean in the formats that are JSON.
+// Converts the objects of the JSON-based import formats into keys and values.
 
 export type JsonFormat = 'list' | 'object' | 'consul' | 'etcd'
 
 /**
- * @param given null to tell it from the first object
- * @returns the format that it has read
+ * Parses JSON into `entries`.
+ * @param given the format, or null to detect it from the first object
+ * @returns the format that was read
  * @throws RangeError as {@link ImportEntries} does
  */
 export function readJson(entries: ImportEntries, given: JsonFormat | null, separator: string | null): JsonFormat {
@@ -22,7 +23,7 @@ export function readJson(entries: ImportEntries, given: JsonFormat | null, separ
     if (format === 'object') addFields(entries, object, separator !== null)
     else addRecord(entries, object, format)
   }
-  // etcd leaves an empty value out, so such a dump looks like one of empty values.
+  // etcd omits empty values, so a `--keys-only` dump looks as if all values were empty.
   if (format === 'etcd' && given === null && [...entries.all.values()].every((value) => value === ''))
     throw new RangeError('has no values: dump them without --keys-only, or give --format etcd if all are empty')
   return format ?? 'list'
@@ -32,7 +33,7 @@ const isOfEtcd = (object: FlatObject): boolean =>
   object.stands === 'in a dump' ||
   (object.fields.some(({ name }) => /^(?:create|mod)_?revision$/i.test(name)) && fieldOf(object, 'key') !== undefined)
 
-/** A wrong guess would write wrong keys or values, so there is none. */
+/** Detects the format from the first object. Throws if it is ambiguous, since a wrong guess would write wrong data. */
 function formatOf(entries: ImportEntries, object: FlatObject): JsonFormat {
   const has = (name: string) => fieldOf(object, name) !== undefined
   const isNumber = (name: string) => typeof fieldOf(object, name)?.value === 'number'
@@ -58,13 +59,16 @@ function addFields(entries: ImportEntries, { fields, at, stands }: FlatObject, t
     }
     refuseWindowsPath(entries.text, field.from, field.to)
     const isLiteral = takesLiterals && ['number', 'boolean'].includes(typeof field.value)
-    // As it is written, since a number such as 1.10 or a long id would not come back from JSON.parse as it was.
+    // Keep a literal's source text, since JSON.parse would alter numbers such as 1.10 or a long id.
     const value = isLiteral ? entries.text.slice(field.from, field.to) : textIn(entries, field, field.name)
     entries.add(field.name, value, field.at)
   }
 }
 
-/** An object with `key` and `value`. Its other fields, such as the version, belong to the store that it comes from. */
+/**
+ * Adds an object with `key` and `value`. Other fields, such as the version, belong to the source store and are not
+ * imported.
+ */
 function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<JsonFormat, 'object'>): void {
   const only = (name: string): Field => {
     const [field, second] = object.fields.filter((each) => each.name.toLowerCase() === name)
@@ -80,13 +84,13 @@ function addRecord(entries: ImportEntries, object: FlatObject, format: Exclude<J
   entries.add(key, format === 'list' ? textIn(entries, value, key) : base64In(entries, value, key), object.at)
 }
 
-/** Consul calls a lease a session, and etcd may write the lease 0 for none. */
+/** Whether a field marks its key as expiring. Consul calls a lease a session, and etcd may write lease 0 for none. */
 const endsKey = ({ name, value }: Field): boolean =>
   name === 'lifetime'
     ? value !== 'permanent'
     : /^(?:ttlMs|lease|session)$/i.test(name) && Boolean(value) && value !== '0'
 
-/** Consul's HTTP interface writes the names with capitals. */
+/** Finds a field ignoring case, since Consul's HTTP API capitalizes field names. */
 const fieldOf = ({ fields }: FlatObject, name: string): Field | undefined =>
   fields.find((field) => field.name.toLowerCase() === name)
 
@@ -100,7 +104,7 @@ function base64In(entries: ImportEntries, field: Field, key: string): string {
   // Consul has null for an empty value.
   const base64 = field.value === null ? '' : textIn(entries, field, key)
   const bytes = Buffer.from(base64, 'base64')
-  // Node skips what is no base64.
+  // Node silently skips invalid base64 characters, so validate by encoding again.
   if (bytes.toString('base64') !== base64)
     throw entries.fault(
       field.from,

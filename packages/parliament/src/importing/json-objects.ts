@@ -5,7 +5,7 @@ import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes, to
 export interface Field {
   readonly name: string
   readonly value: unknown
-  /** Where its name begins, and where its value begins and ends. */
+  /** Offsets in the text: `at` is the start of the field's name, and `from` and `to` delimit its value. */
   readonly at: number
   readonly from: number
   readonly to: number
@@ -14,34 +14,36 @@ export interface Field {
 export interface FlatObject {
   readonly fields: readonly Field[]
   readonly at: number
-  /** `alone`: the whole text. `in a row`: others stand before or behind it. */
+  /**
+   * The object's context. `alone`: it is the whole text. `in a row`: one of several top-level objects. `in a dump`: in
+   * etcd's `kvs`.
+   */
   readonly stands: 'alone' | 'in a row' | 'in a list' | 'in a dump'
 }
 
 const BLANKS = /[\s\u200B]*/y
 
-/** How a dump of etcd begins, also after `jq --sort-keys`, or with a shortened header. */
+/** Matches the start of an etcd dump, even after `jq --sort-keys` or with a shortened header. */
 const DUMP =
   /\{\s*(?:"count"\s*:\s*"?\d+"?\s*,\s*)?(?:"header"\s*:\s*\{(?:\s*"cluster_id"|[^{}]{0,300}\}\s*,\s*"kvs")|"kvs"\s*:\s*\[)/y
 
 /** A list whose first object has a key, as cloud services export settings. */
 const RECORDS = /\[\s*\{[^{}]{0,1000}"key"\s*:/iy
 
-/** Reads JSON as objects without anything nested. It throws as {@link ImportEntries} does. */
 export class JsonObjects extends JsonReader {
   private readonly entries: ImportEntries
   private readonly separator: string | null
-  /** The length of all joined names. A long name counts once for each value below it. */
+  /** The total length of the parent paths in flattened names, which repeat for each value below them. */
   private nameChars = 0
 
-  /** @param separator joins the names of what is nested; null refuses that */
+  /** @param separator joins nested names into one key; if null, nesting is an error */
   constructor(entries: ImportEntries, separator: string | null) {
     super(entries.text, BLANKS)
     this.entries = entries
     this.separator = separator
   }
 
-  /** One object, several behind one another, lists of them, or those in dumps of etcd. */
+  /** Yields each object, whether it is at the top level, in a top-level array, or in an etcd dump. */
   *[Symbol.iterator](): Iterator<FlatObject> {
     const first = this.at
     while (this.at < this.text.length) {

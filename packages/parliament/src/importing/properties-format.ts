@@ -5,23 +5,23 @@ import { after } from '../settings/json-input.js'
 import { checkChoice, type Document, documentsText, namesProfile } from './documents.js'
 import type { ImportEntries } from './entries.js'
 
-// Reads what `java.util.Properties.load` reads. The libraries properties-file and dot-properties differ from it in some
-// continued lines.
+// Parses the format of `java.util.Properties.load`. The libraries properties-file and dot-properties are not used,
+// since they treat some continuation lines differently.
 
-/** Files that were joined may each have had a byte order mark. */
+/** Includes byte order marks, which concatenated files may have between lines. */
 const BLANKS = /[ \t\f\r\n\uFEFF]*/y
 const REST_OF_LINE = /[^\r\n]*/y
 const BREAK_AND_INDENT = /\r?\n?[ \t\f]*/y
 const SEPARATOR = /[ \t\f]*[=:]?[ \t\f]*/y
-/** A line that divides the documents of Spring. For Java it is a comment. */
+/** Spring's document separator line. Plain Java treats it as a comment. */
 const DIVIDER = /(?<![^\r\n])[#!]---[ \t\f]*(?![^\r\n])/y
 const LINE_END = /\r?\n?/y
-/** Where the name of a list ends, as in `hosts[0].port`. */
+/** Matches a list index, such as the `[0]` in `hosts[0].port`. */
 const INDEX = /\[\d{0,9}\]/
 const IN_QUOTES = /^(["']).*\1$/s
 /** Before any other letter a backslash is dropped. */
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', f: '\f' }
-/** A longer entry is too long whatever its escapes are. */
+/** An entry longer than this exceeds the value limit even after unescaping. */
 const ENTRY_CHARS_MAX = 7 * VALUE_BYTES_MAX
 
 /** As in Java's resource bundles, a file that is not UTF-8 is ISO 8859-1, unless it has a byte order mark. */
@@ -32,14 +32,13 @@ export function propertiesText(bytes: Uint8Array): string {
 }
 
 interface Choice {
-  /** Null for all of them. */
+  /** The numbers of the documents to read, or null for all. */
   readonly documents?: ReadonlySet<number> | null
-  /** What may be another profile than was meant is refused, and not only noted. */
+  /** If true (`--sync`), a risk of reading the wrong profile is an error instead of a warning. */
   readonly isSync?: boolean
   readonly onNote?: (note: string) => void
 }
 
-/** @throws RangeError as {@link ImportEntries} does */
 export function readProperties(entries: ImportEntries, { documents: chosen = null, isSync, onNote }: Choice): void {
   const { text } = entries
   const documents: Document[] = []
@@ -91,31 +90,31 @@ function mixed(documents: readonly Document[]): string | null {
 }
 
 /**
- * Counts documents as Spring Boot does. For it, a divider is a comment if it directly follows a comment with the same
- * sign, or if a comment comes before the next setting. And an empty document has no number.
+ * Numbers documents as Spring Boot does. Spring treats a divider as a plain comment if it directly follows a comment
+ * with the same marker (`#` or `!`), or if a comment comes before the next setting. It does not number empty documents.
  */
 class SpringCount {
-  /** Where the first divider stands that begins no document for Spring. */
+  /** The offset of the first divider that does not start a document for Spring. */
   firstIgnored = Number.POSITIVE_INFINITY
   private readonly text: string
   private count = 0
-  /** Where the divider stands that the next setting would make count. */
+  /** The offset of a pending divider, which starts a document if a setting comes next. */
   private open: number | null = null
-  /** The sign of the last comment, and where the line after it begins. */
+  /** The marker (`#` or `!`) of the last comment, and the offset of the line after it. */
   private last = { sign: '', next: -1 }
 
   constructor(text: string) {
     this.text = text
   }
 
-  /** @returns the number of the document that has this setting */
+  /** Records a setting, and returns Spring's number for its document. */
   entry(): number {
     if (this.open !== null || this.count === 0) this.count += 1
     this.open = null
     return this.count
   }
 
-  /** @returns the end of its line */
+  /** Records the comment or divider at `at`, and returns the offset of the end of its line. */
   comment(at: number, isDivider: boolean): number {
     const [sign, end] = [this.text.charAt(at), after(REST_OF_LINE, this.text, at)]
     const divides = isDivider && !(this.last.sign === sign && this.last.next === at)
@@ -128,7 +127,7 @@ class SpringCount {
   }
 }
 
-/** A line that ends with an odd number of backslashes goes on in the next. @returns the end of the last line */
+/** Reads one logical line; an odd number of trailing backslashes continues it. @returns the offset of its end */
 function readEntry(entries: ImportEntries, at: number, take: (line: string, at: number) => void): number {
   const { text } = entries
   let line = ''

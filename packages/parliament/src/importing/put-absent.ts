@@ -4,7 +4,7 @@ import { ParliamentError, quoted } from '@paxon/wire'
 import { SHORT_CHARS } from './entries.js'
 
 /**
- * Writes the keys that do not exist. The decree that writes a key also decides that, so it overwrites no other write.
+ * Writes the keys that do not exist yet. The check and the write are one decree, so no concurrent write is overwritten.
  * @throws ParliamentError, with the outcome `unknown` if some keys may be written
  */
 export async function putAbsent(

@@ -12,21 +12,21 @@ export const FORMATS = ['list', 'object', 'yaml', 'env', 'properties', 'consul',
 export type Format = (typeof FORMATS)[number]
 
 interface Reading {
-  /** Null to tell it from the file's name and text. */
+  /** Null to detect the format from the file's name and content. */
   readonly format: Format | null
-  /** Is put before each key. */
+  /** Prepended to each key. */
   readonly prefix: string
-  /** Is taken from the beginning of each key first. */
+  /** Removed from the start of each key, before `prefix` is added. */
   readonly stripPrefix?: string
-  /** Joins the names of nested settings. Unless the format is `yaml`, it is `object` then. */
+  /** Joins the names of nested settings. If set, any format but `yaml` is read as `object`. */
   readonly separator?: string | null
-  /** Which documents of a YAML or properties file are read, from 1. Later ones are laid over earlier ones. */
+  /** The 1-based numbers of the documents to read from a YAML or properties file. Later ones override earlier ones. */
   readonly documents?: ReadonlySet<number> | null
-  /** For `--sync`, which refuses documents that may be those of another profile. */
+  /** Set for `--sync`, which rejects documents that may belong to another Spring profile. */
   readonly isSync?: boolean
-  /** Hears that the input is the export of a store, whose keys are whole. */
+  /** Called if the input is an export from a store, whose keys still have their original prefix. */
   readonly onExport?: () => void
-  /** Hears what was guessed, and what the file has that is not read. */
+  /** Called with notes for the user: what was guessed, and which parts of the file were ignored. */
   readonly onNote?: (note: string) => void
 }
 
@@ -46,7 +46,7 @@ export async function readEntries(file: string | null, reading: Reading): Promis
     try {
       if (NOT_YAML.test(line)) return entriesIn(bytes, { ...reading, format }, extension)
     } catch (error) {
-      // A mapping of YAML may begin like JSON.
+      // Fall back to YAML, whose flow mappings also begin with `{`.
       if (!(error instanceof RangeError && line.startsWith('{'))) throw error
     }
     return await yamlEntriesIn(bytes, reading)
@@ -70,7 +70,7 @@ async function yamlEntriesIn(bytes: Uint8Array, reading: Reading): Promise<Reado
 
 type ReadingWithoutYaml = Reading & { readonly format: Exclude<Format, 'yaml'> | null }
 
-/** Reads all formats but YAML. @throws RangeError which ends a sentence that begins with the name of the file */
+/** Parses any format but YAML. @throws RangeError whose message is meant to follow the file name */
 export function entriesIn(bytes: Uint8Array, reading: ReadingWithoutYaml, extension = ''): ReadonlyMap<string, string> {
   const { format, separator = null, documents = null } = reading
   if (documents !== null && (format !== 'properties' || separator !== null))
@@ -79,7 +79,8 @@ export function entriesIn(bytes: Uint8Array, reading: ReadingWithoutYaml, extens
   try {
     return entriesInText(text, reading, extension)
   } catch (error) {
-    // Comments are looked for only now, since `//host/:_auth=x` is a line of an env file, and `// x` can be YAML.
+    // Strip JSON comments only after parsing has failed, since `//host/:_auth=x` is a valid env line, and `// x` can be
+    // YAML.
     const mayBeJson = format === null ? !YAML_EXTENSION.test(extension) : format !== 'env' && format !== 'properties'
     const json = error instanceof RangeError && mayBeJson ? strictJson(text) : null
     if (json === null) throw error
@@ -95,7 +96,7 @@ function entriesInText(text: string, reading: ReadingWithoutYaml, extension: str
     stripPrefix,
   )
   const first = entries.text.trimStart().charAt(0)
-  // In a pipe this mostly means that the command before has failed.
+  // Reject empty input: in a pipe it usually means that the previous command failed.
   if (first === '' && format !== 'list' && format !== 'env' && format !== 'properties')
     throw new RangeError('is empty: if it may have no keys, give --format list or --format env')
   let read = format ?? 'env'
@@ -131,13 +132,14 @@ function withNotes(entries: ImportEntries, { onNote }: Reading): ReadonlyMap<str
 
 const YAML_EXTENSION = /^ya?ml$/
 
-/** JSON and env files are read as such under any name. */
+/** Matches the first line of a JSON or env file, which is read as such even with a .yaml extension. */
 const NOT_YAML = /^(?:\{\s*(?:"|$)|\[|(?:export\s+)?[^\s:=]+\s*=)/
 
-/** The beginning of the first line that is no comment. */
 const firstLineOf = (text: string): string => /^[ \t]*([^\s#;].{0,200})/m.exec(text)?.[1] ?? ''
 
-/** A file of another format is not broken, so it must not get the advice to mend a line. */
+/**
+ * Returns an error naming the format that the file seems to have, or null. Advice to fix one line would mislead then.
+ */
 function otherFormatError(text: string, extension: string): RangeError | null {
   const unread = (name: string) =>
     new RangeError(`looks like ${name}, which import does not read: convert it to JSON or YAML`)
@@ -151,14 +153,14 @@ function otherFormatError(text: string, extension: string): RangeError | null {
 /** A comment or a fence of Markdown, on a line of its own. No line of JSON begins so. */
 const NOTE = /(?<![^\r\n])[ \t]*(?:#|\/\/|```|~~~)[^\r\n]*/g
 
-/** Empties the lines with notes if the rest is JSON. The other lines keep their numbers. */
+/** Blanks whole-line comments and Markdown fences if the rest looks like JSON, preserving line numbers. */
 function bareJson(text: string): string {
   if (!/^\s*[#/`~]/.test(text)) return text
   const bare = text.replace(NOTE, ' ')
   return /^\s*(?:\{\s*["}]|\[\s*[{\]])/.test(bare) ? bare : text
 }
 
-/** It stops at the limit, since a pipe may never end. @throws RangeError as {@link entriesIn} does */
+/** Reads the file or stdin, stopping at the size limit since a pipe may never end. @throws RangeError */
 async function bytesOf(file: string | null): Promise<Uint8Array> {
   // Node reads a folder as an empty stream.
   if (file === null && statOf(0).isDirectory()) throw new RangeError('is a folder: name a file in it')

@@ -6,20 +6,20 @@ interface LackOfRoom {
   /** Null for the limit of the whole store. */
   readonly prefix: string | null
   readonly limitBytes: number
-  /** The most that the keys would take while the plan is written. */
+  /** The peak memory use of the keys while the plan is being written. */
   readonly peakBytes: number
 }
 
 /**
- * Finds a limit at which a plan would stop halfway. It sees only those of prefixes that the citizen may read, and
- * others may take the room afterwards.
+ * Finds a memory limit that would stop a plan halfway. This is best effort: it sees only the limits of prefixes that
+ * the client may read, and other clients may use up memory afterwards.
  */
 export async function lackOfRoom(
   citizen: Pick<Citizen, 'status'>,
   parts: readonly PlanPart[],
   signal?: AbortSignal,
 ): Promise<LackOfRoom | null> {
-  // One decree passes or is refused as a whole.
+  // A plan of one decree is atomic, so it cannot stop halfway.
   if (parts.length < 2) return null
   const { store } = await citizen.status({ signal })
   if (store === undefined) return null
@@ -30,7 +30,7 @@ export async function lackOfRoom(
       let more = 0
       for (const change of changes) if (change.key.startsWith(prefix ?? '')) more += growthBy(change)
       bytes += more
-      // A decree that adds nothing passes also above the limit.
+      // A decree that does not increase memory use is accepted even above the limit.
       if (more > 0) peakBytes = Math.max(peakBytes, bytes)
     }
     if (peakBytes > limitBytes) return { prefix, limitBytes, peakBytes }

@@ -3,23 +3,25 @@ import { ParliamentError, quoted } from '@paxon/wire'
 import { counted, printNote } from '../output/print-and-exit-codes.js'
 import { carryOut, printPlan } from './carry-out.js'
 
-/** What `import --sync` was asked to do. */
 export interface Sync {
   readonly prefix: string
   readonly entries: ReadonlyMap<string, string>
-  /** The input is no ordinary file, so it may have been cut short. */
+  /** Whether the input is not a regular file, and so may have been truncated. */
   readonly isPiped: boolean
   readonly isDryRun: boolean
-  /** `--yes` */
+  /** Whether `--yes` was given. */
   readonly isConfirmed: boolean
   readonly json: boolean
-  /** Gives the line that also strips this text. Null unless the keys of the input may still have their old prefix. */
+  /**
+   * Builds the command line to suggest, with `stripped` added to `--strip-prefix`. Null unless the input's keys may
+   * still have their old prefix.
+   */
   readonly lineToStrip: ((stripped: string) => string) | null
-  /** It has a `--strip-prefix` already. */
+  /** Whether `--strip-prefix` was given. */
   readonly isStripped: boolean
 }
 
-/** Whether a prefix covers only what lies below it: `app` would also cover `apple/`. */
+/** Whether a prefix ends with a separator. Without one, `app` would also match `apple/`. */
 export const isFolder = (prefix: string, separator: string | null): boolean =>
   prefix.endsWith('/') || (separator !== null && prefix.endsWith(separator))
 
@@ -39,7 +41,8 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
   if (mistake !== null) throw new ParliamentError('USAGE', `nothing was written, since ${mistake}`)
   if (doubt !== null)
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
-  // No transaction can check that a prefix has no further keys.
+  // Plan again after writing to detect concurrent changes, since a transaction cannot check that a prefix has no other
+  // keys.
   const findConflict = async () => firstDiffering(job.plan, await makePlan(), entries)
   const lacking = job.plan.leftOut.find(({ key }) => isSetting(key, entries))
   const exit = await carryOut(citizen, job, signal, { findConflict, isRefused: lacking !== undefined })
@@ -50,17 +53,23 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
   return exit
 }
 
-/** Whether the input has this key, and not as a cursor or a note. */
+/** Whether the input has this key as ordinary data, rather than as a consumer's cursor or a `runOnce` note. */
 export const isSetting = (key: string, entries: Sync['entries']): boolean =>
   entries.has(key) && progressKind(key, entries.get(key) ?? null) === null
 
-/** A key of the input that has got a lease or a TTL since the first plan is a conflict too. */
+/**
+ * Returns a key that still differs from the input in the `second` plan, or that has gained a lease or TTL since the
+ * `first`.
+ */
 function firstDiffering(first: Plan, second: Plan, entries: Sync['entries']): string | null {
   const told = new Set(first.leftOut.map(({ key }) => key))
   return (second.changes[0] ?? second.leftOut.find(({ key }) => entries.has(key) && !told.has(key)))?.key ?? null
 }
 
-/** An export has whole keys. Below another prefix they replace every key by one that no program reads. */
+/**
+ * Detects an export whose keys still have their old prefix: syncing it would replace every key with one that no program
+ * reads. Returns the reason to refuse, or null.
+ */
 function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip, isStripped }: Sync): string | null {
   const present = changes.filter(({ before }) => before !== null)
   if (lineToStrip === null || unchanged.length > 0 || present.length === 0) return null
@@ -69,7 +78,7 @@ function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip
   const names = Array.from(entries.keys(), (key) => key.slice(prefix.length))
   const presentNames = new Set(present.map(({ key }) => key.slice(prefix.length)))
   const stripped = oldPrefixOf(names, prefix, presentNames)
-  // A --strip-prefix counts as too short, as without its last slash, only if a longer one keeps a key.
+  // If `--strip-prefix` was given, object only if a longer one (with its last slash, say) would match an existing key.
   if (isStripped && !names.some((name) => presentNames.has(name.slice(stripped?.length)))) return null
   const what = `it would delete every key under ${quoted(prefix)}, and write keys such as ${quoted(first)}. If that is meant, delete the old keys first`
   return stripped === undefined
@@ -77,7 +86,10 @@ function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip
     : `${what}. Otherwise give the same input to: ${lineToStrip(stripped)}`
 }
 
-/** Of the folders that have all these names, the one that leaves most of the present names, or else is as deep. */
+/**
+ * Guesses the old prefix of `names`: the common folder whose removal matches most `present` names. Ties go to the
+ * folder closest in depth to `prefix`.
+ */
 function oldPrefixOf(names: readonly string[], prefix: string, present: ReadonlySet<string>): string | undefined {
   const common = commonPrefix(names)
   if (common.startsWith(prefix)) return prefix

@@ -8,18 +8,18 @@ import { IMPORT_BYTES_MAX, IMPORT_KEYS_MAX, type ImportEntries, tooManyBytes } f
 export const YAML_BYTES_MAX = 1024 * 1024
 
 const NULL = /^(?:~|null|Null|NULL|)$/
-/** Any other tag, such as `!Ref` or `!!binary`, means something else than its text. */
+/** The YAML tags that are accepted. With any other, such as `!Ref` or `!!binary`, the text is not the real value. */
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq))$/
 
 const MERGE_TAG = 'tag:yaml.org,2002:merge'
 
-/** A name as it is stored, and as Spring knows it. */
+/** A setting's name as a stored key, and in Spring's dotted form. */
 type Path = { readonly key: string; readonly dotted: string }
 type Members = Map<string, { readonly at: number; readonly value: ParsedNode | null }>
 
 /**
- * Reads a mapping like nested JSON. Each scalar stays as it was typed.
- * @param chosen the numbers of its documents; null for the only one
+ * Flattens a YAML mapping into `entries`, like nested JSON. Scalars keep their text and are not converted.
+ * @param chosen the numbers of the documents to read; null if the file must have only one
  * @throws RangeError as `entries` does
  */
 export function readYaml(
@@ -51,15 +51,16 @@ export function readYaml(
 }
 
 /**
- * Finds a setting that one layer nests and another writes with dots. Those are two keys, so neither replaces the other.
+ * Detects a setting that is nested in one document and dotted in another. These become two keys, so neither overrides
+ * the other, as it would in Spring.
  */
 class Spellings {
   clash: { readonly earlier: string; readonly later: string; readonly at: number } | null = null
-  /** The key of each setting by its name with dots, in the earlier layers and in this one. */
+  /** Maps each setting's dotted name to its key: `below` for earlier documents, `layer` for the current one. */
   private readonly below = new Map<string, string>()
   private readonly layer = new Map<string, string>()
 
-  /** An empty setting writes no key, so a later layer has nothing to replace. */
+  /** Records a setting, noting a clash. An empty one writes no key, so later documents cannot clash with it. */
   add({ key, dotted }: Path, at: number, isEmpty: boolean): void {
     const earlier = this.below.get(dotted) ?? key
     if (earlier !== key && !namesProfile(dotted)) this.clash ??= { earlier, later: key, at }
@@ -77,7 +78,8 @@ function rootsOf(entries: ImportEntries, chosen: ReadonlySet<number> | null, onN
   const roots: ParsedNode[] = []
   const documents: Document[] = []
   let count = 0
-  // The library's own search for equal keys takes quadratic time, and its messages may quote a secret.
+  // Avoid the library's duplicate key check, which takes quadratic time, and its error messages, which may quote a
+  // secret.
   for (const {
     contents,
     errors: [error],
@@ -105,7 +107,7 @@ function rootsOf(entries: ImportEntries, chosen: ReadonlySet<number> | null, onN
   return roots
 }
 
-/** Spring takes nested names and names with dots alike. */
+/** Whether a document names a Spring profile, with nested or dotted names. */
 const hasProfile = (node: unknown, path: string): boolean =>
   isMap(node) &&
   node.items.some(({ key, value }) => {
@@ -119,7 +121,7 @@ function adviceFor(text: string): string {
   return 'indent with spaces, and put quotation marks around a value with special characters'
 }
 
-/** It stops at deep nesting, before the parser could run out of stack. */
+/** Yields the parser's tokens, rejecting deep nesting before it can overflow the stack. */
 function* tokensOf(entries: ImportEntries) {
   const parser = new Parser()
   // A lone carriage return ends a line in YAML, but not for this library.
@@ -133,9 +135,8 @@ function* tokensOf(entries: ImportEntries) {
 class YamlTree {
   private readonly entries: ImportEntries
   private readonly separator: string
-  /** What each alias stands for. */
   private readonly targets = new Map<unknown, ParsedNode | undefined>()
-  /** Of all trees with their aliases written out, which a few lines can make enormous. */
+  /** The total size of all documents with aliases expanded. It is limited, since a few lines can expand enormously. */
   private readonly size: { nodes: number; chars: number }
   private readonly spellings: Spellings | null
 
@@ -165,7 +166,10 @@ class YamlTree {
     })
   }
 
-  /** @param list the name of the outermost list around them. @returns how many members it has */
+  /**
+   * Adds a mapping's or list's members recursively, and returns how many it has.
+   * @param list the key of the outermost enclosing list, if any
+   */
   addMembers(collection: ParsedNode, path: Path, depth: number, list?: string): number {
     const members = this.membersOf(collection, depth)
     for (const [name, { at, value }] of members) {
@@ -183,7 +187,10 @@ class YamlTree {
     return members.size
   }
 
-  /** Own keys win over those that `<<` merges in, and of these the first. */
+  /**
+   * Returns a node's members with `<<` merges resolved. Its own keys win over merged ones, and earlier merges over
+   * later ones.
+   */
   private membersOf(node: ParsedNode, depth: number): Members {
     const { entries } = this
     if (depth > JSON_DEPTH_MAX) throw tooDeep(entries, node.range[0])
@@ -199,11 +206,12 @@ class YamlTree {
           'has a key that is a list or a mapping',
           'put a value such as {{ name }} in quotation marks',
         )
-      // As from a web page. YAML would make it a part of the key, and so move the key to the top.
+      // Reject invisible indentation, as pasted from a web page. YAML would make it part of the key, which would then
+      // move to the top level.
       if (key.type === 'PLAIN' && /^[\s\u200B]/.test(key.source))
         throw entries.fault(at, 'has an invisible character before a key', 'indent with ordinary spaces')
       if (isMerge(key)) {
-        // Readers of YAML differ in which of the two wins.
+        // Reject a second `<<`, since YAML parsers disagree on which one wins.
         if (merged !== null) throw entries.fault(at, 'has the key "<<" twice,', 'write <<: [*FIRST, *SECOND]')
         merged = this.mergedBy(pair.value, at, depth)
       } else if (members.has(key.source))
@@ -245,7 +253,7 @@ function fillIn(members: Members, from: Members): Members {
   return members
 }
 
-/** yq writes it with its tag. */
+/** Whether a node is the merge key `<<`, either plain or with the explicit tag that yq writes. */
 const isMerge = (node: ParsedNode): boolean =>
   isScalar(node) && node.source === '<<' && (node.tag === undefined ? node.type === 'PLAIN' : node.tag === MERGE_TAG)
 

@@ -1,7 +1,9 @@
 import { commandLine, type ShellFlags, shellWord } from '@paxon/wire'
 import { runningCommand } from '../running-command.js'
 
-/** A line that the user may paste into a shell, for the parliament that this command has reached. */
+/**
+ * Builds a command line for the user to paste, with the flags that address the same parliament as the running command.
+ */
 export const advice = (
   command: string,
   args: readonly string[] = [],
@@ -9,14 +11,21 @@ export const advice = (
   quote = shellWord,
 ): string => commandLine(command, args, { ...flags, ...runningCommand.reach }, quote)
 
-/** The whole lines that messages name, such as those of the libraries, which know no flags. */
+/**
+ * Matches the quoted command lines in messages, such as those from the libraries, which do not know the user's flags.
+ */
 const BARE_LINE =
   /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?|account (?:list|url [\w.-]+))"/g
 
-/** These only look, so they can rely on the environment. A line that changes something must not miss its parliament. */
+/**
+ * Read-only commands, whose suggested lines may rely on environment variables. A line that changes something must name
+ * its parliament explicitly.
+ */
 const LOOKING = ['status', 'health']
 
-/** Lets each of them go to the parliament that this command has reached. */
+/**
+ * Adds flags to each command line quoted in `text`, so that it addresses the same parliament as the running command.
+ */
 export const withReach = (text: string): string =>
   text.replace(
     BARE_LINE,
@@ -25,7 +34,7 @@ export const withReach = (text: string): string =>
   )
 
 /**
- * The errors of the libraries name their options in one notation. This gives the flag for each instead.
+ * Rewrites a library's error message for the command line, replacing option names with the matching flags.
  * @example forCommandLine('give another port with the option `listen`') // → 'give another port with --listen'
  */
 export const forCommandLine = (message: string): string =>
@@ -33,8 +42,6 @@ export const forCommandLine = (message: string): string =>
     option === 'secret' ? '--secret-file' : `--${option.replace(/[A-Z]/g, '-$&').toLowerCase()}`,
   )
 
-/**
- * Lets the lines that a text advises, after a colon or in quotation marks, run in the service `tool` of deploy/compose.
- */
+/** Rewrites the `parliament` commands suggested in `text` to run in the service `tool` of deploy/compose. */
 export const forCompose = (text: string): string =>
   text.replace(/(: |")parliament /g, '$1docker compose run --rm tool ')

@@ -1,18 +1,20 @@
 import type { Citizen } from '@paxon/citizen'
 import { ParliamentError } from '@paxon/wire'
 
-/** A command that has failed already waits only this long for the count. */
+/** How long a failed command waits for the count of reachable priests. */
 const ASK_MS = 1_000
 
-/** Whether the lack of a majority can cause this error. A priest has then answered, so one may tell who is present. */
+/**
+ * Whether a missing majority could explain this error. If so, some priest has answered and can be asked who is present.
+ */
 export const mayLackMajority = (error: unknown): error is ParliamentError =>
   error instanceof ParliamentError &&
   ['NO_PRESIDENT', 'NO_MAJORITY', 'OUTCOME_UNKNOWN'].includes(error.code) &&
   !(error.cause instanceof ParliamentError && error.cause.code === 'UNREACHABLE')
 
 /**
- * Asks one priest who is present, and says it in the words of its log.
- * @returns null if no priest tells it, or if the count does not explain the error
+ * Asks one priest how many members are present, and phrases the answer as its log does.
+ * @returns null if no priest answers, or if the count does not explain the error
  */
 export async function attendanceAfter(
   { code }: ParliamentError,

@@ -8,9 +8,10 @@ import { asErrno, BackupCheck, isDiskFullError, isFileError, syncNames } from '@
 import { ParliamentError } from '@paxon/wire'
 
 /**
- * Writes a backup beside `file`, syncs it, reads it back, and only then gives it that name. So the file is always a
- * whole backup, the last one or this one. A name that ends in `.gz` is compressed.
- * @throws ParliamentError USAGE before a piece is drawn if no such file can be made; else DISK_FULL or LEDGER_FAILED
+ * Replaces `file` atomically: writes a temporary file beside it, fsyncs, verifies and renames it. So `file` is always a
+ * complete backup, the previous or the new one. A name that ends in `.gz` is compressed.
+ * @throws ParliamentError USAGE, before reading `pieces`, if the file cannot be created; else DISK_FULL or
+ * LEDGER_FAILED
  */
 export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8Array>): Promise<void> {
   const isZipped = /\.gz$/i.test(file)
@@ -38,7 +39,7 @@ export async function writeBackupFile(file: string, pieces: AsyncIterable<Uint8A
   }
 }
 
-/** The reader of a pipeline gets its errors. */
+/** Ignores an error. It suits `pipeline`, whose errors also reach whoever reads the resulting stream. */
 const ignore = (): void => {}
 
 async function openBeside(file: string) {
@@ -50,7 +51,7 @@ async function openBeside(file: string) {
         `${file} is not a regular file: give --to the name of one, add --keep for a folder, or write to stdout`,
       )
     const path = await behindLinks(file)
-    // Two commands at once must not write into the same file.
+    // The random suffix keeps concurrent commands from writing to the same temporary file.
     const unfinished = `${path}.${randomBytes(4).toString('hex')}.unfinished`
     return { path, unfinished, before, handle: await open(unfinished, 'wx', 0o600) }
   } catch (error) {
@@ -60,13 +61,15 @@ async function openBeside(file: string) {
   }
 }
 
-/** A link stays, and the file that it leads to is written, also one that does not exist yet. */
+/** Resolves symlinks, even to a file that does not exist yet, so that the target is replaced and the link stays. */
 async function behindLinks(path: string): Promise<string> {
   const target = await readlink(path).catch(() => null)
   return target === null ? path : behindLinks(resolve(await realpath(dirname(path)), target))
 }
 
-/** Whoever could read the last backup can read the next one, as far as this user and the file system allow. */
+/**
+ * Copies the previous backup's owner, group and mode as far as permitted, so that the same users can read the new one.
+ */
 async function takeOver(handle: FileHandle, { uid, gid, mode }: Stats): Promise<void> {
   const hasGroup = await handle.chown(uid, gid).then(
     () => true,
@@ -89,7 +92,7 @@ function notWritten(file: string, error: unknown): ParliamentError {
   )
 }
 
-/** @throws RangeError unless it is a whole backup; the errors of the file system and of zlib */
+/** Verifies a backup file. @throws RangeError if it is incomplete or corrupt; also file system and zlib errors */
 export async function checkBackupFile(file: string, isZipped: boolean): Promise<void> {
   const [check, written] = [new BackupCheck(), createReadStream(file)]
   for await (const piece of isZipped ? pipeline(written, createGunzip(), ignore) : written) check.add(piece)

@@ -9,10 +9,10 @@ import { warn } from './print-and-exit-codes.js'
 const usage = (why: string) => new ParliamentError('USAGE', `${why}: name the file to restore`)
 
 /**
- * The backup with the highest decree in a folder and its subfolders; null if the path is not a folder. The dates in the
- * names do not decide, since a clock may have been wrong.
- * @throws ParliamentError USAGE if it has none, or those of several parliaments, of which the last may be an empty one;
- * or if one that cannot be read may be the latest
+ * Returns the backup with the highest decree in a folder and its subfolders, or null if the path is not a folder. It
+ * goes by decree rather than by the dates in the names, since a clock may have been wrong.
+ * @throws ParliamentError USAGE if there is no backup; if there are backups of several parliaments, of which the newest
+ * may be empty; or if an unreadable file may be the latest
  */
 export async function latestBackupIn(folder: string): Promise<string | null> {
   if (!(await isFolder(folder))) return null
@@ -24,7 +24,8 @@ export async function latestBackupIn(folder: string): Promise<string | null> {
     try {
       backups.push({ file, date: named?.date ?? '', ...(await source.head()) })
     } catch (error) {
-      // A failed `backup > FILE` leaves an empty file. One with a date is a broken copy, and may be the latest.
+      // Skip an empty file, as a failed `backup > FILE` leaves. But one with a dated name is a broken copy, and may be
+      // the latest.
       const isEmpty = (await stat(file).catch(() => null))?.size === 0
       if (isEmpty && named === null) warn(`${file} is empty, and is left out`)
       else unread.push({ named, why: asErrno(error).message })
@@ -53,7 +54,7 @@ export async function latestBackupIn(folder: string): Promise<string | null> {
 
 const isFolder = async (path: string) => (await stat(path).catch(() => null))?.isDirectory() === true
 
-/** @param seen the real paths of folders, since links may form a circle */
+/** Yields the backup files below `folder`. @param seen the real paths of visited folders, to break symlink cycles */
 async function* backupFilesIn(folder: string, seen: Set<string>): AsyncGenerator<string> {
   const real = await realpath(folder)
   if (seen.has(real) || basename(folder) === 'lost+found') return
@@ -61,7 +62,7 @@ async function* backupFilesIn(folder: string, seen: Set<string>): AsyncGenerator
   const names = await readdir(folder).catch((error) => {
     throw usage(`${folder} cannot be read (${asErrno(error).code}), and may have the latest backup`)
   })
-  // The tar of macOS adds a file "._NAME" for each one.
+  // Skip the "._NAME" metadata files that macOS tar adds.
   for (const path of names.filter((name) => !name.startsWith('._')).map((name) => join(folder, name)))
     if (await isFolder(path)) yield* backupFilesIn(path, seen)
     else if (/\.backup(\.gz)?$/i.test(path)) yield path

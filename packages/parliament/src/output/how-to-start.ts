@@ -6,13 +6,12 @@ import type { Charter } from '../charter/charter.js'
 import { hostText } from '../charter/hosts.js'
 import { warn } from './print-and-exit-codes.js'
 
-/** The command that starts each founder. */
 export const serveLines = ({ dir, founders }: Pick<Charter, 'dir' | 'founders'>) =>
   founders.map((each) => `  ${commandLine('serve', [], { charter: dir, host: hostText(each, founders) })}`)
 
 /**
- * Says how an island that was written is started.
- * @param lawFile the module of its law; null where nobody has named it
+ * Returns the instructions for starting the parliament that `restore` or `refound` has written to `dir`.
+ * @param lawFile the path of its law's module, or null if none was given
  */
 export function howToStart(
   { decree, law }: Pick<Restored, 'decree' | 'law'>,
@@ -36,7 +35,10 @@ export function howToStart(
   ].join('\n')
 }
 
-/** A change of the roll leaves the charter as it is. But other names are also right for a move to other machines. */
+/**
+ * Warns if the charter's priests differ from the old roll: roll changes do not update the charter, so it may be stale.
+ * It is not an error, since other names are right for a move to other machines.
+ */
 export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Charter | null): void {
   const [now, before] = [priests, oldPriests].map((names) => names.toSorted().join(', '))
   if (charter !== null && now !== before)
@@ -45,7 +47,7 @@ export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Char
     )
 }
 
-/** A folder that was there keeps its owner, who cannot write the files that another user has made in it. */
+/** Suggests `chown` if `dir` belongs to another user, who could not write the files that this user created in it. */
 function ownerAdvice(dir: string): string {
   const folder = statSync(dir, { throwIfNoEntry: false })
   if (folder === undefined || folder.uid === 0 || folder.uid === process.geteuid?.()) return ''

@@ -2,7 +2,6 @@ import { STORE_WARN_PERCENT, showInvisible, sizeText } from '@paxon/wire'
 import type { StatusLine } from '../commands/ask-all-priests.js'
 import { advice } from './advice.js'
 
-/** What `status` says below its table about a law of the user's own. */
 export function lawTexts(lines: readonly StatusLine[]): string[] {
   const laws = lines.flatMap(({ name, applied, ownLaw }) => (ownLaw ? [{ ...ownLaw, name, at: applied ?? 0 }] : []))
   const [latest] = laws.toSorted((a, b) => b.at - a.at)

@@ -2,15 +2,14 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { escapeLineEnds, jsonLine } from '@paxon/law'
 import { rolledPaths } from './log-writer.js'
 
-// Reads the logs of priests for `parliament logs` and `up`, over files that were rolled.
+// Reads priests' logs for `parliament logs` and `up`, across rotated files.
 
-/** How often the files are read. File watchers do not work on every kind of file system. */
+/** The polling interval. File watchers are not used, since they do not work on every file system. */
 export const POLL_MS = 100
-/** In the folder of each priest of an island. */
 export const LOG_FILE = 'log.jsonl'
 
 export interface LogLine {
-  /** Ms of the wall clock of the priest; 0 where the line has no time. */
+  /** The priest's wall clock time in ms, or 0 if the line has none. */
   readonly time: number
   readonly text: string
   /**
@@ -19,7 +18,7 @@ export interface LogLine {
   readonly isObject: boolean
 }
 
-/** Reports all lines that are kept, then every new one. Files may be rolled, or may not exist yet. Never ends. */
+/** Calls `onLine` for all existing lines, then for each new one, forever. Files may be rotated or not exist yet. */
 export async function followLogs(files: readonly string[], onLine: (line: LogLine) => void): Promise<never> {
   const tails = files.map((file) => new Tail(file))
   for (;;) {
@@ -29,9 +28,9 @@ export async function followLogs(files: readonly string[], onLine: (line: LogLin
 }
 
 /**
- * Follows one event in some logs, from now on.
- * @param files is asked at each look, since priests come and go
- * @returns a function that gives the records of that event which have come since its last call, by time
+ * Follows one kind of event in several logs, starting at their current end.
+ * @param files called at each poll, since priests are added and removed
+ * @returns a function that returns the event's records since its last call, sorted by time
  */
 export function followEvent(event: string, files: () => readonly string[]): () => Readonly<Record<string, unknown>>[] {
   const tails = new Map<string, Tail>()
@@ -46,7 +45,7 @@ export function followEvent(event: string, files: () => readonly string[]): () =
     byTime(files().map((file) => tailOf(file).more().filter(isOfEvent))).flatMap(({ text }) => objectIn(text) ?? [])
 }
 
-/** All lines that are kept, by time. The last one may be cut off, where a process ended while it wrote. */
+/** Returns all existing lines, sorted by time. A log's last line may be partial if its process died while writing. */
 export function keptLines(files: readonly string[]): LogLine[] {
   const logs = files.map((file) => {
     const tail = new Tail(file)
@@ -58,7 +57,7 @@ export function keptLines(files: readonly string[]): LogLine[] {
 }
 
 /**
- * The lines that have come since the last call, by time, so that a candidacy comes before the reports of its success.
+ * Returns the lines added since the last call, sorted by time so that a candidacy precedes the reports of its success.
  */
 export const newLines = (tails: readonly Tail[]): LogLine[] => byTime(tails.map((tail) => tail.more()))
 
@@ -98,14 +97,16 @@ function objectIn(text: string): { readonly time?: unknown } | null {
   }
 }
 
-/** The line as a JSON object. A line that is none becomes the message of one. */
+/** Returns the line as a JSON object. A non-JSON line is wrapped as the `msg` field. */
 export const jsonText = ({ text, time, isObject }: LogLine): string =>
   isObject ? escapeLineEnds(text) : jsonLine({ ...(time > 0 ? { time } : {}), msg: text })
 
-/** Reads one log from its oldest file on. A file that was renamed is complete, so reading goes on with the next one. */
+/**
+ * Follows one rotating log, starting at its oldest file. A renamed file is complete, so reading continues with the
+ * next.
+ */
 export class Tail {
   private readonly path: string
-  /** The file that is being read. */
   private fd: number | null = null
   private offset = 0
   /** The beginning of a line whose end has not been written yet. */
@@ -115,28 +116,29 @@ export class Tail {
     this.path = path
   }
 
-  /** Leaves out all that the log has so far. Call it before the first {@link more}. */
+  /** Skips to the current end of the log. Call it before the first {@link more}. */
   skipPast(): this {
     this.fd = open(this.path)
     this.offset = this.fd === null ? 0 : fstatSync(this.fd).size
     return this
   }
 
-  /** The complete lines that have come since the last call; at the first call, all that are kept. */
+  /** Returns the complete lines added since the last call. The first call returns all existing lines. */
   more(): string[] {
-    // Look for newer files before reading the present one: if there are any, the present one is complete.
+    // Look for newer files before reading the current one: if there are any, the current one is complete and no line is
+    // missed.
     const newer = this.newer()
     return [this.read(), ...newer.map((fd) => [...this.turnTo(fd), ...this.read()])].flat()
   }
 
   /**
-   * Opens the files that came after the present one, the oldest first. If the present one is not kept any more, because
-   * so much was written since the last call, these are all files.
+   * Opens the files that are newer than the current one, oldest first. If rotation has already deleted the current
+   * file, that is all of them.
    */
   private newer(): number[] {
     const present = this.fd === null ? null : fstatSync(this.fd).ino
     const found = new Map<number, number>()
-    // From the newest to the oldest: a file that is renamed meanwhile is met twice, and known by its inode. None is
+    // Scan from newest to oldest: a file that is rotated meanwhile is then seen twice (and recognized by inode), not
     // missed.
     for (const path of rolledPaths(this.path).reverse()) {
       const fd = open(path)
@@ -149,7 +151,7 @@ export class Tail {
     return [...found.values()].reverse()
   }
 
-  /** The last line as far as it has been written. More of it may follow. */
+  /** Returns the unterminated last line, if any. More of it may follow. */
   torn(): string[] {
     return linesIn(this.rest.toString('utf8'))
   }
@@ -159,7 +161,7 @@ export class Tail {
     this.fd = null
   }
 
-  /** @returns the beginning of a last line that a full disk cut off */
+  /** Switches to the file `fd`. @returns the old file's unterminated last line, as a full disk leaves it */
   private turnTo(fd: number): string[] {
     const torn = this.torn()
     this.close()
@@ -176,7 +178,7 @@ export class Tail {
   private read(): string[] {
     if (this.fd === null) return []
     const { size } = fstatSync(this.fd)
-    // Somebody has emptied the file to make room.
+    // The file was truncated, for example to free disk space.
     if (size < this.offset) this.restart()
     if (size === this.offset) return []
     const bytes = Buffer.alloc(size - this.offset)

@@ -2,23 +2,22 @@ import { closeSync, constants, mkdirSync, openSync, renameSync, statSync, write,
 import { dirname } from 'node:path'
 import { statOf } from '../stat-of.js'
 
-// Writes a priest's log into a pipe or a file, and rolls the file when it is full.
+// Writes a priest's log to a pipe or a file, and rotates the file when it is full.
 
-/** How many characters may wait for a reader that takes nothing. Further lines are lost. */
+/** How many characters are buffered for a stalled reader. Further lines are dropped. */
 export const WAITING_MAX = 4 * 1024 * 1024
-/** How often a full pipe is tried again when the process ends, and the pause between two tries. */
+/** How often `flushSync` retries a full pipe, and the pause between retries. */
 const TRIES = 20
 const PAUSE_MS = 25
 
-/** Where lines are written to. */
 export interface Outlet {
   readonly fd: number
   /**
-   * Asks how many of these bytes go to `fd` next. It is called only while no write is under way, since it may open
-   * another file and change `fd`.
+   * Returns how many of these bytes to write to `fd` next. It is called only while no write is in flight, since it may
+   * open another file and change `fd`.
    */
   take(lines: Buffer): number
-  /** Makes sure that the next write does not wait for a reader. */
+  /** Makes sure that the next write does not block on a slow reader. */
   unblock?(): void
 }
 
@@ -26,15 +25,15 @@ export interface Outlet {
 export const plainOutlet = (fd: number): Outlet => ({ fd, take: (lines) => lines.length })
 
 /**
- * Writes lines in the background, so that logging never blocks. `flushSync` writes the rest before the process ends. If
- * the disk is full or the reader has gone, lines are lost and nothing waits, not even the end of the process. (The
- * `flushSync` of sonic-boom, pino's own stream, retries a full disk forever.)
+ * Writes lines in the background, so that logging never blocks. `flushSync` writes the rest before the process exits.
+ * If the disk is full or the reader has gone, lines are dropped, so that not even exit hangs. (The `flushSync` of
+ * sonic-boom, pino's own stream, retries a full disk forever.)
  */
 export class LogWriter {
   private readonly outlet: Outlet
   private readonly waitingMax: number
   private waiting = ''
-  /** Bytes that the outlet has taken and the system has not written yet. They go before `waiting`. */
+  /** Bytes that the outlet has accepted but that are not written yet. They are written before `waiting`. */
   private rest: Buffer = NOTHING
   private isWriting = false
 
@@ -50,8 +49,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes at once, before the lines that wait. It is for what others print, such as a law. While a write is under way
-   * the outlet must not change its file, so it is not asked then.
+   * Writes synchronously, ahead of the buffered lines. It is for other output, such as a law's. While a write is in
+   * flight, `outlet.take` is skipped because it might switch files.
    */
   print(bytes: Buffer): void {
     try {
@@ -66,7 +65,7 @@ export class LogWriter {
 
   /** Writes what is left to the present file or pipe, and gives up after half a second. */
   flushSync(): void {
-    // A write that is under way comes first. It cannot be waited for, so it gets a moment.
+    // An in-flight write should finish first. It cannot be awaited synchronously, so sleep briefly.
     if (this.isWriting) sleep(PAUSE_MS)
     let bytes = Buffer.concat([this.rest, Buffer.from(this.waiting)])
     this.rest = NOTHING
@@ -101,7 +100,7 @@ export class LogWriter {
 
   private onWritten(bytes: Buffer, error: Error | null, written: number): void {
     const isFull = error !== null && isFullPipe(error)
-    // After any other error the bytes are lost.
+    // Keep the unwritten bytes after a partial write or a full pipe. After any other error they are dropped.
     if (error === null || isFull) this.rest = bytes.subarray(isFull ? 0 : written)
     this.isWriting = false
     if (isFull) setTimeout(() => !this.isWriting && this.next(), PAUSE_MS).unref()
@@ -118,30 +117,28 @@ const isFullPipe = (error: unknown): boolean =>
 const sleep = (ms: number): void => void Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms)
 
 const BYTES_MAX = 16 * 1024 * 1024
-/** How many full files are kept besides the one that is written. */
+/** How many rotated files are kept besides the current one. */
 const KEPT = 3
 const NEWLINE = 0x0a
 
 /**
- * A log file that is rolled when it is full: `log.jsonl` becomes `log.1.jsonl`, and so on up to `log.3.jsonl`. A line
- * is never split over two files. A file that was renamed is not written to again, so whoever follows the log can go on
- * to the next one. That also holds if another program, such as logrotate, has renamed or removed it.
+ * A log file that is rotated when full: `log.jsonl` becomes `log.1.jsonl`, and so on up to `log.3.jsonl`. A line is
+ * never split over two files. A renamed file is not written to again, so a reader can move on to the next one. That
+ * also holds if another program, such as logrotate, has renamed or removed it.
  */
 export class RollingFile implements Outlet {
   private readonly path: string
   private readonly bytesMax: number
-  /** Size of the file when it was full but could not be renamed. The limit counts from there. */
+  /** The file's size at the last failed rotation, or 0. The size limit counts from there. */
   private from = 0
-  /** The last known size of the file. */
   private size = 0
   fd: number
 
-  /** Opens the file. @throws Error when it cannot be opened */
   constructor(path: string, bytesMax = BYTES_MAX) {
     this.path = path
     this.bytesMax = bytesMax
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
-    // A named pipe can be opened without waiting only while it has a reader, so the first call waits for one.
+    // Opening a named pipe in non-blocking mode fails without a reader, so open it blocking first, then reopen it.
     this.fd = openSync(path, 'a', 0o600)
     if (statOf(this.fd).isFIFO()) this.reopen()
   }
@@ -158,28 +155,28 @@ export class RollingFile implements Outlet {
       const [named, open] = [statSync(this.path, { bigint: true, throwIfNoEntry: false }), statOf(this.fd)]
       if (named?.ino !== open.ino || named.dev !== open.dev) this.reopen()
     } catch {
-      // The lines go to the file that is open, and the next ones try again.
+      // Keep writing to the open file; the next write tries again.
     }
   }
 
   private reopen(): void {
     const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants
     const old = this.fd
-    // If somebody has let a log collector read the old file, it may read the next one too.
+    // Keep the old file's mode, in case it was widened for a log collector.
     const mode = Number(statOf(old).mode) & 0o777
-    // The path may be a pipe, such as /dev/stdout. A write that waits for its reader would keep the process from
-    // ending.
+    // Open non-blocking: the path may be a pipe, such as /dev/stdout, and a blocked write would keep the process from
+    // exiting.
     this.fd = openSync(this.path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, mode)
     this.from = 0
     closeSync(old)
   }
 
-  /** Asks the system, since others write into the file too. */
+  /** The bytes that count towards the limit. The size comes from fstat, since others write to the file too. */
   private get bytes(): number {
     try {
       this.size = Number(statOf(this.fd).size)
     } catch {
-      // A disk that has failed may not even tell the size. Lines are lost then, but the priest goes on.
+      // On a failed disk even fstat may throw. Use the last known size: lines are lost, but the priest keeps running.
     }
     return this.size - this.from
   }
@@ -197,7 +194,7 @@ export class RollingFile implements Outlet {
       for (let n = KEPT - 1; n >= 0; n--) renameIfThere(rolledPath(this.path, n), rolledPath(this.path, n + 1))
       this.reopen()
     } catch {
-      // The file grows on, and is rolled when it has grown by the limit again.
+      // Rotation failed. Keep appending, and try again once the file has grown by another `bytesMax`.
     }
   }
 }

@@ -30,7 +30,6 @@ export const logFormat = value<LogFormat>(FORMAT_HELP, oneOf(FORMATS), {
   default: 'json',
 })
 
-/** `--log-format` of a log on stderr. */
 export const stderrLogFormat = value<LogFormat | null>(FORMAT_HELP, oneOf(FORMATS), {
   env: 'PARLIAMENT_LOG_FORMAT',
   defaultText: 'pretty on a terminal, else json',
@@ -44,14 +43,14 @@ interface LogValues<Format> {
 
 interface OpenLog {
   readonly log: Logger
-  /** Writes what is still buffered. To be called before the process ends. */
+  /** Writes the buffered lines. Call it before the process exits. */
   readonly flush: () => void
 }
 
 /**
- * Opens the log of a priest or a citizen. Logging never blocks it.
- * @param base the field that each line has
- * @param file null: stdout
+ * Opens the non-blocking log of a priest or a citizen.
+ * @param base the field added to each line
+ * @param file null for stdout
  */
 export async function openLog(
   { 'log-level': level, 'log-format': format }: LogValues<LogFormat>,
@@ -71,8 +70,8 @@ function stdoutOutlet(): Outlet {
 }
 
 /**
- * Under `up`, stdout and stderr of a priest are its log file. What a law prints there has to go through the log writer:
- * written directly, it would still go into the old file after the log was rolled.
+ * Under `up`, a priest's stdout and stderr are its log file. Route them through the log writer, or a law's output would
+ * still go to the old file after a rotation.
  */
 function redirectOutput(writer: LogWriter, logFd: number): void {
   const log = statOf(logFd)
@@ -119,14 +118,17 @@ async function formatInto(
 }
 
 /**
- * Log lines for people, as {@link prettyOptions} says.
- * @param priests the names that are known
- * @returns formats one line of pino's JSON, line end included; a line that is not JSON stays as it is
+ * Returns a function that makes one line of pino's JSON human-readable; see {@link prettyOptions}. Non-JSON lines pass
+ * through.
+ * @param priests the names known in advance
  */
 export async function prettyLines(colorize: boolean, priests?: readonly string[]): Promise<(line: string) => string> {
   const { prettyFactory } = (await import('pino-pretty')).default
   return prettyFactory({ ...prettyOptions(priests), colorize })
 }
 
-/** People read JSON logs too, and JSON leaves most control characters as they are. Their escapes mean the same. */
+/**
+ * Escapes the control characters that JSON leaves raw, since people read JSON logs too. The parsed values stay the
+ * same.
+ */
 const hooks = { streamWrite: (line: string) => withoutControls(line, '\n') }

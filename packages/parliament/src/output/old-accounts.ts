@@ -1,4 +1,4 @@
-/** Says that a restored or refounded parliament lets in whom the old state did. */
+/** Warns that a restored or refounded parliament admits the accounts of the old state. */
 export const oldAccountsText = (accounts: readonly string[] = []): string[] =>
   accounts.length === 0
     ? []

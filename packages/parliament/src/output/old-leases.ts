@@ -1,6 +1,6 @@
 import type { OldLeases } from '@paxon/law'
 
-/** Names the locks and leases that a restored or refounded parliament has from the old one, or was spared. */
+/** Lists the locks and leases that a restored or refounded parliament inherited, or dropped with `--end-leases`. */
 export function oldLeasesText({ ended, count, leases, holders }: OldLeases): string[] {
   if (count.leases === 0) return []
   const what = `${counted(count.leases, 'lease')} with ${counted(count.holders, 'held lock')}, ${counted(count.waiters, 'waiter')} and ${counted(count.keys, 'key')}`

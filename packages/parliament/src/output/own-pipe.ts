@@ -2,12 +2,12 @@ import { constants, openSync } from 'node:fs'
 import { Socket } from 'node:net'
 import { statOf } from '../stat-of.js'
 
-// Processes that inherit a pipe share its flag O_NONBLOCK. Any of them may clear it, as Node does when it starts a
-// program or ends, and then a write to the full pipe blocks. A process that opens the pipe again has a flag of its own.
+// Processes that inherit a pipe share its O_NONBLOCK flag. Any of them may clear it, as Node does when it spawns a
+// program or exits, and then writes to a full pipe block. Reopening the pipe gives a private flag.
 
 /**
- * Opens an inherited pipe again, so that no write waits for its reader.
- * @returns null for a socket or a file, for the pipe of another user, and on other systems than Linux
+ * Reopens an inherited pipe in non-blocking mode.
+ * @returns null for a socket, a file or another user's pipe, and on systems other than Linux
  */
 export function openOwnPipe(fd: number): number | null {
   try {
@@ -17,7 +17,10 @@ export function openOwnPipe(fd: number): number | null {
   }
 }
 
-/** A stream that writes in place of stdout or stderr, if {@link openOwnPipe} can open that. It ends with its reader. */
+/**
+ * Returns a non-blocking replacement for stdout or stderr, or null if {@link openOwnPipe} fails. It closes when the
+ * reader does.
+ */
 export function ownPipeStream(inherited: NodeJS.WriteStream & { readonly fd: number }): Socket | null {
   const fd = openOwnPipe(inherited.fd)
   if (fd === null) return null

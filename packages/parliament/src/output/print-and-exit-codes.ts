@@ -11,9 +11,10 @@ import { ownPipeStream } from './own-pipe.js'
 // What commands print, and the exit code of the process.
 
 /**
- * 0: done. 1: certainly not done. 2: wrong use. 3: it is not known whether it was done. Only `get`, `put`, `delete`,
- * `cas`, `lock` and `unlock` have the next three, which all mean that nothing was done. 4: the key does not exist. 5:
- * the condition did not hold. 6: the parliament did not answer. Only `health` has 7: writes pass, but not all is well.
+ * Exit codes. NOT_DONE means certainly not done; UNKNOWN means that it may have been done. Only `get`, `put`, `delete`,
+ * `cas`, `increment`, `lock` and `unlock` use 4 to 6, which all mean that nothing was done: the key is absent, the
+ * condition did not hold, or the parliament did not answer. DEGRADED, from `health` and `charter`, means that something
+ * needs attention.
  */
 export const EXIT = {
   DONE: 0,
@@ -28,18 +29,15 @@ export const EXIT = {
 
 let isHandled = false
 
-/**
- * Decides what becomes of a command whose stdout or stderr cannot be written. To be called before the first command
- * runs.
- */
+/** Installs the handlers for write errors on stdout and stderr. Call it before the first command runs. */
 export function handleOutputErrors(): void {
   if (isHandled) return
   isHandled = true
   writeWholeToFiles()
   process.stdout.on('error', (error: NodeJS.ErrnoException) => {
-    // The reader has stopped before the end, as `head` does. That is no failure, and does not change the exit code.
+    // The reader quit early, as `head` does. That is not a failure, so keep the exit code.
     if (error.code === 'EPIPE') process.exit()
-    // The command may have been carried out, but the user does not see its result.
+    // The command may have succeeded, but the user cannot see its result.
     process.stderr.write(
       `parliament: the result cannot be written to stdout (${error.code}): make room where it goes\n`,
     )
@@ -53,8 +51,8 @@ export function handleOutputErrors(): void {
 let isUnsynced = false
 
 /**
- * For a file or a device Node calls write(2) once and ignores how much was written. A disk that fills takes a part
- * without an error, and only the next call fails. For a block device Node writes nothing at all.
+ * Makes writes to a redirected stdout complete. For a file or device, Node calls write(2) once and ignores a short
+ * write, as on a disk that fills up. For a block device it writes nothing at all.
  */
 function writeWholeToFiles(): void {
   const { stdout } = process
@@ -73,7 +71,7 @@ function writeWholeToFiles(): void {
   }
 }
 
-/** Waits until all that was printed is taken, and on the disk. A network file system may only then say that it is full. */
+/** Waits until stdout is flushed and fsynced. A network file system may report a full disk only then. */
 async function flushStdout(): Promise<void> {
   // The error of the last write is emitted after its callback, and before the next turn of the event loop.
   await new Promise<void>((resolve) => process.stdout.write('', () => setImmediate(resolve)))
@@ -92,13 +90,13 @@ function ignoreStdoutErrors(): void {
   process.stdout.removeAllListeners('error').on('error', () => {})
 }
 
-/** How long a process that has to end waits for a reader that takes nothing. */
+/** How long an exiting process waits for a stalled reader of its output. */
 const READER_MS = 500
 let outlivesReaders = false
 
 /**
- * For servers, which must go on and must be able to end whatever becomes of stdout and stderr. If those are closed or
- * full, or if too much waits for a reader that takes nothing, what is printed is lost.
+ * Lets a server keep running, and exit, whatever happens to stdout and stderr. Output is dropped if they are closed or
+ * full, or if too much is buffered for a stalled reader.
  */
 export function outliveReaders(): void {
   if (outlivesReaders) return
@@ -108,7 +106,7 @@ export function outliveReaders(): void {
     const { write } = stream
     const own = ownPipeStream(stream)
     stream.write = (...args: unknown[]): boolean => {
-      // A named pipe may get a new reader, and only the inherited stream outlives the old one.
+      // Fall back to the inherited stream once `own` has closed with its reader: a named pipe may get a new one.
       const target = own?.writable ? own : stream
       if (target === stream) unblock(stream)
       if (target.writableLength < WAITING_MAX) return Reflect.apply(target === own ? own.write : write, target, args)
@@ -120,15 +118,14 @@ export function outliveReaders(): void {
 }
 
 /**
- * Lets writes to a pipe or a terminal fail instead of waiting. Node lets those to a terminal wait, and has no public
- * way to change that. Another process may undo it even before the next write, so a pipe is better opened again
- * (own-pipe.ts).
+ * Makes writes to a pipe or terminal non-blocking. Node blocks on terminals, and has no public API to change that.
+ * Another process may undo this at any time, so reopening a pipe is better (own-pipe.ts).
  */
 export function unblock(stream: NodeJS.WriteStream & { readonly _handle?: { setBlocking?(is: boolean): void } }): void {
   stream._handle?.setBlocking?.(false)
 }
 
-/** Ends the process shortly, even if it still waits for the reader of stdout then. */
+/** Exits after `READER_MS`, even if stdout has not drained by then. */
 export function endDespiteReader(code: number): void {
   setTimeout(() => process.exit(code), READER_MS)
 }
@@ -139,30 +136,30 @@ export function print(json: boolean, result: object, line: string): void {
 }
 
 /**
- * Any client chooses what is in keys, values and names. On a terminal their control characters are escaped: they could
- * move the cursor, change the title, or show something that is not there. JSON stays the same value.
+ * Escapes control characters on a terminal. Clients choose keys, values and names, which could otherwise move the
+ * cursor, change the title, or fake output. JSON keeps its value.
  */
 const forReader = ({ isTTY }: { readonly isTTY?: boolean }, text: string): string =>
   isTTY === true ? withoutControls(text, '\t\n') : text
 
-/** A key or a value as a part of a line for people. On a terminal it stays on that line. */
+/** Formats a key or value for display. On a terminal, newlines and other control characters are escaped. */
 export const shown = (text: string): string => (process.stdout.isTTY ? withoutControls(text) : text)
 
-/** Prints a value alone: as it is, byte for byte; on a terminal without control characters, and with a line end. */
+/** Prints a bare value byte for byte, or on a terminal with control characters escaped and a newline. */
 export function printValue(value: string): void {
   if (process.stdout.isTTY) print(false, {}, value)
   else process.stdout.write(value)
 }
 
-/** Prints what a law of the user's own has answered, alone as {@link printValue} does, or with `--json` in a result. */
+/** Prints a custom law's answer: bare, like {@link printValue}, or inside `result` with `--json`. */
 export function printAnswer(json: boolean, result: object, answer: Uint8Array): void {
   if (json || process.stdout.isTTY) print(json, { ...result, answer: ownBytesJson(answer) }, ownBytesText(answer))
   else process.stdout.write(answer)
 }
 
 /**
- * Shows progress in one line of stderr, if a person looks at it.
- * @returns replaces the text of that line; the empty text removes it
+ * Returns a function that replaces the progress line on stderr; '' removes it. It does nothing with `--json` or without
+ * a terminal.
  */
 export function progressLine(json: boolean): (text: string) => void {
   return json || !takesEscapeCodes(process.stderr) ? () => {} : replaceProgress
@@ -179,13 +176,13 @@ function replaceProgress(text: string): void {
   shownProgress = text
 }
 
-/** Says something beside the result, on stderr, so that it stays out of a file or a pipe. */
+/** Prints a note on stderr, so that it stays out of redirected results. */
 export function printNote(text: string): void {
   replaceProgress('')
   process.stderr.write(`parliament: ${forReader(process.stderr, text)}\n`)
 }
 
-/** Such as `1 key` and `2 keys`. */
+/** Formats a count, such as `1 key` or `2 keys`. */
 export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 export function printText(text: string): void {
@@ -193,9 +190,9 @@ export function printText(text: string): void {
 }
 
 /**
- * Prints many lines, no faster than the reader takes them.
- * @param exit the exit code, which also holds if the reader stops before the end
- * @param colour gives a line its colours, after control characters in it were escaped
+ * Prints many lines, respecting backpressure.
+ * @param exit the exit code, which also applies if the reader quits early
+ * @param colour colours a line after its control characters were escaped
  */
 export async function printLines(
   lines: Iterable<string>,
@@ -206,7 +203,7 @@ export async function printLines(
   for (const line of lines) if (!process.stdout.write(`${colour(forReader(process.stdout, line))}\n`)) await drained()
 }
 
-/** Prints bytes no faster than the reader takes them. It resolves only once all of them were written. */
+/** Prints bytes, respecting backpressure. Resolves once all are written. */
 export async function printPieces(pieces: AsyncIterable<Uint8Array>): Promise<void> {
   for await (const piece of pieces) if (!process.stdout.write(piece)) await drained()
   await flushStdout()
@@ -224,7 +221,7 @@ export function printFailure(error: unknown, json: boolean, more: object = {}): 
   const message = forCommandLine(withoutUrls(said))
   const count = mayLackMajority(error) && runningCommand.attendance !== null ? ` ${runningCommand.attendance}` : ''
   if (json) print(true, { error: { code, message, outcome, ...(reason && { reason }) }, ...more }, '')
-  // What a message quotes may have come with a line end, as from a script that was saved on Windows.
+  // Reveal invisible characters: quoted input may contain a CR, as from a script saved on Windows.
   else
     process.stderr.write(
       `parliament: ${error instanceof ParliamentError ? showInvisible(message + count) : forReader(process.stderr, message)}\n`,
@@ -247,19 +244,19 @@ function asParliamentError(error: unknown): ParliamentError {
   return new ParliamentError('INVARIANT_BROKEN', `unexpected error, please report it: ${text}`)
 }
 
-/** Node cannot say in which folder it is, which it needs for a relative path. */
+/** Whether Node failed to get the working directory, which it needs for relative paths. */
 const isFolderGone = (error: unknown): boolean =>
   typeof error === 'object' && error !== null && 'syscall' in error && error.syscall === 'uv_cwd'
 
-/** As `engines` in package.json says. npm only warns of an older one, in which some modules cannot be loaded. */
+/** Mirrors `engines` in package.json. npm only warns about an older Node, on which some modules fail to load. */
 export function isNodeTooOld(version: string): boolean {
   const [major = 0, minor = 0] = version.slice(1).split('.').map(Number)
   return major < 20 || (major === 20 && minor < 19) || major === 21 || (major === 22 && minor < 12)
 }
 
-/** Ends the process once everything printed has been taken. It does not wait for sockets that are still closing. */
+/** Exits once all output is flushed, without waiting for sockets that are still closing. */
 export async function endProcess(code: number): Promise<never> {
-  // After a failure its exit code matters more than a full disk. After a success the user must learn that the result is
+  // After a failure, keep its exit code even if stdout fails. After a success, the user must learn that the result was
   // lost.
   if (code !== EXIT.DONE) ignoreStdoutErrors()
   if (outlivesReaders) {
@@ -274,5 +271,4 @@ export async function endProcess(code: number): Promise<never> {
 export const wantsColours = (stream: { readonly isTTY?: boolean }, env = process.env): boolean =>
   takesEscapeCodes(stream, env) && (env.NO_COLOR === undefined || env.NO_COLOR === '')
 
-/** Says on stderr that the command goes on with something that the user may not have meant. */
 export const warn = (text: string): void => void process.stderr.write(`parliament: warning: ${text}\n`)

@@ -1,21 +1,21 @@
 import { printNote, progressLine, takesEscapeCodes } from './print-and-exit-codes.js'
 
-/** Without a terminal, a line is printed so often, ms. */
+/** The interval between progress lines when stderr is not a terminal. */
 const LINE_EVERY_MS = 10_000
-/** A terminal is redrawn no more often, unless a step begins or is complete, ms. */
+/** The minimum interval between redraws on a terminal, unless a step begins or completes. */
 const REDRAW_MS = 100
 const BAR_CHARS = 20
 
 /**
- * Shows on stderr how far long work has got: on a terminal as a bar, otherwise as a line now and then, and with
- * `--json` not at all.
+ * Shows the progress of long work on stderr: as a bar on a terminal, otherwise as periodic lines, and not at all with
+ * `--json`.
  */
 export class Progress {
   private readonly isShown: boolean
   private readonly redraw: (text: string) => void
   private step: { readonly what: string; readonly done: number | null; readonly of: number | null } | null = null
   private shownAt = performance.now()
-  /** Repeats a step in which nothing happens. Work that blocks the event loop is shown by its own calls. */
+  /** Reprints a step that makes no progress. Work that blocks the event loop must call `show` itself. */
   private timer: NodeJS.Timeout | undefined
 
   constructor(json: boolean) {
@@ -23,7 +23,7 @@ export class Progress {
     this.redraw = progressLine(json)
   }
 
-  /** @param done a count, or with `of` a share */
+  /** Updates the progress. @param done a count; shown as a percentage if `of` is given */
   show(what: string, done: number | null = null, of: number | null = null): void {
     if (!this.isShown) return
     const isNews = what !== this.step?.what || (of !== null && done === of)
@@ -52,12 +52,12 @@ export class Progress {
     const text = amount === null ? what : `${what}: ${amount}`
     if (!redraws) return printNote(text)
     const bar = share === null ? '' : `[${'#'.repeat(Math.floor(BAR_CHARS * share)).padEnd(BAR_CHARS, '.')}] `
-    // A line that wraps could not be replaced.
+    // Truncate to the terminal's width, since a wrapped line could not be redrawn.
     this.redraw(`${bar}${text}`.slice(0, columns > 1 ? columns - 1 : undefined))
   }
 }
 
-/** Shows the progress of `work`, and removes it however that ends. */
+/** Shows the progress of `work`, and clears it afterwards, even on failure. */
 export async function withProgress<T>(json: boolean, work: (progress: Progress) => Promise<T>): Promise<T> {
   const progress = new Progress(json)
   try {

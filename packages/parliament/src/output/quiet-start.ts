@@ -1,4 +1,4 @@
-/** Priests that start together on a busy machine miss each other, and stall, for about this long. */
+/** Priests that start together on a busy machine stall and report each other absent for about this long. */
 const START_MS = 15_000
 
 /** The fields of a priest's log line that are read here. */
@@ -10,13 +10,13 @@ export interface LogLine {
   readonly time?: number
 }
 
-/** The obstacles that end by themselves once the others have started. */
+/** Reasons for "cannot take part" that clear up once the other priests have started. */
 const PASSING = ['no majority', 'no president', 'too far away']
 
 /**
- * For the format `brief`: leaves out a priest's lines of attendance and stalls while it starts. When the start ends,
- * the last ones are shown if they still hold. The loss of a priest that had arrived ends the start early, since
- * somebody has killed it and looks for that line.
+ * Hides a priest's log lines about absent peers and stalls during startup, for the `brief` format. When startup ends,
+ * the last ones are shown if they still apply. Losing a peer that was already present ends startup early, since the
+ * user has probably killed it and expects that line.
  */
 export class QuietStart {
   private readonly show: (line: LogLine) => void
@@ -52,7 +52,8 @@ export class QuietStart {
 
   private end(): void {
     this.timer = null
-    // A log level that hides the roll call also hides the good news. An obstacle that lasts is logged again anyway.
+    // If the log level hides the roll call, it also hides recoveries, so the saved lines may be stale. Lasting problems
+    // are logged again anyway.
     if (!this.hasCalledRoll) return
     for (const line of [this.attendance?.absent?.length ? this.attendance : null, this.obstacle])
       if (line !== null) this.show({ ...line, time: Date.now() })

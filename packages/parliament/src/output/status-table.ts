@@ -37,7 +37,6 @@ const HEADS = [
   'pid',
   'history since',
 ]
-/** Columns with numbers are aligned to the right. */
 const RIGHT_ALIGNED: ReadonlySet<string> = new Set([
   'passed',
   'applied',
@@ -72,10 +71,10 @@ const OPTIONAL = [
 ]
 
 /**
- * The priests as a table for a terminal: one line each under a heading, the president in bold, priests that are needed
- * and cannot be reached in red. Reasons that would crowd out the main columns stand below the table.
- * @param columns of the terminal
- * @returns lines without line ends
+ * Formats the status table, one row per priest: the president in bold, unreachable members in red. Reasons that would
+ * crowd out the main columns go below the table.
+ * @param columns the terminal's width
+ * @returns lines without newlines
  */
 export function statusTable(
   lines: readonly StatusLine[],
@@ -114,7 +113,7 @@ function layOut(lines: readonly StatusLine[], roleOf: (line: StatusLine) => stri
     })
       .join('  ')
       .trimEnd()
-  // A line must not reach the last column: clearing the rest of the line would delete the letter there.
+  // A line must not reach the last column: on redraw, clearing the rest of the line would erase the character there.
   const fits = () => [HEADS, ...rows].every((cells) => lineOf(cells).length < columns)
   for (const head of OPTIONAL.filter((each) => !shown.has(each))) {
     shown.add(head)
@@ -127,11 +126,11 @@ function layOut(lines: readonly StatusLine[], roleOf: (line: StatusLine) => stri
 export const redrawn = (lines: readonly string[]): string =>
   `\u001b[H${lines.map((line) => `${line}\u001b[K\n`).join('')}\u001b[J`
 
-/** The role of a priest with its reason, its parliament if there are several, and its law if that is silent. */
+/** Describes a priest's role, with its reason, its parliament if there are several, and any trouble with its law. */
 function roleText(line: StatusLine, all: readonly StatusLine[]): string {
   if (line.pid === null) return standingText(line, all)
   const { state, why, parliament } = line
-  // A learner tells itself why it has no seat.
+  // A learner's own `why` already explains that it has no seat.
   const standing = why !== null && isSpare(line, all) ? '' : standingText(line, all)
   const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
@@ -157,16 +156,16 @@ function isSpare(line: StatusLine, all: readonly StatusLine[]): boolean {
   return standing === 'removed' || standing === 'no seat'
 }
 
-/** Says that a change of the roll has not ended; null where there is none. */
+/** Returns a note about an unfinished roll change, or null. */
 export function changeText(lines: readonly StatusLine[]): string | null {
   const change = changeOf(rollOf(lines))
   return change && `A ${change.text}: "${advice('roll')}" says why.`
 }
 
-/** The feature level of its parliament. Priests of the first release name none. */
+/** Returns the feature level of the priest's parliament. Priests of the first release report none. */
 const levelOf = ({ level }: StatusLine): number => level ?? FIRST_LEVEL
 
-/** Says which priests run an older release than others, and what follows from it; null where none does. */
+/** Returns a note naming the priests that run an older release, and the consequence; null if none does. */
 export function releaseText(lines: readonly StatusLine[]): string | null {
   const reached = lines.filter(({ pid }) => pid !== null)
   const latestOf = ({ latestLevel }: StatusLine) => latestLevel ?? FIRST_LEVEL
@@ -180,17 +179,17 @@ export function releaseText(lines: readonly StatusLine[]): string | null {
     : `The feature level stays ${level} until a newer release runs at ${names}.`
 }
 
-/** The last decree of its newest snapshot. */
 const snapshotOf = ({ snapshot }: StatusLine): string => (snapshot ? `${snapshot.decree}` : '-')
 
-/** How full its key-value store is. */
 const storeOf = ({ store }: StatusLine): string => (store ? `${store.usedPercent}%` : '-')
 
-/** The store as the priest knows it that has got furthest. */
+/** Returns the store's status from the priest that has applied the most decrees. */
 const latestStoreOf = (lines: readonly StatusLine[]) =>
   lines.filter((line) => line.store).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))[0]?.store
 
-/** What the account or entry may do whose secret was given; null for the main secret. */
+/**
+ * Describes the rights of the account or rights file entry that the caller authenticated as; null for the main secret.
+ */
 export function rightsText(lines: readonly StatusLine[]): string | null {
   const [latest] = lines.filter((line) => line.rights).toSorted((a, b) => (b.applied ?? 0) - (a.applied ?? 0))
   if (!latest?.rights) return null
@@ -211,7 +210,7 @@ type Quota = ReturnType<typeof fullestPrefixes>[number]
 export const quotaText = ({ prefix, usedBytes, limitBytes, usedPercent }: Quota): string =>
   `"${showInvisible(prefix)}" is ${usedPercent}% full (${sizeText(usedBytes)} of ${sizeText(limitBytes)})`
 
-/** The verdict, with a line for each problem. There is none if all is well. */
+/** Returns the health verdict and one line per problem, or nothing if all is well. */
 export function problemTexts(lines: readonly StatusLine[], founders?: readonly string[]): string[] {
   if (new Set(lines.flatMap(({ parliament }) => parliament ?? [])).size !== 1)
     return problemsWithoutVerdict(lines).map(problemText)
@@ -223,7 +222,7 @@ export function problemTexts(lines: readonly StatusLine[], founders?: readonly s
 const problemText = ({ text, runbook }: Pick<Problem, 'text' | 'runbook'>): string =>
   withoutControls(`Problem: ${text} (${runbook}).`)
 
-/** Says whose state is not that of a majority, and what follows from it; null where all are. */
+/** Returns a note naming the priests whose state no majority shares, or null. */
 export function disputeText(lines: readonly StatusLine[]): string | null {
   const names = lines.filter(({ snapshot }) => snapshot?.state === 'disputed').map(({ name }) => name)
   if (names.length === 0) return null
@@ -255,7 +254,7 @@ function cellsOf(line: StatusLine, role: string): string[] {
   ]
 }
 
-/** A column keeps one unit, so that its rows can be compared. */
+/** Always uses MiB, so that the rows of a column can be compared. */
 const megabytes = (bytes: number): string => `${(bytes / 2 ** 20).toFixed(1)} MiB`
 
 type Style = (text: string) => string

@@ -3,21 +3,25 @@ import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name 
 import { colouredNames } from './coloured-names.js'
 
 /**
- * The main events of a story, a few lines for each ballot. Of the letters it tells the LastVotes that force a decree.
+ * Summarizes a `parliament synod` run in a few lines per ballot. The only messages shown are LastVotes that force a
+ * decree.
  */
 export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): string[] {
   const passed = new Set<number>()
   const forced = forcedDecrees()
   return events.flatMap((event) => {
     if (!('event' in event)) return forced(event)
-    // Each priest hears that a decree has passed, but it passes once.
+    // Every priest reports a passed decree, so show only the first report.
     if (event.event === 'passed' && passed.has(event.number)) return []
     if (event.event === 'passed') passed.add(event.number)
     return shortStoryText(event)
   })
 }
 
-/** @returns a function that follows the letters, and has a line for each decree that a president proposes by B3 */
+/**
+ * Returns a function that tracks messages, and emits a line when the value selection rule (B3) forces a president's
+ * proposal.
+ */
 function forcedDecrees(): (event: ChamberEvent) => string[] {
   /** The votes that LastVotes have reported to a ballot for a decree number; null once that decree is proposed. */
   const reported = new Map<string, { readonly voter: Name; readonly ballot: Ballot }[] | null>()

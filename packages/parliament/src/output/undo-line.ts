@@ -8,12 +8,15 @@ import { posixWord, shellWord } from '@paxon/wire'
 import { advice } from './advice.js'
 import { printNote } from './print-and-exit-codes.js'
 
-// What a command that changes many keys says about taking that back.
+// Builds the `parliament undo` command line that is suggested after a command changes many keys.
 
 /** A longer list of decrees goes into a file. Some terminals take only 1,024 characters in a pasted line. */
 const DECREES_CHARS_MAX = 400
 
-/** The line that undoes exactly these decrees. If it needs a file, stderr says so. @returns null if there are none */
+/**
+ * Returns the command line that undoes exactly these writes, or null if there are none. A long list of decrees is saved
+ * to a file.
+ */
 export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites, isJson = false): string | null {
   if (spans.length === 0) return null
   const list = spans.map(spanText).join(',')
@@ -28,7 +31,10 @@ export function undoLine({ key, prefix }: Watched, { spans }: OwnWrites, isJson 
 
 export const spanText = ({ from, to }: Span): string => (from === to ? `${from}` : `${from}-${to}`)
 
-/** A container may have no temporary folder that can be written. @returns null if the current one cannot be either */
+/**
+ * Saves `list` in the temporary folder or, if that is not writable, as in some containers, the current one. Returns
+ * null if both fail.
+ */
 function savedInFile(list: string): string | null {
   for (const folder of [tmpdir(), '.']) {
     const file = join(folder, `paxon-decrees-${randomBytes(6).toString('hex')}.txt`)
@@ -36,13 +42,13 @@ function savedInFile(list: string): string | null {
       writeFileSync(file, `${list}\n`, { flag: 'wx', mode: 0o600 })
       return file
     } catch {
-      // The next folder, or the line itself, takes the list.
+      // Try the next folder; failing that, the list goes on the command line.
     }
   }
   return null
 }
 
-/** Names each write that may have passed without an answer, since no line can have its decree. */
+/** Warns about writes with an unknown outcome. The undo command cannot cover them, since their decrees are unknown. */
 export function noteUnknown(topic: Watched, { unknown }: OwnWrites): void {
   if (unknown.length === 0) return
   const name = ({ key, prefix }: Watched) =>
@@ -52,10 +58,12 @@ export function noteUnknown(topic: Watched, { unknown }: OwnWrites): void {
   printNote(`no undo command covers those writes; to see whether they have passed: ${history}`)
 }
 
-/** The decrees of writes that are under way at Ctrl-C belong into the line, so their answers get this time, ms. */
+/** How long to wait after Ctrl-C for in-flight writes, so that the undo command can include their decrees. */
 const ANSWERS_MS = 2_000
 
-/** @returns the signal for the writes, and what notes them */
+/**
+ * Returns a recorder of this command's writes, and an abort signal for them that fires `ANSWERS_MS` after `interrupt`.
+ */
 export function notingUntil(interrupt: AbortSignal): { readonly own: OwnWrites; readonly signal: AbortSignal } {
   const later = new AbortController()
   interrupt.addEventListener('abort', () => setTimeout(() => later.abort(), ANSWERS_MS).unref())

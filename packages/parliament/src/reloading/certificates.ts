@@ -14,13 +14,13 @@ import type { Values } from '../settings/settings.js'
 import type { tlsSettings } from '../settings/tls.js'
 import { type Files, Reread } from './reread.js'
 
-/** The files of TLS that a command was given, which may be none. */
+/** The TLS files that a command was given, if any. */
 export interface TlsFiles {
-  /** What they had at the start, as the option `tls`. It is checked where it is used. */
+  /** Their contents at startup, as the option `tls`. Validated where it is used. */
   readonly tls: TlsOptions
-  /** As {@link Reread.follow}. */
+  /** Calls `use` whenever the files change; see {@link Reread.follow}. */
   follow(log: Log, use: (certificates: TlsCertificates) => void): () => void
-  /** As {@link Reread.isUnusable}. */
+  /** Whether the last reread failed; see {@link Reread.isUnusable}. */
   isUnusable?(): boolean
 }
 
@@ -44,8 +44,8 @@ export async function tlsFilesFrom(
       if (cert !== null && !isDeepStrictEqual(now, before)) await refuseUnaccepted({ ...now, origins }, before)
       return now
     } catch (error) {
-      // A renewal writes certificate and key one after the other, so for a moment they do not fit. A running process
-      // keeps its old ones meanwhile. A starting one has none, so it reads the files again.
+      // A renewal writes the certificate and the key separately, so they briefly mismatch. A running process keeps its
+      // old pair meanwhile. A starting one has none, so it retries.
       if (before !== null || tries === 1 || !(error instanceof KeyMismatchError)) throw error
       await sleep(KEY_PAUSE_MS)
       return readAll(files, null, tries - 1)
@@ -60,8 +60,8 @@ export async function tlsFilesFrom(
 }
 
 /**
- * Tries the certificate in a handshake with this process itself. Without `--tls-ca`, that may fail only because this
- * process does not know the authority. So a failure then counts only if the previous certificate passed.
+ * Tests the certificate in a handshake with this process itself. Without `--tls-ca`, that may fail just because the CA
+ * is unknown here, so a failure then counts only if the previous certificate passed.
  * @throws ParliamentError USAGE
  */
 export async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates | null): Promise<void> {
@@ -78,5 +78,5 @@ export async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates 
 const nothing = () => {}
 const warn = (_fields: unknown, text: string) => void process.stderr.write(`parliament: ${forCommandLine(text)}\n`)
 
-/** For commands that keep no log. */
+/** A logger that prints only warnings and errors, for commands without a log. */
 export const warningsOnStderr: Log = { debug: nothing, info: nothing, warn, error: warn }

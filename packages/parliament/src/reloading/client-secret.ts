@@ -4,9 +4,9 @@ import { warningsOnStderr } from './certificates.js'
 import { Reread } from './reread.js'
 
 /**
- * Reads the secret of a command again while it runs, so that `lock` and `watch` outlive a change of the secret.
- * @param first what the file had at the start; a pipe has nothing more after that
- * @returns stops
+ * Rereads a command's secret file while it runs, so that `lock` and `watch` survive a secret rotation.
+ * @param first the secret read at startup; a pipe cannot be read again
+ * @returns a function that stops rereading
  */
 export async function followSecret(
   path: string | null,

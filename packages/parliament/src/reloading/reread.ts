@@ -6,29 +6,29 @@ import type { Log } from '@paxon/priest'
 import { fileText, ParliamentError } from '@paxon/wire'
 import { shownPath } from '../settings/value-parsers.js'
 
-/** How often files are read again. Watching them would miss changes: Kubernetes swaps a link to their folder. */
+/** The polling interval. A file watcher would miss changes, since Kubernetes swaps a symlink to the files' folder. */
 export const REREAD_MS = 2_000
 
 /**
- * Makes a setting of files. The result is plain data, since it is compared with the one before.
- * @param before what is in force; null at the start
- * @throws ParliamentError with one sentence that names the file, and shows nothing of what is in it
+ * Builds a setting from files. The result must be plain data, since it is compared with the previous one.
+ * @param before the current setting; null at startup
+ * @throws ParliamentError with one sentence that names the file and reveals none of its content
  */
 export type ReadFiles<T> = (files: Files, before: T | null) => Promise<T>
 
-/** A setting in files that may be exchanged while the process runs, such as certificates and secrets. */
+/** A setting read from files that may be replaced while the process runs, such as certificates and secrets. */
 export class Reread<T> {
   readonly #what: string
   readonly #read: ReadFiles<T>
   readonly #files: Files
   #value: T
-  /** What could not be used at the last reading. It was logged then. */
+  /** The errors of the last read, which have already been logged. */
   #complaints: readonly string[] = []
 
   /**
    * Reads the files for the first time.
    * @param what names them in the log: `the files of TLS`
-   * @throws ParliamentError as `read` does; USAGE for what it has skipped
+   * @throws ParliamentError as `read` does; USAGE if `read` skipped a file
    */
   static async start<T>(what: string, read: ReadFiles<T>): Promise<Reread<T>> {
     const files = new Files()
@@ -45,20 +45,19 @@ export class Reread<T> {
     this.#value = value
   }
 
-  /** What is in force. */
   get value(): T {
     return this.#value
   }
 
-  /** Whether something could not be used at the last reading. A start would fail for that. */
+  /** Whether the last read found an unusable file. A restart would then fail. */
   get isUnusable(): boolean {
     return this.#complaints.length > 0
   }
 
   /**
-   * Reads the files again and again, one reading at a time. What cannot be used changes nothing, and is logged once.
-   * @param use puts a setting in force that differs from the last one; it may refuse it by throwing
-   * @returns stops; until then the process stays alive
+   * Polls the files, one read at a time. An unusable file changes nothing, and is logged once.
+   * @param use applies a changed setting; it may reject it by throwing
+   * @returns a function that stops polling; until then the process stays alive
    */
   follow(log: Log, use: (value: T) => void, clock: Clock = systemClock): () => void {
     let isStopped = false
@@ -100,15 +99,16 @@ export class Reread<T> {
   }
 }
 
-/** Reads without blocking, so that a disk which hangs stops no heartbeat. */
+/** Reads files asynchronously, so that a hung disk does not block heartbeats. */
 export class Files {
-  /** What came from pipes, such as `<(vault read …)`. A second reading would find them empty, or wait for ever. */
+  /** Caches what was read from pipes, such as `<(vault read …)`. A second read would get nothing, or block forever. */
   readonly #piped = new Map<string, Uint8Array>()
   #skipped: string[] = []
 
   /**
-   * @param what begins the sentence of an error, before the path: `the key file`
-   * @param make gets the bytes, and may throw a RangeError that ends this sentence
+   * Reads a file and parses it with `make`.
+   * @param what precedes the path in errors: `the key file`
+   * @param make may throw a RangeError, whose message follows the path
    * @throws ParliamentError USAGE, also for more than `bytesMax`
    */
   async read<T>(what: string, path: string, bytesMax: number, make: (bytes: Uint8Array) => T): Promise<T> {
@@ -136,12 +136,12 @@ export class Files {
     }
   }
 
-  /** Reports a file that cannot be used, where the others count all the same. At the start it is an error too. */
+  /** Records an unusable file without failing the read of the others. At startup it is still an error. */
   skip(why: string): void {
     this.#skipped.push(why)
   }
 
-  /** What was skipped since the last call. */
+  /** Returns and clears the errors recorded by `skip`. */
   takeSkipped(): string[] {
     return this.#skipped.splice(0)
   }
@@ -149,8 +149,8 @@ export class Files {
   async #bytes(path: string, bytesMax: number): Promise<Uint8Array> {
     const stats = await stat(path)
     const isFile = stats.isFile()
-    // A stream costs an idle priest a tenth of its time, so only what may be too long gets one. Its `end` counts too:
-    // one byte more than the limit shows that there are too many.
+    // Stream only what may be too long, since streams add a tenth to an idle priest's CPU time. `end` is inclusive, so
+    // one extra byte reveals an oversized file.
     const bytes =
       isFile && stats.size > 0 && stats.size <= bytesMax
         ? await promisify(readFile)(path)

@@ -6,9 +6,9 @@ import { inputJson } from '../settings/json-input.js'
 import { SECRET_BYTES_MAX, secretIn, unusableSecretFile } from '../settings/shared-flags.js'
 import { type Files, Reread } from './reread.js'
 
-// The secrets of a process that listens: its own, those that it accepts too, and those of the rights.
+// Loads a server's secrets: its main one, other accepted ones, and those in the rights file.
 
-/** A larger file is not the one that the user meant. */
+/** A larger file is assumed to be the wrong file. */
 const RIGHTS_BYTES_MAX = 256 * 1024
 
 interface SecretValues {
@@ -16,11 +16,13 @@ interface SecretValues {
   readonly 'accept-secrets': string | null
   readonly rights?: string | null
   readonly law?: string | null
-  /** Without `accept-secrets`, the files `accepted-*` of this folder are accepted: a Secret holds no folders. */
+  /**
+   * Without `accept-secrets`, this folder's `accepted-*` files are used, since a Kubernetes Secret has no subfolders.
+   */
   readonly charter?: string | null
 }
 
-/** The secret that each file had when it could last be used, by its path. */
+/** The last valid secret read from each file, by path. */
 type Texts = Readonly<Record<string, string>>
 
 export interface SecretFiles {
@@ -32,10 +34,10 @@ export interface SecretFiles {
 type Rights = Pick<SecretFiles, 'ofEntries'> & Pick<Secrets, 'rights'>
 
 /**
- * Reads all files with secrets. When they are read again, one that cannot be used stays as it was, and the others
- * count all the same: a mistake in the rights must not keep a stolen secret in force.
- * @returns null where there is no secret
- * @throws ParliamentError USAGE, which never shows what is in a file
+ * Reads all secret files. On a reread, an unusable file keeps its old value while the others are updated: a typo in the
+ * rights file must not keep a stolen secret valid.
+ * @returns null if no secret is configured
+ * @throws ParliamentError USAGE, which never reveals a file's content
  */
 export async function readSecrets(values: SecretValues): Promise<Reread<SecretFiles> | null> {
   const { 'secret-file': own, 'accept-secrets': folder, rights: file = null, law = null, charter = null } = values
@@ -49,7 +51,7 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
     const secret = await orAsBefore(files, before?.secrets.secret, ownSecretAt(files, own))
     const ofFolder =
       accepted === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, accepted, prefix, before))
-    // Only a start needs the founders, but by then nobody remembers what has spoilt their file.
+    // Also validate config.json. Only startup needs it, but by then nobody would remember what broke it.
     if (charter !== null && before !== null)
       await orAsBefore(
         files,
@@ -105,7 +107,9 @@ async function folderAt(files: Files, folder: string, prefix: string, before: Se
   return texts
 }
 
-/** The error does not show the path: `acceptSecrets` of the library takes secrets, so a user may give one here too. */
+/**
+ * Omits the path from the error: the library's `acceptSecrets` takes secrets, so a user may have given one here too.
+ */
 function unusableFolder(error: Error): ParliamentError {
   const { code = 'no path' } = (error.cause ?? error) as NodeJS.ErrnoException
   return usage(`the folder of accepted secrets cannot be read (${code}): give --accept-secrets a readable folder`)
@@ -125,11 +129,11 @@ async function rightsAt(files: Files, file: string, before: Texts): Promise<Righ
     }
     entries.push([name, { ...prefixes, secrets }])
   }
-  // `checkSecrets` looks at the prefixes.
+  // The cast is safe because `checkSecrets` validates the prefixes afterwards.
   return { rights: Object.fromEntries(entries) as Secrets['rights'], ofEntries }
 }
 
-/** An error does not show the path, since somebody may have written the secret itself in its place. */
+/** Reads an entry's secret. Errors omit the path, since a user may have written the secret itself there. */
 async function entrySecretAt(files: Files, file: string, what: string): Promise<string> {
   try {
     return await secretAt(files, '', file)

@@ -1,18 +1,18 @@
 import { setImmediate } from 'node:timers/promises'
 import type { Entry, KeyChange, WatchEvent } from '@paxon/citizen'
 
-/** A joined state is given in pieces again, since all of it may be longer than a string can be. */
+/** Entries per chunk of a merged state, which as a whole may exceed the maximum string length. */
 const PIECE_ENTRIES = 64
 
 /**
- * Joins the events of a watch that have arrived by the time that the next one is asked for. Changes become one, with
- * the last of each key. If a state is among them, they become a state, which includes the changes after it.
+ * Merges the watch events that arrive while the consumer is busy. Changes merge into one event with each key's last
+ * change. If there is a state among them, later changes are applied to it.
  */
 export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): AsyncGenerator<WatchEvent, undefined> {
   let joined = new Joined()
   let isOver = false
   let wake = () => {}
-  // A watch sends only what its reader has room for, so it is read on while the command runs.
+  // Keep reading while the consumer is busy, since flow control would otherwise hold the events back.
   const reading = (async () => {
     for (let next = await events.next(); !next.done; next = await events.next()) {
       joined.add(next.value)
@@ -25,7 +25,7 @@ export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): 
   reading.catch(() => {})
   try {
     for (;;) {
-      // Events that have arrived together are all read before the next turn of the event loop.
+      // Yield to the event loop, so that events that arrived together are all merged first.
       await setImmediate()
       if (isOver) return void (await reading)
       const due = joined
@@ -43,7 +43,7 @@ export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): 
 }
 
 class Joined {
-  /** There is something to tell, and no piece of a state is missing. */
+  /** Whether there is an event to emit, with no chunk of a state missing. */
   isWhole = false
   private isState = false
   private isUnconfirmed = false
@@ -52,7 +52,7 @@ class Joined {
   private readonly last = new Map<string, KeyChange>()
 
   add(event: WatchEvent): void {
-    // Another `seen` follows soon, so one behind a change is left out.
+    // Drop a progress event (`seen`) that follows a pending change; another comes soon.
     if (event.kind === 'seen' && !this.isQuiet) return
     this.cursor = event.cursor
     this.isWhole = event.kind !== 'state' || !event.more
@@ -64,7 +64,7 @@ class Joined {
       this.last.clear()
     }
     for (const change of event.kind === 'state' ? event.entries : event.changes) {
-      // So that changes stay in the order of their decrees.
+      // Delete first, so that the map's order stays the order of the decrees.
       this.last.delete(change.key)
       this.last.set(change.key, change)
     }

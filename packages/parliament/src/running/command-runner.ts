@@ -9,30 +9,30 @@ import { inputFile } from './input-file.js'
 import { ProcessTree } from './process-tree.js'
 
 export interface RunnerOptions {
-  /** The time between SIGTERM and SIGKILL when a command has to end. */
+  /** The time between SIGTERM and SIGKILL when a command is stopped. */
   readonly graceMs: number
-  /** A command has to end if this process stands still for so long. Default: never. */
+  /** Stop the command if this process pauses for this long. Default: never. */
   readonly stallMs?: number
   /**
-   * Whether commands stay in our session, and so keep our terminal. In a session of its own, a command's processes are
-   * also found if their parents have ended.
+   * Whether commands stay in our POSIX session, and so keep our terminal. In a separate session, even a command's
+   * orphaned processes can be found.
    */
   readonly sharesSession: boolean
 }
 
 export interface RunOptions {
-  /** The one variable that the command gets beside those of this process. Its value differs from run to run. */
+  /** An extra environment variable for the command. Its value differs from run to run. */
   readonly variable: readonly [name: string, value: number]
   /** What the command reads on stdin. Default: our stdin. */
   readonly input?: readonly Uint8Array[]
-  /** Returns how much longer the command may run, which grows as its lock is renewed. It needs `stallMs`. */
+  /** Returns how much longer the command may run, which grows as its lock is renewed. Requires `stallMs`. */
   readonly leftMs?: () => number
 }
 
 export interface Outcome {
-  /** The exit code of the first process, or 128 plus the number of the signal that has ended it. */
+  /** The exit code of the first process, or 128 plus the number of the signal that killed it. */
   readonly exit: number
-  /** The guard's deadline passed before this process could extend it, so the command was made to end. */
+  /** Whether the command was stopped because this process failed to extend the guard's deadline in time. */
   readonly hasStalled: boolean
 }
 
@@ -58,21 +58,21 @@ const ADVICE: Readonly<Record<string, string>> = {
 }
 
 /**
- * Runs the commands of `lock` and `watch`, one at a time. A command is its first process and all that this starts.
- * After any signal, a run lasts until all of them have ended. A command that ends by itself may leave processes behind.
+ * Runs the child commands of `lock` and `watch`, one at a time. After any signal, a run lasts until the command and all
+ * its descendants have exited. A command that exits by itself may leave processes behind.
  */
 export class CommandRunner {
   readonly #options: RunnerOptions
   #guard: Guard | null = null
   #run: CommandRun | null = null
 
-  /** From now on SIGUSR1 and SIGUSR2 belong to the commands. Between two runs they do nothing. */
+  /** Starts forwarding SIGUSR1 and SIGUSR2 to the running command. Between runs they are ignored. */
   constructor(options: RunnerOptions) {
     this.#options = options
     for (const signal of USER_SIGNALS) process.on(signal, this.signal)
   }
 
-  /** The command has been started when this returns its promise. @throws CannotRun */
+  /** Runs a command to completion. It is spawned synchronously, before this returns its promise. @throws CannotRun */
   async run([file = '', ...args]: readonly string[], { variable, input, leftMs }: RunOptions): Promise<Outcome> {
     const { graceMs, stallMs, sharesSession } = this.#options
     if (this.#guard?.isThere !== true) this.#guard = new Guard()
@@ -80,7 +80,7 @@ export class CommandRunner {
     const stdin = input === undefined ? null : inputFile(input)
     for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
     const guard = this.#guard
-    // The clock is read before `leftMs`, so that a freeze between the two makes the deadline earlier, not later.
+    // Read the clock before `leftMs`, so that a process pause between the two makes the deadline earlier, not later.
     const nextEndAt = () => (stallMs === undefined ? null : machineMs() + Math.min(stallMs, leftMs?.() ?? stallMs))
     const endAt = nextEndAt()
     guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt })
@@ -105,10 +105,10 @@ export class CommandRunner {
     }
   }
 
-  /** Passes a signal on to the command that runs. No SIGKILL follows. */
+  /** Forwards a signal to the running command. No SIGKILL follows. */
   readonly signal = (how: NodeJS.Signals): void => this.#run?.signal(how)
 
-  /** Makes the command end: with SIGTERM, and after `graceMs` with SIGKILL. */
+  /** Stops the command with SIGTERM, and SIGKILL after `graceMs`. */
   readonly end = (): void => this.#run?.end()
 
   async close(): Promise<void> {
@@ -117,29 +117,29 @@ export class CommandRunner {
   }
 }
 
-/** They go to the first process alone: they would kill its helpers, which do not expect them. */
+/** Forwarded only to the first process: they would kill its helpers, which do not expect them. */
 const USER_SIGNALS: readonly NodeJS.Signals[] = ['SIGUSR1', 'SIGUSR2']
-/** Ctrl-\ and a new size of the window. A terminal does not signal a command in another session. */
+/** Ctrl-\ and window resize. They need forwarding, since a terminal does not signal a command in another session. */
 const TERMINAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGQUIT', 'SIGWINCH']
 
-/** Node reports some failures at once, and others as the event `error` of a child without a `pid`. */
+/** Spawns the command. Node throws some failures, and reports others as an `error` event of a child without a `pid`. */
 function start(file: string, args: readonly string[], options: SpawnOptions): ChildProcess {
   try {
     return spawn(file, args, options)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    // A script without a first line "#!". Of the systems' libraries only glibc gives it to the shell by itself.
+    // Run a script without a "#!" line through the shell; only glibc does that by itself.
     if (code === 'ENOEXEC') return spawn('/bin/sh', ['-c', 'exec "$@"', 'sh', file, ...args], options)
     throw new CannotRun(file, code)
   }
 }
 
 /**
- * How often the guard's deadline is extended within `stallMs`. For `lock` that is every 1 % of the TTL, since a renewal
- * that is answered at the last moment must reach the guard within 2 %.
+ * How often per `stallMs` the guard's deadline is extended. For `lock` that is every 1 % of the TTL, since a
+ * last-moment lease renewal must reach the guard within 2 %.
  */
 const BEATS = 52
-/** After this time a person at a terminal wonders why the command line does not end. */
+/** The delay before explaining on a terminal that we are waiting for leftover processes. */
 const WONDER_MS = 2_000
 
 interface GuardedOptions extends RunnerOptions {
@@ -147,18 +147,18 @@ interface GuardedOptions extends RunnerOptions {
   readonly nextEndAt: () => number | null
 }
 
-/** One run of a command. It keeps the guard told which processes there are, and until when they may run. */
+/** One run of a command. It keeps the guard updated on the command's processes and their deadline. */
 class CommandRun {
   readonly #child: ChildProcess
   readonly #guard: Guard
   readonly #options: GuardedOptions
   readonly #tree: ProcessTree
-  /** Null until a signal has come. Resolves when all processes have ended. */
+  /** Null until a signal arrives. Resolves when all the command's processes have exited. */
   #following: Promise<void> | null = null
   #left: readonly number[] = []
-  /** Null unless the command has to end. */
+  /** Null unless the command is being stopped. */
   #ending: { readonly done: Promise<void>; readonly killAt: number } | null = null
-  /** When the guard sends SIGTERM unless it gets a new order in time; null for never. */
+  /** When the guard sends SIGTERM unless its deadline is extended in time; null for never. */
   #endAt: number | null
   #hasStalled = false
 
@@ -177,13 +177,13 @@ class CommandRun {
     let stopBeats = () => {}
     const beat = () => {
       this.#tellGuard()
-      // Unlike `setInterval`, this timer lets the answer to a renewal be read first if it has already arrived.
+      // Unlike `setInterval`, this timer lets a lease renewal's reply be read first if it has already arrived.
       if (stallMs !== undefined) stopBeats = systemClock.after(stallMs / BEATS, beat)
     }
     beat()
     const [code, how] = (await once(this.#child, 'exit')) as [number | null, NodeJS.Signals | null]
     this.#tellGuard()
-    // Somebody else may have killed the script, and not the job below it.
+    // If a signal killed the first process, wait for its descendants, which may have survived.
     if (how !== null) this.#follow()
     const wonder = setTimeout(() => this.#explainWaiting(), WONDER_MS)
     await this.#following
@@ -196,11 +196,11 @@ class CommandRun {
 
   signal(how: NodeJS.Signals): void {
     if (how === 'SIGWINCH') {
-      // It ends nothing, so it is no reason to wait for what the command leaves behind.
+      // SIGWINCH stops nothing, so do not start waiting for the command's descendants.
       if (this.#child.pid !== undefined) new ProcessTree([this.#child.pid]).signal(how)
       return
     }
-    // The processes are looked for first, since the signal may end the parents that lead to them.
+    // Find the descendants first, since the signal may kill the parents that lead to them.
     this.#follow()
     if (USER_SIGNALS.includes(how)) this.#child.kill(how)
     else this.#tree.signal(how)
@@ -209,7 +209,7 @@ class CommandRun {
   end(): void {
     if (this.#ending !== null) return
     const now = machineMs()
-    // If the guard's deadline has passed, the grace counts from then, or it could outlast the lock.
+    // If the guard's deadline has passed, count the grace period from then, or the command could outlast the lock.
     const killAt = Math.min(now, this.#endAt ?? now) + this.#options.graceMs
     this.#ending = { killAt, done: this.#tree.end(Math.max(0, killAt - now)) }
     this.#follow()
@@ -225,13 +225,13 @@ class CommandRun {
   #tellGuard(): void {
     const { graceMs, nextEndAt } = this.#options
     const { ids } = this.#tree
-    // If this process dies between SIGTERM and SIGKILL, the grace must not begin anew.
+    // Give the guard the kill time, so that the grace period does not restart if this process dies during it.
     if (this.#ending !== null) return this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
     const endAt = nextEndAt()
-    // A deadline is already over after the machine has slept. The command then gets its signals from this process.
+    // The new deadline may already be past after the machine has slept. This process then stops the command itself.
     const isOver = endAt !== null && endAt <= machineMs()
     if (!isOver) this.#guard.tell({ ids, graceMs, endAt })
-    // The clock is read after the write: only an order that was sent in time surely keeps the guard from acting.
+    // Read the clock after the write: if the update was sent late, the guard may already have acted.
     this.#hasStalled = isOver || (this.#endAt !== null && this.#endAt <= machineMs())
     if (this.#hasStalled) this.end()
     else this.#endAt = endAt

@@ -4,13 +4,13 @@ import { fileBytes, shownPath } from '../settings/value-parsers.js'
 
 const CURSOR_FILE_BYTES = 1024
 
-/** The file in which `watch` keeps its place. */
+/** The file in which `watch` stores its cursor. */
 export class CursorFile {
   /** Null while the file is missing or empty. */
   cursor: string | null
   private readonly path: string
 
-  /** It also writes the file, so that a folder that cannot be written is named before any command has run. */
+  /** Reads the file and writes it back, so that an unwritable folder is reported before any command runs. */
   constructor(path: string) {
     this.path = path
     if (existsSync(path) && !statSync(path).isFile())
@@ -32,7 +32,7 @@ export class CursorFile {
     this.cursor = cursor
   }
 
-  /** After a crash the file has the old cursor or the new one. */
+  /** Replaces the file atomically: after a crash it has the old cursor or the new one. */
   private write(text: string): void {
     this.using(() => {
       writeFileSync(`${this.path}.new`, `${text}\n`, { flush: true })

@@ -1,20 +1,23 @@
 import { type BigIntStats, lstatSync, readdirSync } from 'node:fs'
 import { statOf } from '../stat-of.js'
 
-// The descriptors above 2 that this process was started with, as by `4>&1`. Node marks them to be closed in its
-// children, like its own. So they have to be told from Node's, and passed on by their numbers.
+// The file descriptors above 2 that this process inherited, as with `4>&1`. Node marks them close-on-exec like its own,
+// so they must be identified and passed to children explicitly.
 
 let inherited: readonly number[] = []
 
-/** To be called before the process opens anything. Until then, Node has only event queues and pipes to itself. */
+/**
+ * Records the inherited descriptors. Call it before opening anything, while Node's own are just event queues and
+ * internal pipes.
+ */
 export function noteDescriptors(): void {
   const open = openDescriptors()
-  // Node opens an event queue first, and gets the lowest number that is free.
+  // Node's first own descriptor is an event queue, which gets the lowest free number.
   const firstOwn = Math.min(...open.filter(isEventQueue).map(({ number }) => number))
   const isOwnPipe = (end: Descriptor) =>
     end.stats.isFIFO() &&
     end.number > firstOwn &&
-    // Only Linux shows which two ends belong together.
+    // Node holds both ends of its own pipes, but only Linux shows which ends belong together.
     (process.platform !== 'linux' ||
       open.some(({ stats, writes }) => stats.ino === end.stats.ino && writes !== end.writes))
   inherited = open
@@ -22,7 +25,10 @@ export function noteDescriptors(): void {
     .map(({ number }) => number)
 }
 
-/** What follows stderr in the option `stdio` of `spawn`, so that the child has them at the same numbers. */
+/**
+ * Returns the entries after stderr for `spawn`'s `stdio`, which give the child the inherited descriptors at the same
+ * numbers.
+ */
 export const furtherStdio = (): (number | 'ignore')[] =>
   Array.from({ length: Math.max(2, ...inherited) - 2 }, (_, at) => (inherited.includes(at + 3) ? at + 3 : 'ignore'))
 
@@ -38,11 +44,11 @@ function openDescriptors(): Descriptor[] {
     stats: statOf(Number(name)),
     writes: (lstatSync(`/dev/fd/${name}`, { bigint: true }).mode & 0o200n) !== 0n,
   })
-  // Windows has no such folder. The descriptor that reads the folder is in the list, and closed by now.
+  // Ignore failures: Windows has no /dev/fd, and the listing includes its own descriptor, which is closed by now.
   return unlessItFails(() => readdirSync('/dev/fd')).flatMap((name) => unlessItFails(() => [describe(name)]))
 }
 
-/** It has no type of file on Linux, and is a pipe without permissions on macOS. */
+/** Detects an epoll or kqueue descriptor: it has no file type on Linux, and is a pipe without permissions on macOS. */
 const isEventQueue = ({ stats }: Descriptor): boolean =>
   (stats.mode & 0o170000n) === 0n || (stats.isFIFO() && (stats.mode & 0o777n) === 0n)
 

@@ -4,14 +4,14 @@ import { machineMs, type Order } from './guard.js'
 import { youngerSiblingsWith } from './process-table.js'
 import { ProcessTree } from './process-tree.js'
 
-// The program of a `Guard`. Only its parent can write to its stdin, so the end of the input says that it has died.
+// The child process of a `Guard`. Only its parent can write to its stdin, so EOF means that the parent has died.
 
 const LOOKS = 10
 const LOOK_PAUSE_MS = 10
 
-// Whoever kills all that is called node or parliament leaves this process to end the command.
+// Use another name, so that killing all `node` or `parliament` processes leaves the guard alive to stop the command.
 process.title = 'paxon-guard'
-// A service manager sends its signal to all processes.
+// Ignore signals, since a service manager sends them to all of a service's processes.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']) process.on(signal, () => {})
 
 const { ids, starting, graceMs, endAt } = await lastOrder()
@@ -20,12 +20,12 @@ const lateMs = endAt === null ? 0 : Math.max(0, machineMs() - endAt)
 await tree.end(Math.max(0, graceMs - lateMs))
 process.exit()
 
-/** Resolves when an order is to be carried out. */
+/** Resolves with the latest order once its deadline passes or the parent dies. */
 function lastOrder(): Promise<Order> {
   return new Promise((resolve) => {
     let order: Order = { ids: [], graceMs: 0, endAt: null }
     let timer: NodeJS.Timeout | undefined
-    // The time is taken before stdin is read, so that no order is missed which was sent before the deadline.
+    // `firedAt` is taken before stdin is drained, so that no order sent before the deadline is missed.
     const actIfDue = (firedAt: number) => {
       if (order.endAt === null) return
       if (firedAt >= order.endAt) return resolve(order)
@@ -33,7 +33,7 @@ function lastOrder(): Promise<Order> {
     }
     const setTimer = () => {
       clearTimeout(timer)
-      // If this process stood still itself, newer orders are waiting. They are read before an immediate runs.
+      // If the guard itself was paused, newer orders may be waiting on stdin. `setImmediate` lets them be read first.
       if (order.endAt !== null)
         timer = setTimeout(() => setImmediate(actIfDue, machineMs()), Math.max(0, order.endAt - machineMs()))
     }
@@ -48,8 +48,9 @@ function lastOrder(): Promise<Order> {
 }
 
 /**
- * Finds a command whose number the parent has not told any more: on a busy machine a command can get far before its
- * parent runs again. Whoever adopts this process adopts the command too. That, and loading the command, take a moment.
+ * Finds a command by its environment variable, if the parent died before reporting the pid, as it may on a busy
+ * machine. The orphaned command gets the same new parent as this process. Reparenting and exec take a moment, hence the
+ * retries.
  */
 async function startedWith(variable: string): Promise<number[]> {
   for (let looks = 1; ; looks++) {

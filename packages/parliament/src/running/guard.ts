@@ -1,15 +1,15 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 
-/** What the guard has to do unless it hears something newer. Each is a line of JSON on its stdin. */
+/** The guard's instructions, valid until the next order. Each is a line of JSON on its stdin. */
 export interface Order {
   /** The `ids` of a `ProcessTree`; none while no command runs. */
   readonly ids: readonly number[]
-  /** A command is being started, and has no number yet. It gets this variable, `NAME=value`. */
+  /** Set while a command is starting and has no pid yet: the `NAME=value` in its environment that identifies it. */
   readonly starting?: string
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number
-  /** When it sends SIGTERM also if its parent lives, by {@link machineMs}. Null: never. */
+  /** When to send SIGTERM even if the parent is alive, by {@link machineMs}. Null for never. */
   readonly endAt: number | null
 }
 
@@ -19,8 +19,8 @@ export const machineMs = (): number => Number(process.hrtime.bigint() / 1_000_00
 const PROGRAM = fileURLToPath(new URL('./guard-process.js', import.meta.url))
 
 /**
- * A process that ends the command if this process is killed or stands still. It is no child of the command, which may
- * wait for all its children. It has a session of its own, so that signals to the command's group or to ours miss it.
+ * A watchdog process that stops the command if this process is killed or paused. It is not a child of the command,
+ * which may wait for all its children. It has its own session, so that signals to either process group miss it.
  */
 export class Guard {
   #process: ChildProcess
@@ -41,7 +41,7 @@ export class Guard {
     this.#process.stdin?.write(`${JSON.stringify(order)}\n`)
   }
 
-  /** Waits for its end, so that it leaves no zombie in a container whose first process reaps none. */
+  /** Kills the guard and waits for it, so that no zombie remains in a container whose PID 1 does not reap. */
   async dismiss(): Promise<void> {
     this.#isDismissed = true
     if (this.isThere && this.#process.kill('SIGKILL'))

@@ -13,8 +13,8 @@ export interface Input {
 }
 
 /**
- * Puts what a command is to read into a file without a name. A pipe of Node's is a socket, which a command cannot open
- * as /dev/stdin on Linux. So that is only used where no file can be written.
+ * Provides a command's stdin as an unlinked temporary file. Node's pipes are sockets, which a command cannot open as
+ * /dev/stdin on Linux, so a pipe is only the fallback.
  */
 export function inputFile(parts: readonly Uint8Array[]): Input {
   // A container whose files are read-only still has /dev/shm.
@@ -27,7 +27,7 @@ export function inputFile(parts: readonly Uint8Array[]): Input {
     }
   }
   const feed = ({ stdin }: ChildProcess) => {
-    // A command need not read what it gets.
+    // Ignore EPIPE: a command need not read its input.
     stdin?.on('error', () => {})
     for (const part of parts) stdin?.write(part)
     stdin?.end()
@@ -35,7 +35,7 @@ export function inputFile(parts: readonly Uint8Array[]): Input {
   return { stdio: 'pipe', feed, close: () => {} }
 }
 
-/** The name is removed before anything is written, since values may be secrets. @returns a descriptor for reading */
+/** Writes `parts` to a file that is unlinked first, since values may be secrets. @returns a descriptor for reading */
 function namelessFile(path: string, parts: readonly Uint8Array[]): number {
   const writing = openSync(path, 'wx', 0o600)
   let reading: number | null = null

@@ -1,20 +1,23 @@
 import { createHash } from 'node:crypto'
 import type { KeyChange, WatchEvent } from '@paxon/citizen'
 
-/** What the command of `watch` has been told of the keys. It keeps a digest for each, since values may be large. */
+/** Tracks the keys that the command of `watch` has already seen. It stores hashes, since values may be large. */
 export class KnownKeys {
   private readonly comparesValues: boolean
   private told = new Map<string, string>()
-  /** Before the first state, as after a cursor, only the keys that have changed are known. */
+  /** Whether a full state has arrived. Until then, as when resuming from a cursor, only changed keys are known. */
   private hasState = false
   private arriving = new Map<string, string>()
 
-  /** With `comparesValues`, a new version of the same value is no news. */
+  /** With `comparesValues`, rewriting the same value does not count as a change. */
   constructor({ comparesValues = false } = {}) {
     this.comparesValues = comparesValues
   }
 
-  /** Whether this is a change, or the end of a state, that differs from what was told. */
+  /**
+   * Records an event, and returns whether the command should run: it is a change, or a state's last chunk, and
+   * something differs.
+   */
   isNews(event: Exclude<WatchEvent, { kind: 'seen' }>): boolean {
     if (event.kind === 'change') return event.changes.map((change) => this.noteChange(change)).includes(true)
     if (event.first) this.arriving = new Map()
@@ -26,7 +29,6 @@ export class KnownKeys {
     return !hasState || told.size !== arriving.size || [...arriving].some(([key, digest]) => told.get(key) !== digest)
   }
 
-  /** @returns whether it is news */
   private noteChange(change: KeyChange): boolean {
     const before = this.told.get(change.key)
     if (change.value === null) return this.told.delete(change.key) || !this.hasState || !this.comparesValues

@@ -2,26 +2,26 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 
 /**
- * A process that runs. Zombies are not listed: they do nothing any more, and stay for ever in a container whose first
- * process does not reap them.
+ * A live process. Zombies are not listed: they do nothing, and stay forever in a container whose PID 1 does not reap
+ * them.
  */
 export interface ProcessRow {
   readonly pid: number
   readonly parent: number
   readonly group: number
-  /** Null where the system does not tell. */
+  /** Null if the system does not report sessions. */
   readonly session: number | null
 }
 
 /** All processes of this machine. @throws Error if they cannot be listed */
 export const processTable = (): ProcessRow[] => (existsSync('/proc/self/stat') ? tableOfProc() : tableOfPs())
 
-/** On a machine that starts processes all the time, there are new ones in each listing. */
+/** Limits rescans of /proc, since on a busy machine each scan finds new processes. */
 const LISTINGS_MAX = 8
 
 export function tableOfProc(): ProcessRow[] {
   const rows = new Map<string, ProcessRow | null>()
-  // A process may start another one and end, after the folder was listed and before its own file is read.
+  // Rescan until nothing is new: a process may fork and exit between the listing and the read of its own file.
   for (let listings = 0; listings < LISTINGS_MAX; listings++) {
     const added = readdirSync('/proc').filter((name) => /^\d+$/.test(name) && !rows.has(name))
     if (added.length === 0) break
@@ -45,7 +45,7 @@ export function youngerSiblingsWith(variable: string): number[] {
     .filter((pid) => fileOf(pid, 'environ')?.split('\0').includes(variable))
 }
 
-/** Places of fields in /proc/PID/stat, counted from the one after the name. */
+/** Indexes of fields in /proc/PID/stat, counted from the one after the name. */
 const [STATE, PARENT, GROUP, SESSION, THREADS, STARTED] = [0, 1, 2, 3, 17, 19] as const
 
 function rowOfProc(pid: string): ProcessRow | null {
@@ -72,7 +72,7 @@ function fileOf(pid: number | string, name: string): string | null {
   }
 }
 
-/** For macOS, whose `ps` tells no sessions. */
+/** Lists processes with `ps`, for macOS. It reports no sessions. */
 export function tableOfPs(): ProcessRow[] {
   const columns = ['pid', 'ppid', 'pgid', 'stat'].flatMap((name) => ['-o', `${name}=`])
   const text = execFileSync('/bin/ps', ['-A', ...columns], { encoding: 'latin1', stdio: 'pipe', maxBuffer: 2 ** 26 })

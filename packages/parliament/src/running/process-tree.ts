@@ -2,19 +2,19 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ProcessRow, processTable } from './process-table.js'
 
 const PAUSE_MS_MIN = 20
-/** Between two looks at all processes, the pause is so many times as long as a look takes. */
+/** The pause between two scans of the process table, as a multiple of a scan's duration. */
 const PAUSE_FACTOR = 20
 const PAUSE_MS_MAX = 1_000
 
 /**
- * All processes that a command has started. A process belongs to them if its parent, its process group or its session
- * does. So this finds what is below `timeout`, which makes a group of its own, and below `setsid`.
+ * All processes that a command has started. A process belongs to the tree if its parent, process group or session does,
+ * which covers children of `timeout` and `setsid`.
  *
- * What was found is remembered, since a signal ends the parents that lead to it. The system gives a number to another
- * process some time after nobody uses it any more, so whoever has looked once must go on with {@link follow}.
+ * Ids are remembered, since a signal may kill the parents that link them. The system reuses pids, so after a first scan
+ * the caller must keep the ids fresh with {@link follow}.
  */
 export class ProcessTree {
-  /** The numbers of the processes, and of those of their groups and sessions that the command has made. */
+  /** The pids, and the ids of the process groups and sessions that the command has created. */
   #ids: ReadonlySet<number>
   readonly #table: () => readonly ProcessRow[]
 
@@ -30,14 +30,14 @@ export class ProcessTree {
 
   /** Sends a signal to each process, once. */
   signal(how: NodeJS.Signals): void {
-    // A signal to a group also reaches a process that is being started right now.
+    // Signal whole groups where possible, which also reaches a process that is just being forked.
     const targets = this.#look().map(({ pid, group }) => (this.#ids.has(group) ? -group : pid))
     for (const target of new Set(targets)) send(target, how)
   }
 
   /**
-   * Waits until all have ended.
-   * @param onLook gets the processes that are left, again and again
+   * Waits until all processes have exited.
+   * @param onLook called with the remaining pids after each scan
    */
   async follow(onLook: (pids: readonly number[]) => void = () => {}): Promise<void> {
     for (;;) {
@@ -51,8 +51,8 @@ export class ProcessTree {
   }
 
   /**
-   * Sends SIGTERM, and after this time SIGKILL until all have ended.
-   * @param graceMs with 0 there is no SIGTERM
+   * Sends SIGTERM, and after `graceMs` repeats SIGKILL until all processes have exited.
+   * @param graceMs 0 skips SIGTERM
    */
   async end(graceMs: number): Promise<void> {
     let isGraceOver = graceMs === 0
@@ -86,7 +86,7 @@ export class ProcessTree {
     try {
       return this.#table()
     } catch {
-      // Without a list, the system still says whether a known process or group is there.
+      // If processes cannot be listed, probe the known pids and groups with signal 0.
       return this.ids
         .filter((id) => send(-id, 0) || send(id, 0))
         .map((id) => ({ pid: id, parent: 0, group: send(-id, 0) ? id : 0, session: null }))
@@ -94,7 +94,7 @@ export class ProcessTree {
   }
 }
 
-/** @returns whether there is such a process or group. One of another user is there, but does not get the signal. */
+/** Sends a signal, and returns whether the process or group exists. Another user's does, but is not signalled. */
 function send(target: number, how: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, how)

@@ -8,9 +8,9 @@ import type { Founder } from '../charter/hosts.js'
 import { statusIn } from '../commands/ask-all-priests.js'
 import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.js'
 
-// Puts a folder that `restore` or `refound` has written in the place of a priest's own. Such a folder has a seat, and
-// no votes. Used a second time, it would let its priest forget the votes that it has cast since, and two decrees could
-// pass under one number. No check can rule that out while the witnesses are down, so the copy is deleted too.
+// Replaces a priest's data folder with one that `restore` or `refound` wrote. Such a folder has a seat but no votes.
+// Used a second time, it would make the priest forget its votes since, and two decrees could pass under one number. No
+// check can rule that out while the other priests are down, so the copy is deleted after use.
 
 interface Adoption {
   /** The `--dir` of `restore`, or a copy of it. */
@@ -37,13 +37,14 @@ const LOST_DISK =
   'A restored folder cannot replace a lost disk: while the others have a majority, start this priest with an empty folder, and it learns from them'
 
 /**
- * A priest without a seat in the restored parliament gets an empty folder. A call that was killed can be repeated.
- * @throws ParliamentError USAGE; or an error of the file system
+ * Installs this priest's restored folder, or an empty one if it has no seat in the restored parliament. Safe to repeat
+ * after a crash.
+ * @throws ParliamentError USAGE; or a file system error
  */
 export async function adoptFolder(adoption: Adoption) {
   const { restored, dir, me, founders } = adoption
   const { beginning, names, hasSeat } = readCopy(adoption)
-  // With a forgotten or mistyped folder this would succeed, and the priest would go on with its old data.
+  // Require `dir` to exist: with a wrong `--dir`, adopt would succeed while the priest kept its old data.
   if (!fs.existsSync(dir))
     throw usage(
       `${dir} does not exist: give the same --dir as "serve" has, which is /data in a container. On a new machine, make that folder first, for the priest's user`,
@@ -56,7 +57,7 @@ export async function adoptFolder(adoption: Adoption) {
   if (unlock === null) throw usage(`${me.name} is running in ${own}: stop the priests on all machines first`)
   const next = `${own}.unfinished`
   try {
-    // After a refusal the priest must still be able to start.
+    // Fix the ownership first, so that the priest can still start if a check below fails.
     for (const path of [own, join(own, 'lock')]) giveTo(owner, path)
     refuseByDisk(own, beginning)
     const unreached = await askOthers(adoption, beginning, hasSeat)
@@ -83,7 +84,10 @@ export async function adoptFolder(adoption: Adoption) {
   }
 }
 
-/** Makes the priest's folder if need be. A link may lead to another disk, where the new ledger belongs too. */
+/**
+ * Returns the priest's folder and its owner, creating the folder if needed. Symlinks are followed, since the ledger may
+ * belong on another disk.
+ */
 function ownFolder(dir: string, name: string) {
   const path = join(fs.realpathSync(dir), name)
   const own = endOfLinks(path)
@@ -92,18 +96,18 @@ function ownFolder(dir: string, name: string) {
     .map((each) => join(dirname(own), each))
     .sort()
     .at(-1)
-  // A call that was killed between its renames has left the old folder, which shows that the disk is there.
+  // A dangling link suggests an unmounted disk, unless an interrupted run has left the old folder (`aside`) there.
   if (own !== path && !fs.existsSync(own) && aside === undefined)
     throw usage(`${path} is a link to ${own}, which does not exist: mount its disk, or make that folder`)
   disk.makeFolder(own)
-  // Root may have made an empty folder a moment ago, so then the folders around it tell the priest's user.
+  // Root may have just created the empty folder, so take the priest's user from the surrounding folders.
   const owners = (isBare(own) ? [own, aside ?? dirname(own), dir] : []).map((each) => fs.statSync(each))
   return { own: fs.realpathSync(own), owner: owners.find(({ uid }) => uid !== 0) ?? fs.statSync(own) }
 }
 
-/** The end need not exist. */
+/** Resolves symlinks, even if the final target does not exist. */
 function endOfLinks(path: string): string {
-  // This throws for a circle of links.
+  // This throws for a symlink cycle.
   if (fs.statSync(path, { throwIfNoEntry: false })) return fs.realpathSync(path)
   if (!fs.lstatSync(path, { throwIfNoEntry: false })) return path
   return endOfLinks(resolve(fs.realpathSync(dirname(path)), fs.readlinkSync(path)))
@@ -112,7 +116,7 @@ function endOfLinks(path: string): string {
 const isBare = (folder: string): boolean =>
   fs.existsSync(folder) && fs.readdirSync(folder).every((name) => name === 'lock')
 
-/** @returns where the old folder is now, unless it was empty */
+/** Renames `next` to `own`. @returns the path that the old folder was moved to, or null if it was empty */
 function replace(own: string, next: string, { dir, me }: Adoption): string | null {
   const aside = isBare(own) ? null : `${own}.old-${new Date().toISOString().replace(/[-:]/g, '')}`
   try {
@@ -142,7 +146,7 @@ function readCopy({ restored, dir, me, founders }: Adoption) {
     const own = join(dir, me.name)
     const adopted = adoptedIn(own, me)
     const parliament = island?.parliament
-    // A call was killed while it used up the copy. A learner's empty folder has no decree to compare.
+    // Resume a run that was killed while deleting the copy. A learner's empty folder has no decree to compare.
     if (parliament != null && (hasSeat ? adopted?.parliament === parliament : isBare(own)))
       return { beginning: adopted ?? { parliament, decree: RESTORED_FROM }, names, hasSeat }
     const advice =
@@ -156,12 +160,12 @@ function readCopy({ restored, dir, me, founders }: Adoption) {
   const beginning = unusedIn(folder)
   if (beginning === null || beginning.parliament !== island?.parliament || beginning.name !== basename(folder))
     throw usage(`${folder} is not as "restore" wrote it, since it has run, or was damaged or renamed: ${AGAIN}`)
-  // A copy that could not be deleted is not used at all.
+  // Check for write access now: a copy that cannot be deleted afterwards must not be used at all.
   for (const path of [restored, ...folders]) fs.accessSync(path, fs.constants.W_OK)
   return { beginning, names, hasSeat }
 }
 
-/** `restore` opens each ledger twice, and each start of its priest once more. */
+/** The start count of an unused restored ledger: `restore` opens it twice, and each priest start adds one. */
 const STARTS_OF_RESTORE = 2
 
 /** Null unless the folder has a restored ledger with which no priest was ever started. */
@@ -179,13 +183,16 @@ const hasWholeState = (folder: string): boolean =>
   namesIn(join(folder, 'snapshots')).filter((name) => /^\d+\.snapshot$/.test(name)).length === 1 &&
   checkSnapshots(disk, folder, readLedger(disk, folder)?.me ?? null)?.intact.length === 1
 
-/** Null unless a whole restored folder of this priest is in place, and has not run. */
+/** Returns null unless `own` holds this priest's complete restored ledger, never started. */
 function adoptedIn(own: string, me: Founder): Beginning | null {
   const beginning = unusedIn(own)
   return beginning?.name === me.name && hasWholeState(own) ? beginning : null
 }
 
-/** Looks at the priest's folder, and at those that were moved aside. */
+/**
+ * Throws if the priest's folder, or one moved aside, shows that the restored parliament has already run or the copy is
+ * outdated.
+ */
 function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
   const aside = namesIn(dirname(own)).filter((name) => name.startsWith(`${basename(own)}.`))
   const used = [own, ...aside.map((name) => join(dirname(own), name))]
@@ -202,7 +209,8 @@ function refuseByDisk(own: string, { parliament, decree }: Beginning): void {
 }
 
 /**
- * Once the restored parliament has worked, nobody can be sure that this priest took no part in it.
+ * Throws if old priests still run, or if the restored parliament has already made progress, since this priest may have
+ * voted in it.
  * @returns the priests that may be frozen or cut off
  */
 async function askOthers({ me, founders, access, answerMs }: Adoption, beginning: Beginning, hasSeat: boolean) {
@@ -229,7 +237,10 @@ async function askOthers({ me, founders, access, answerMs }: Adoption, beginning
     .map(({ name }) => name)
 }
 
-/** Follows links. Node's `cpSync` can report a full disk as EIO, which an operator would take for a broken one. */
+/**
+ * Copies a folder, following symlinks. Node's `cpSync` can report a full disk as EIO, which would suggest a broken
+ * disk.
+ */
 function copyTree(from: string, to: string): void {
   fs.mkdirSync(to, { mode: 0o700 })
   for (const name of fs.readdirSync(from)) {
@@ -243,7 +254,7 @@ function giveTo({ uid, gid }: fs.Stats, path: string): void {
   if (process.geteuid?.() === 0) fs.lchownSync(path, uid, gid)
 }
 
-/** Makes a tree private to its owner, and writes it to the disk. */
+/** Recursively makes `path` private to `owner`, and fsyncs it. */
 function settle(path: string, owner: fs.Stats): void {
   const isFolder = fs.lstatSync(path).isDirectory()
   if (isFolder) for (const name of fs.readdirSync(path)) settle(join(path, name), owner)
@@ -253,9 +264,9 @@ function settle(path: string, owner: fs.Stats): void {
 }
 
 /**
- * The folders of the other machines go too, or one of them could be fetched from here after a lost disk. One that a
- * priest has used is no copy any more, and stays.
- * @param waiting the other priests of this machine, which need their folders yet
+ * Deletes the restored copy, including other machines' folders, so that nobody reuses one after a disk loss. A folder
+ * that a priest has run in is kept.
+ * @param waiting the other priests of this machine, which still need their folders
  */
 function useUp(restored: string, names: readonly string[], waiting: readonly string[]): void {
   const folders = names.filter((name) => !waiting.includes(name)).map((name) => join(restored, name))
@@ -263,11 +274,11 @@ function useUp(restored: string, names: readonly string[], waiting: readonly str
     for (const name of names) fs.rmSync(join(restored, `${name}.used-up`), { recursive: true, force: true })
   }
   removeRests()
-  // Under its own name, a half-deleted folder could not be told from one that has run.
+  // Rename before deleting: under its own name, a half-deleted folder would look like one that a priest has run in.
   for (const folder of folders) if (unusedIn(folder) !== null) fs.renameSync(folder, `${folder}.used-up`)
   syncNames(restored)
   removeRests()
-  // A new "restore" must find the folder empty. A repeated call needs island.json, so that goes last.
+  // Leave the folder empty for the next `restore`. Delete island.json last, since a retry of `adopt` needs it.
   if (namesIn(restored).every((name) => ['god.lock', 'island.json', IGNORE_FILE].includes(name)))
     fs.rmSync(join(restored, 'god.lock'), { force: true })
   if (!names.some((name) => fs.existsSync(join(restored, name)))) fs.rmSync(join(restored, 'island.json'))

@@ -4,14 +4,14 @@ import { NodeDisk, parliamentIn, parliamentOfSnapshot, readLedger } from '@paxon
 import { isName } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 
-// A priest with an empty folder takes part in a founding, so a ledger in the wrong place must not pass for none.
+// Detects misplaced ledgers. A priest that finds its folder empty may take part in founding a new parliament.
 
-/** Only a restore gives numbers as high as this, and a later restore gives higher ones. */
+/** Decree numbers this high occur only after a restore, and a later restore starts higher. */
 export const RESTORED_FROM = 2 ** 50
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
-/** A folder that cannot be listed is reported when the priest opens its ledger. */
+/** Lists a folder, or returns [] on error. The error is reported when the priest opens its ledger. */
 export function namesIn(folder: string): string[] {
   try {
     return readdirSync(folder)
@@ -22,9 +22,7 @@ export function namesIn(folder: string): string[] {
 
 const hasPages = (folder: string): boolean => namesIn(join(folder, 'ledger')).some((name) => name.endsWith('.page'))
 
-/**
- * Whether a priest's folder has nothing of any parliament. A start that found none leaves it so. It reads the ledger.
- */
+/** Whether a priest's ledger has no trace of any parliament, as after a start that found none. It reads the ledger. */
 export function isEmpty(folder: string): boolean {
   const reading = hasPages(folder) ? readLedger(new NodeDisk(), folder) : null
   if (reading === null) return true
@@ -56,12 +54,12 @@ export function refuseOtherName(dir: string, name: string): void {
   if (hasPages(dir)) throw usage(`${dir} is the folder of one priest: give the one above it as the option \`dir\``)
 }
 
-/** The number up to which the ledger in a priest's folder has all decrees. It reads the ledger. */
+/** Reads the ledger in a priest's folder, and returns its commit index. */
 export const lastDecreeIn = (folder: string): number => readLedger(new NodeDisk(), folder)?.durableState.passedTo ?? 0
 
 const parliamentOf = (folder: string) => (hasPages(folder) ? parliamentIn(new NodeDisk(), folder) : null)
 
-/** Whether a restored snapshot lies beside the pages or a snapshot of another parliament. */
+/** Whether a restored snapshot shares the folder with a ledger or snapshot of another parliament. */
 function isMixed(folder: string): boolean {
   const files = namesIn(join(folder, 'snapshots')).filter((file) => /^\d+\.snapshot$/.test(file))
   if (!files.some((file) => Number.parseInt(file, 10) > RESTORED_FROM)) return false
@@ -70,9 +68,9 @@ function isMixed(folder: string): boolean {
 }
 
 /**
- * `cp -r restored/alpha data/alpha` makes `data/alpha/alpha` if its target exists, and `cp -r restored data` makes
- * `data/restored/alpha`. The priest would go on with no state, or with the one that was to be replaced.
- * `cp -r restored/alpha data` mixes the files of two ledgers.
+ * Detects mistakes in copying a restored folder. `cp -r restored/alpha data/alpha` creates `data/alpha/alpha` if the
+ * target exists, and `cp -r restored data` creates `data/restored/alpha`: the priest would run with no state, or the
+ * old one. `cp -r restored/alpha data` mixes two ledgers.
  * @throws ParliamentError USAGE
  */
 export function refuseWrongCopy(dir: string, name: string): void {
@@ -87,7 +85,7 @@ export function refuseWrongCopy(dir: string, name: string): void {
   const beside = restoredIn(dir)
   if (![...within, ...beside].some(hasPages)) return
   const ours = parliamentOf(own)
-  // Beside a ledger that is in use, a restored folder may be a trial of a backup.
+  // Allow a restored folder beside a ledger that is in use: it may be a test of a backup.
   const deep = [...within, ...(ours === null ? beside : [])]
     .filter((folder) => ![null, ours].includes(parliamentOf(folder)))
     .find((folder) => ours === null || lastDecreeIn(folder) > lastDecreeIn(own))

@@ -18,13 +18,13 @@ export interface FoundOptions {
   readonly charter: string
   /** Addresses of more priests that may have a parliament already. Nothing is founded unless all of them answer. */
   readonly at?: string | readonly string[] | undefined
-  /** The authorities to trust; default: those of the charter. */
+  /** The certificate authorities to trust; default: those of the charter. */
   readonly tls?: TlsTrust | undefined
   /** How long to wait for the founders, and for the parliament to be healthy; default 60,000. */
   readonly deadlineMs?: number | undefined
   /** The longest round trip to expect, in ms; default 300. */
   readonly roundTripMs?: number | undefined
-  /** It is told what is waited for, whenever that changes. */
+  /** Called with a description of what `found` is waiting for, whenever that changes. */
   readonly onWaiting?: ((text: string) => void) | undefined
 }
 
@@ -37,13 +37,13 @@ const OPTIONS: OptionNames<FoundOptions> = {
   onWaiting: true,
 }
 
-/** What {@link found} has found. */
+/** The result of {@link found}. */
 export interface Founded {
   /** The id of the parliament. */
   readonly parliament: string
-  /** False if a priest had it already when it was first asked. */
+  /** False if the parliament already existed, so that nothing was founded. */
   readonly isNew: boolean
-  /** What `parliament health` says of it. */
+  /** The parliament's health, as `parliament health` prints it. */
   readonly text: string
 }
 
@@ -52,9 +52,9 @@ const DEADLINE_MS_MAX = 2 ** 31 - 1
 const PAUSE_MS = 250
 
 /**
- * Founds the parliament of a charter, as `parliament found` does, and resolves when it is healthy. All founders must
- * run, with empty folders. If one of them has a parliament, nothing is founded. Call it once, and never at each start:
- * after a loss of all disks that would give an empty parliament, and no error.
+ * Founds the parliament of a charter, as `parliament found` does, and resolves when it is healthy. All founders must be
+ * running, with empty folders. If one already has a parliament, nothing is founded. Call it once, not at each start: if
+ * all disks were lost, that would silently create an empty parliament.
  * @throws ParliamentError `UNREACHABLE`: a founder is missing, and nothing was founded
  * @throws ParliamentError `USAGE`: the priests have another charter, different laws, or folders that are not empty
  * @throws ParliamentError `NO_MAJORITY`: there is a parliament, and it is not healthy
@@ -78,7 +78,7 @@ export async function found(options: FoundOptions): Promise<Founded> {
   let told = ''
   let wasDone = false
   for (;;) {
-    // A round is not cut short by the deadline, since it would then blame priests that are well.
+    // Give each round its full timeout, even past the deadline, or healthy priests would be blamed.
     const answers = await askAll(urls, founders, access, statusMs)
     const parliaments = [...new Set(answers.flatMap(({ welcome }) => welcome?.parliament ?? []))]
     const [parliament, second] = parliaments
@@ -88,7 +88,8 @@ export async function found(options: FoundOptions): Promise<Founded> {
       obstacle = missingIn(answers, founders, at)
       obstacle ??= await askGod(answers, founders, { ...access, tls }, Math.max(leftMs(), statusMs))
       isNew ||= obstacle === null || obstacle.code === 'OUTCOME_UNKNOWN'
-      // The priests hear of a founding at once. If they still have none in the end, god remembers an earlier one.
+      // Priests learn of a founding immediately. If god keeps reporting success and none has a parliament, god is
+      // remembering a lost one.
       if (obstacle === null && wasDone && leftMs() <= PAUSE_MS) throw lostParliament()
       wasDone = obstacle === null
     } else {
@@ -98,15 +99,15 @@ export async function found(options: FoundOptions): Promise<Founded> {
       const { code, problems, text } = await examine(addresses, access, countdown(statusMs), names)
       const unseated = problems.filter(({ problem }) => problem === 'no seat')
       if (unseated.length > 0) throw otherRoll(parliament, unseated)
-      // Waiting brings no memory, and the limit can be lowered only after the founding.
-      // Nor does it make rights files equal, which the text tells of.
+      // Do not wait for these two problems to clear. The memory limit can be lowered only after the founding, and
+      // differing rights files are reported in `text`.
       const isAtWork = problems.every(({ problem }) => problem === 'memory' || problem === 'rights')
       if (code === null && isAtWork) return { parliament, isNew, text }
       const what = isNew ? 'was founded' : 'exists, so nothing was founded'
       obstacle = new ParliamentError('NO_MAJORITY', `parliament ${parliament} ${what}, but it is ${text}`)
     }
     if (obstacle !== null && leftMs() <= PAUSE_MS) throw lastWord(obstacle, isNew)
-    // A new parliament needs a moment to elect its president, which is nothing to tell of.
+    // Do not report the short wait while a new parliament elects its president.
     const isExpected = isNew && parliament !== undefined
     if (obstacle !== null && !isExpected && obstacle.message !== told) onWaiting?.(obstacle.message)
     told = obstacle?.message ?? ''
@@ -116,7 +117,7 @@ export async function found(options: FoundOptions): Promise<Founded> {
 
 type Answer = PriestAnswer & { readonly url: string }
 
-/** Asks these addresses, and those that the priests there know. */
+/** Asks the priests at `urls` for their status and, if none has a parliament, also those that they know. */
 async function askAll(
   urls: readonly string[],
   founders: readonly Founder[],
@@ -124,7 +125,9 @@ async function askAll(
   ms: number,
 ): Promise<Answer[]> {
   const ask = async (url: string) => ({ url, ...(await askStatus(url, null, access, countdown(ms))) })
-  /** The founder may run on this machine, which behind NAT often cannot dial its own public address. */
+  /**
+   * Also try loopback: the founder may run on this machine, which behind NAT often cannot reach its own public address.
+   */
   const askAlsoHere = async (url: string) => {
     const answer = await ask(url)
     const founder = founders.find((each) => each.url === url)
@@ -139,8 +142,8 @@ async function askAll(
 }
 
 /**
- * Why nothing can be founded yet; null if it can.
- * @throws ParliamentError USAGE where waiting does not help
+ * Returns the reason why founding must wait, or null.
+ * @throws ParliamentError USAGE if waiting would not help
  */
 function missingIn(answers: readonly Answer[], founders: readonly Founder[], at: readonly string[]) {
   const isThere = (name: string) => answers.some((answer) => statusIn(answer)?.name === name)
@@ -155,7 +158,7 @@ function missingIn(answers: readonly Answer[], founders: readonly Founder[], at:
     if (error !== null) throw error
     if (awaited.has(answer.url) && answer.tlsError !== undefined)
       throw new ParliamentError('USAGE', `cannot connect to ${answer.tlsError}`)
-    // It may have the ledger of a parliament, and does not know yet.
+    // Wait for a priest that is catching up or absent: it may belong to a parliament without reporting so yet.
     if (statusIn(answer)?.state === 'catching up' || answer.isAbsent) awaited.set(answer.url, answer.url)
   }
   return awaited.size === 0
@@ -164,9 +167,9 @@ function missingIn(answers: readonly Answer[], founders: readonly Founder[], at:
 }
 
 /**
- * Lets the god of the first founder found. Every command chooses the same one, but others would do no harm: a founding
- * is a ballot like any other.
- * @returns what is worth another try; null when there is a parliament
+ * Asks the first founder's built-in god to found the parliament. Concurrent attempts through other gods would be safe
+ * too, since a founding is a Paxos ballot.
+ * @returns a retryable error, or null once there is a parliament
  */
 async function askGod(
   answers: readonly Answer[],

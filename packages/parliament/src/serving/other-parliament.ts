@@ -5,11 +5,10 @@ import { statusIn } from '../commands/ask-all-priests.js'
 import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
 
 /**
- * A machine that was away during a restore comes back with the old ledger and a valid charter. A new client that
- * reached it first would take the old parliament for the right one.
- *
- * Only a parliament with a president counts, so one stray priest never keeps the others from running.
- * @param answers those of the other priests of the charter
+ * Stops a priest whose ledger belongs to a replaced parliament, as on a machine that was offline during a restore. A
+ * new client that reached it first would take the old parliament for the right one. Only a parliament with a president
+ * counts as evidence, so one stray priest cannot stop the others.
+ * @param answers the statuses of the charter's other priests
  * @throws ParliamentError USAGE if another parliament has a seat for this priest, or was restored after its own
  */
 export function refuseOtherParliament(name: string, folder: string, answers: readonly PriestAnswer[]): void {

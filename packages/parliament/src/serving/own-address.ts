@@ -2,15 +2,20 @@ import { MemoryHub, MemoryNetwork, type Network, systemClock, withTls } from '@p
 
 const HOST = 'own-god.invalid'
 
-/** Where a priest reaches its own god without a socket. Behind NAT, a machine often cannot dial its public address. */
+/**
+ * The in-memory address of a priest's built-in god. Behind NAT, a machine often cannot reach its own public address.
+ */
 export const OWN_GOD = `wss://${HOST}:1`
 
 /**
- * A network that leads {@link OWN_GOD} to the god at its own port. It also notices when the dial to the god at the
- * priest's public address ends at another process, as with the host of another machine that starts later than this one.
+ * Wraps a network to route {@link OWN_GOD} in memory. It also calls `onOther` if a connection to this priest's public
+ * `url` reaches another process, as when the priest was given the host of a machine that starts later.
  */
 export function watchingOwnAddress(inner: Network, url: string, onOther: () => void): Network {
-  /** The nonces of the dials that have not arrived here. There are several if the address was given more than once. */
+  /**
+   * The nonces of our connections to `url` that have not arrived here yet; several if the address was listed
+   * repeatedly.
+   */
   const underWay = new Set<string | null | undefined>()
   const inside = new MemoryNetwork(new MemoryHub({ later: (ms, call) => systemClock.after(ms, call) }), HOST)
   return {

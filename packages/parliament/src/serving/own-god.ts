@@ -6,7 +6,7 @@ import { chamberSite } from '../settings/chamber-site.js'
 
 interface OwnGodOptions {
   readonly founders: readonly Name[]
-  /** Where citizens find this priest, and browsers the chamber. */
+  /** The address at which clients reach this priest, and browsers the web console. */
   readonly url: string
   /** The origins of other web pages that may connect. */
   readonly allowOrigins: readonly string[]
@@ -16,13 +16,13 @@ interface OwnGodOptions {
 
 const originOf = (url: string): string => new URL(withTls(url).replace(/^wss:/, 'https:')).origin
 
-/** The god at the port of a priest of `serve`, and the chamber page. */
+/** Creates the god and the web console that `serve` runs on a priest's own port. */
 export function ownGod({ founders, url, allowOrigins, roundTripMs, log }: OwnGodOptions) {
   const logger = log && quieter(log)
   const god = new God({ names: founders, foundsOnCommand: true, isCautious: true, roundTripMs, logger })
   const site = chamberSite()
   let priests: { name: string; url: string }[] = []
-  /** The page of each priest connects to all others, so this list changes with their addresses. */
+  /** Updated in place as addresses change, since each priest's console page connects to all the others. */
   const origins = [...allowOrigins]
   const facts = () => ({ priests, hasSecret: true, changes: [], founders, isDiscreet: true })
   const change = () => Promise.resolve()
@@ -38,7 +38,10 @@ export function ownGod({ founders, url, allowOrigins, roundTripMs, log }: OwnGod
   return { god, door, origins }
 }
 
-/** The priest logs who comes and goes, and what was founded. Its lines have its own name as `priest`. */
+/**
+ * Demotes god's info lines to debug, since the priest logs the same events. The field `priest` becomes `peer`, to avoid
+ * a clash with the priest's own name.
+ */
 function quieter(log: Log) {
   const at =
     (level: 'debug' | 'warn' | 'error') =>

@@ -3,7 +3,7 @@ import { hostname, networkInterfaces } from 'node:os'
 import { hideCredentials, ParliamentError, quoted } from '@paxon/wire'
 import { type Founder, founderAt, type Host, hostFrom, hostText } from '../charter/hosts.js'
 
-/** How a machine knows itself. */
+/** A machine's host name and IP addresses. */
 export interface Machine {
   readonly name: string
   readonly addresses: readonly string[]
@@ -15,8 +15,9 @@ const thisMachine = (): Machine => ({
 })
 
 /**
- * The name of the priest that is to run here, and where others dial it.
- * @param host `HOST[:PORT]` of a founder, `NAME=HOST[:PORT]` of any priest, or nothing if the machine tells
+ * Returns the name and address of the priest that is to run here.
+ * @param host `HOST[:PORT]` of a founder, `NAME=HOST[:PORT]` of any priest, or undefined to match this machine against
+ * the founders
  * @throws ParliamentError USAGE
  */
 export function placeOf(founders: readonly Founder[], host: string | undefined, machine?: Machine): Founder {
@@ -40,7 +41,7 @@ const fits =
   (founder: Founder): boolean =>
     founder.host === host && founder.port === (port ?? founder.port) && founder.name === (name ?? founder.name)
 
-/** A machine often knows only the first part of its name, as a pod does. */
+/** Returns the founders on this machine. A short host name matches too, since a pod, for example, knows only that. */
 const foundersOn = ({ name, addresses }: Machine, founders: readonly Founder[]): Founder[] =>
   founders.filter(({ host }) =>
     isIP(host) === 0 ? host === 'localhost' || `${host}.`.startsWith(`${name}.`) : addresses.includes(host),

@@ -33,28 +33,33 @@ const DECIDED = [
   'ownGod',
 ] as const
 
-/** The options of {@link serve}. It also takes those of a `Priest` that a charter leaves open, such as `law` and `log`. */
+/** The options of {@link serve}. They include the `Priest` options that a charter does not set, such as `law`. */
 export interface ServeOptions extends Omit<PriestOptions, (typeof DECIDED)[number] | 'dir' | 'listen'> {
-  /** The folder that `parliament init` has written. Its secret, rights and authority are read again every 2 s. */
+  /** The folder that `parliament init` has written. Its secret, rights and CA are reread every 2 s. */
   readonly charter: string
   /**
-   * What others dial: the host of a founder, or `delta=d.example.org` for a machine that the charter does not name.
-   * Default: the founder that has this machine's name or one of its addresses.
+   * The address that others connect to: the host of a founder, or `delta=d.example.org` for a machine that the charter
+   * does not name. Default: the founder that has this machine's name or one of its addresses.
    */
   readonly host?: string | undefined
   /** A folder for this priest alone, whose ledger is in `DIR/NAME/ledger`. Default: `./data` */
   readonly dir?: string | undefined
-  /** Default: the host's port at all addresses, or only at the host if that is one of loopback. */
+  /**
+   * Where to listen. Default: the port of `host` on all interfaces, or only on `host` if that is a loopback address.
+   */
   readonly listen?: PriestOptions['listen']
-  /** Addresses of priests, for a newcomer that finds none at those of the founders. */
+  /** Addresses of current priests, for a new priest that cannot reach any founder. */
   readonly at?: string | readonly string[] | undefined
-  /** Accept connections without TLS too, while a parliament that has none changes over. */
+  /** Also accept connections without TLS, while a running parliament migrates to TLS. */
   readonly allowPlain?: boolean | undefined
   /** The origins of web pages, `https://host`, that may connect as citizens. */
   readonly allowOrigins?: readonly string[] | undefined
-  /** More names or IP addresses for the certificate that it issues, such as a load balancer's. */
+  /** More names or IP addresses for the priest's certificate, such as a load balancer's. */
   readonly tlsNames?: readonly string[] | undefined
-  /** How long its own certificates last; default 90 days. It issues the next after a third of that. */
+  /**
+   * The lifetime of the certificates that the priest issues to itself; default 90 days. They are renewed after a third
+   * of it.
+   */
   readonly certificateLifetimeMs?: number | undefined
   /**
    * How long to wait for another process to give up this priest's folder, since `pm2 reload` starts the new process
@@ -62,8 +67,8 @@ export interface ServeOptions extends Omit<PriestOptions, (typeof DECIDED)[numbe
    */
   readonly takeOverMs?: number | undefined
   /**
-   * Paths to read in place of the charter's files. With `cert` and `key` it issues no certificate itself, and `ca` or
-   * the charter's `ca.crt` must have their authority. `acceptSecrets` is a folder.
+   * Paths to read in place of the charter's files. With `cert` and `key` the priest issues no certificate itself, and
+   * `ca` or the charter's `ca.crt` must contain their CA. `acceptSecrets` is a folder.
    */
   readonly files?:
     | { readonly [File in 'cert' | 'key' | 'ca' | 'secret' | 'acceptSecrets' | 'rights']?: string | undefined }
@@ -93,7 +98,7 @@ const FILES: OptionNames<NonNullable<ServeOptions['files']>> = {
   rights: true,
 }
 
-/** The file of the charter that each of these replaces. */
+/** Pairs of a `files` option and the charter file that it replaces. */
 const REPLACED = [
   ['secret', 'secret'],
   ['acceptSecrets', 'accepted-*'],
@@ -104,20 +109,20 @@ const REPLACED = [
 
 export const DATA = './data'
 const TAKE_OVER_MS = 60_000
-/** How often a priest without a president looks whether it is in the right parliament. */
+/** How often a priest without a president checks whether its ledger belongs to the right parliament. */
 const LOOK_AROUND_MS = 2_000
 
 /** A priest that {@link serve} has started. */
 export interface Serving {
   /** The priest itself, with its `name`, `status()` and `metrics()`. */
   readonly priest: Priest
-  /** A client with all rights, which reaches this priest without a socket. Its calls fail once the priest has left. */
+  /** A client with all rights, connected to this priest in memory. Its calls fail once the priest has shut down. */
   readonly citizen: Citizen
-  /** Resolves when the priest has left, and rejects when it had to stop. */
+  /** Resolves when the priest has shut down, and rejects if an error stopped it. */
   readonly done: Promise<void>
   /** Waits until the priest has a vote and has caught up, as {@link Priest.ready} does. */
   ready(options?: { readonly deadlineMs?: number | undefined }): Promise<void>
-  /** Closes the citizen and leaves in order, as {@link Priest.leave} does. */
+  /** Closes `citizen` and shuts the priest down gracefully, as {@link Priest.leave} does. */
   leave(options?: { readonly all?: boolean | undefined }): Promise<void>
 }
 
@@ -158,7 +163,7 @@ export async function prepareServing(options: ServeOptions) {
   const charter = readCharter(folder)
   const me = placeOf(charter.founders, host)
   refuseWrongFolder(dir, me.name, allowPlain)
-  // A priest that requires TLS makes wss:// of it. Until then others may have no TLS, or not know the authority.
+  // Advertise ws://, which a priest that requires TLS turns into wss://. Until then, peers may not have TLS or the CA.
   const advertise = me.url.replace('wss:', 'ws:')
   const { advertiseCitizens = advertise } = options
   const secrets = await readSecrets({
@@ -170,7 +175,8 @@ export async function prepareServing(options: ServeOptions) {
   })
   const tlsFiles = await certificatesOf(charter, [advertise, ...addressesFrom([advertiseCitizens])], options)
 
-  // While some priests have no TLS they have no god either, and the ledger says where they are.
+  // During a migration to TLS, ignore the founders' addresses: priests without TLS have no built-in god, and the ledger
+  // has their addresses.
   const founders = allowPlain ? [] : charter.founders.map(({ url }) => url)
   const at = [options.at ?? []].flat()
   const urls = [...new Set([...founders, ...(at.length === 0 ? [] : addressesFrom(at))])].filter(
@@ -218,7 +224,10 @@ export async function prepareServing(options: ServeOptions) {
   }
   const done = priest.done.then(() => (failure === null ? undefined : Promise.reject(failure)))
   done.catch(() => {})
-  /** The others may start or become reachable later than this priest, and a ledger may be copied while it runs. */
+  /**
+   * Repeat the startup checks: other priests may become reachable later, and a ledger may be copied in while this one
+   * runs.
+   */
   const lookAround = async () => {
     if (priest.status().president !== null) return
     if (!('founding' in god.status)) refuseWrongCopy(dir, me.name)

@@ -10,14 +10,14 @@ import { countdown } from '../settings/shared-flags.js'
 import { isEmpty } from './folder-checks.js'
 import { refuseOtherParliament } from './other-parliament.js'
 
-// What `serve` makes sure of before it writes anything. A priest with an empty folder is given the seat of its name,
-// or takes part in a founding, so a wrong folder, host or charter would do harm.
+// The checks that `serve` runs before it writes anything. A priest with an empty folder takes over the seat of its
+// name, or joins a founding, so a wrong folder, host or charter would do harm.
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
-/** An address that says nothing delays the start by so long. */
+/** The timeout for probing a peer; an unresponsive address delays startup by this long. */
 const ANSWER_MS = STATUS_ROUND_TRIPS * ROUND_TRIP_MS
-/** The same for the address that this priest had before it moved, where it may still run. */
+/** The timeout for probing this priest's previous address, where another instance may still run. */
 const TWIN_MS = 10_000
 const PREDECESSOR_POLL_MS = 50
 
@@ -26,9 +26,9 @@ interface Neighbours {
   /** Where the other priests may be. */
   readonly urls: readonly string[]
   readonly isFounder: boolean
-  /** DIR/NAME */
+  /** This priest's data folder, `DIR/NAME`. */
   readonly folder: string
-  /** With the secret and the authorities of this moment. */
+  /** Returns the network access, with the current secret and CAs. */
   readonly access: () => Access
   readonly roundTripMs: number | undefined
 }
@@ -41,12 +41,12 @@ const askAt = async (url: string, { access, roundTripMs }: Neighbours, ms = ANSW
 export const askOthers = (place: Neighbours) => Promise.all(place.urls.map((url) => askAt(url, place)))
 
 async function isAddressTaken(place: Neighbours): Promise<boolean> {
-  // It becomes wss:// where TLS is required. Otherwise a priest without TLS may be there.
+  // Probe with ws://, which becomes wss:// if TLS is required. Otherwise a priest without TLS may be there.
   const { welcome, isAbsent, secretError } = await askAt(place.me.url.replace('wss:', 'ws:'), place)
   return welcome !== null || isAbsent || secretError !== null
 }
 
-/** If a priest runs over this one's folder, waits until it has given up the folder and then the address. */
+/** Waits up to `ms` for a previous process to release this priest's folder and address. */
 export async function waitForPredecessor(place: Neighbours, ms: number): Promise<void> {
   const isLocked = () => hasPriestOrCopy(new NodeDisk(), place.folder)
   if (ms === 0 || !isLocked()) return
@@ -75,7 +75,8 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
     )
   const errors = others.flatMap((answer) => charterError(answer.url, answer) ?? [])
   if (errors[0] === undefined || others.some(({ welcome, isAbsent }) => welcome !== null || isAbsent)) return
-  // A priest that has a parliament must start although another parliament has taken over a former founder's address.
+  // A priest with a ledger must start even if another parliament has taken over a former founder's address. So it fails
+  // only if it is a founder and all the others have another charter.
   if ((isFounder && errors.length === others.length) || isEmpty(folder)) throw errors[0]
 }
 

@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * Lets V8 free short-lived buffers after 16 MiB, as it does on Node 20 and 22. On Node 24 it waits for 64 MiB, which is
- * also when it begins to mark the whole heap. A priest that sends or receives a large snapshot would do that again and
- * again, since sockets need a new buffer for each piece. Once the heap exists, this flag does not change its sizes.
+ * Makes V8 free short-lived buffers after 16 MiB, as on Node 20 and 22. Node 24 waits for 64 MiB, which also triggers
+ * marking of the whole heap. That would happen repeatedly during a large snapshot transfer, since each chunk needs a
+ * new buffer. Set after startup, the flag does not resize the heap.
  *
- * It affects the whole process, so a program that embeds a priest must not get it.
+ * The flag is process-wide, so do not call this for a priest embedded in another program.
  */
 export function freeYoungBuffersSooner(): void {
   // A V8 that does not know a flag prints an error.

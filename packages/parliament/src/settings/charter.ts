@@ -5,7 +5,7 @@ import { flag, orNull, type Resolved, type Setting, type Settings, value } from 
 import { mayMix } from './shared-flags.js'
 import { keyTtl, secretPath } from './value-parsers.js'
 
-/** `--charter` of `init`, where there is none yet. */
+/** The basic `--charter`, without checks, as for `init`, where the charter does not exist yet. */
 export const charterPath = value<string | null>('the folder that "parliament init" has written', secretPath, {
   env: 'PARLIAMENT_CHARTER',
   default: null,
@@ -20,10 +20,10 @@ export const charterDir: Setting<string | null> = {
 
 const mixing = () => import('./mixing.js')
 
-/** A flag that names an island wins over the variable. */
+/** Whether the flag `--dir` overrides a charter that came from a variable or a config file. */
 const givesWay = ({ origins }: Resolved<Settings>) => origins.dir === '--dir' && origins.charter !== '--charter'
 
-/** `--charter` of every command that connects. It stands for the addresses, the secret and the authority. */
+/** `--charter` of every command that connects. It supplies the addresses, the secret and the CA. */
 export const charter: Setting<string | null> = {
   ...charterDir,
   describe: 'the folder that "parliament init" has written, for addresses, secret and authority',
@@ -32,7 +32,7 @@ export const charter: Setting<string | null> = {
   async supply(dir, { values, origins }) {
     if (givesWay({ values, origins })) return { charter: null }
     const { files, founders } = (await import('../charter/charter.js')).readCharter(dir)
-    // With a charter no connection is plain, however its address is written.
+    // With a charter, always use TLS, however the address is written.
     const urls = ((values.at ?? values.god) as readonly string[] | null)?.map(withTls) ?? founders.map(({ url }) => url)
     return {
       ['at' in values ? 'at' : 'god']: urls,
@@ -42,7 +42,7 @@ export const charter: Setting<string | null> = {
   },
 }
 
-/** The priests that the charter means to have seats; none where the command has no charter. */
+/** Returns the names of the charter's founders, or [] if the command has no charter. */
 export async function founderNames({ charter }: { readonly charter: string | null }): Promise<string[]> {
   if (charter === null) return []
   return (await import('../charter/charter.js')).readCharter(charter).founders.map(({ name }) => name)
@@ -54,10 +54,9 @@ export const compose: Setting<boolean> = {
   env: 'PARLIAMENT_COMPOSE',
 }
 
-/** `--charter` of commands that write a new island. */
 export const restoredCharter = { ...charterDir, describe: 'a charter, whose founders are its priests' }
 
-/** Files are read again every 2 s, so a shorter certificate could end before the next is issued. */
+/** Certificates are checked for renewal every 2 s, so a shorter-lived one could expire first. */
 const LIFETIME_MS_MIN = 6_000
 
 function lifetimeFrom(text: string): number {
@@ -66,7 +65,6 @@ function lifetimeFrom(text: string): number {
   return ms
 }
 
-/** `--certificate-lifetime` of `serve`. */
 export const certificateLifetime = orNull(
   'how long its own certificates last; it issues the next after a third of that',
   Object.assign(lifetimeFrom, { write: (ms: number) => `${ms}ms` }),
@@ -80,6 +78,9 @@ export function requiredCharter({ charter }: { readonly charter: string | null }
   throw new ParliamentError('USAGE', 'no charter is named: write one with "parliament init", and give it as --charter')
 }
 
-/** Under Compose the working folder is the user's, but has another path. So only a relative path can be pasted. */
+/**
+ * Returns a path that the user can paste. Under Compose it must be relative, since the container mounts the user's
+ * folder elsewhere.
+ */
 export const pastablePath = (dir: string, isForCompose: boolean): string =>
   isForCompose ? relative('.', dir) || '.' : dir

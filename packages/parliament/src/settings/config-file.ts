@@ -6,7 +6,7 @@ import { BACKSLASHES, inputJson } from './json-input.js'
 import { RANK, type Resolved, rankOf, readOrRefuse, type Settings, type Sources } from './settings.js'
 import { fileBytes, path as pathFrom } from './value-parsers.js'
 
-/** A larger file is not the one that the user meant. */
+/** A larger file is assumed to be the wrong file. */
 const CONFIG_BYTES_MAX = 65_536
 
 /**
@@ -30,20 +30,20 @@ export async function readConfig(given: string, own: Settings): Promise<Sources[
   return { path, json }
 }
 
-/** Warns of a variable that replaces the parliament of the config file, since it may be left over in the shell. */
+/** Warns if a variable overrides the parliament named in the config file, since it may be left over in the shell. */
 export function overrideWarnings({ values, origins }: Resolved<Settings>, { config, env }: Sources): string[] {
   const used = ['url', 'charter'].find((name) => values[name] != null && rankOf(origins[name]) === RANK.VARIABLE)
   if (used === undefined || config === null) return []
   const variable = String(origins[used])
   const plain = (text: unknown) => resolve(cleanText(String(text)))
-  // A charter does not replace the addresses of the file, and a URL does.
+  // A URL overrides the file's `at` too; a charter does not.
   return ['url', 'charter', ...(used === 'url' ? ['at'] : [])]
     .filter((name) => name in values && config.json[name] != null && rankOf(origins[name]) < RANK.FLAG)
     .filter((name) => plain(config.json[name]) !== plain(env[variable]))
     .map((name) => `${variable} is used in place of ${name} in ${config.path}: unset it if it is of another parliament`)
 }
 
-/** Warns of the keys that the command takes only as flags, since it would otherwise do something else in silence. */
+/** Warns about config keys that this command accepts only as flags, and would otherwise silently ignore. */
 export function flagOnlyWarnings(own: Settings, { origins }: Resolved<Settings>, { config }: Sources): string[] {
   return Object.keys(own)
     .filter((name) => own[name]?.isFlagOnly === true && origins[name] === 'default' && config?.json[name] != null)
@@ -63,7 +63,7 @@ function objectIn(path: string): Readonly<Record<string, unknown>> {
   return json as Readonly<Record<string, unknown>>
 }
 
-/** A line end behind a path is removed like that of any value. */
+/** Whether a nonexistent path has a control character. A trailing newline does not count, since values are trimmed. */
 const hasControl = (path: unknown): boolean =>
   typeof path === 'string' && /\p{Cc}/u.test(path.trimEnd()) && !existsSync(path)
 

@@ -6,11 +6,11 @@ import { insecure, refuseExposure } from './shared-flags.js'
 import { isWildcard, oneOf } from './value-parsers.js'
 
 /**
- * The flags with which `up` lets other containers in. The variables and config keys of these names are meant for
- * `priest`, and must not open a parliament that has always stayed on loopback.
+ * The settings that open `up` to other containers. They are flag-only: variables and config keys of these names are
+ * meant for `priest`, and must not expose a loopback-only parliament.
  */
 export const exposureSettings = {
-  // The commands of this machine need 127.0.0.1, so a single other address would not do.
+  // Only loopback or a wildcard is allowed, since local commands need 127.0.0.1.
   listen: value<string>(
     '0.0.0.0 or :: runs one priest that other containers and machines can reach; god stays on 127.0.0.1',
     oneOf(['127.0.0.1', '0.0.0.0', '::']),
@@ -54,7 +54,7 @@ export function exposureFrom(values: Given): Pick<IslandOptions, 'size' | 'expos
   return { size: 1, exposure: { listen, advertise: host } }
 }
 
-/** The host as an address spells it; null if clients could not dial it. */
+/** Returns the host as normalized in a URL, or null if clients could not connect to it. */
 function hostIn(text: string): string | null {
   if (!/^(?:[\w.-]{1,200}|\[[\da-f:.]+\])$/i.test(text) || !URL.canParse(`ws://${text}`)) return null
   const host = new URL(`ws://${text}`).hostname

@@ -11,7 +11,7 @@ import { tlsCa } from './tls.js'
 import { parliamentUrl } from './url.js'
 import { urls } from './value-parsers.js'
 
-/** What god, and commands to god, need of this machine. */
+/** Returns the real disk, network, clock and randomness for god and for commands sent to it. */
 export const godEnvironment = () => ({
   disk: new NodeDisk(),
   network: new WebSocketNetwork(),
@@ -21,7 +21,7 @@ export const godEnvironment = () => ({
   client: { ...thisProgram(), name: runningCommand.name, release: RELEASE },
 })
 
-/** The flags of every command that god carries out. */
+/** The flags of every command that is sent to god. */
 export const godSettings = {
   url: parliamentUrl,
   charter,
@@ -37,8 +37,8 @@ export const godSettings = {
 } satisfies Settings
 
 /**
- * The addresses of god that the user gave. An explicit `--dir` wins over PARLIAMENT_GOD.
- * @returns null: the god of the folder is meant
+ * Returns the god addresses that the user gave, or null to use the god of the data folder. An explicit `--dir` wins
+ * over PARLIAMENT_GOD.
  */
 export const givenGods = ({ values, origins }: Resolved<typeof godSettings>): readonly string[] | null =>
   origins.dir === '--dir' && origins.god !== '--god' && values.charter === null && values.url === null
@@ -49,8 +49,8 @@ export const givenGods = ({ values, origins }: Resolved<typeof godSettings>): re
 type Deadlines = { readonly deadlineMs: number; readonly reachMs: number }
 
 /**
- * Tries one address after another, until a god is reached. Its answer counts, even if it is an error.
- * @throws ParliamentError UNREACHABLE where none is reached
+ * Tries the addresses in turn until a god is reached. Its answer is final, even if it is an error.
+ * @throws ParliamentError UNREACHABLE if none is reached
  */
 export async function tryGodsInTurn(
   gods: readonly string[],
@@ -62,7 +62,7 @@ export async function tryGodsInTurn(
   for (const [index, god] of gods.entries()) {
     const left = leftMs()
     try {
-      // A god that hangs must leave time for the others.
+      // Split the remaining time, so that a hung god leaves some for the others.
       return await send(god, { deadlineMs: left, reachMs: Math.ceil(left / (gods.length - index)) })
     } catch (error) {
       if (!(error instanceof ParliamentError && error.code === 'UNREACHABLE')) throw error
@@ -73,9 +73,9 @@ export async function tryGodsInTurn(
 }
 
 /**
- * The address of the god of a folder. Whether it lives is checked first, since the god of another island may use its
- * port by now.
- * @throws ParliamentError USAGE where there is no island; UNREACHABLE where its god does not live
+ * Returns the address of a data folder's god. It first checks that this god is running, since another may have taken
+ * its port.
+ * @throws ParliamentError USAGE if the folder has no parliament; UNREACHABLE if its god is not running
  */
 export function godOf(dir: string): string {
   const island = readIsland(dir)
@@ -95,7 +95,7 @@ function isGodGone(dir: string): boolean {
   try {
     return !hasGod(godEnvironment().disk, dir)
   } catch {
-    // Without write access to the folder this cannot be seen. God may live, so it is asked.
+    // The check needs write access to the folder. Without it, assume that god is running.
     return false
   }
 }

@@ -1,26 +1,29 @@
 import { fileText, placeIn, quoted } from '@paxon/wire'
 
-// Reads JSON that a person has written: config files, transactions and imports. `JSON.parse` alone takes the last of
-// two equal keys in silence, and its messages quote the text, which may hold a token, often without saying where the
-// mistake is. `jsonc-parser` takes some 40 bytes of memory for each escape in a text, which is too much for an import.
+// Parses hand-written JSON: config files, transactions and imports. `JSON.parse` alone silently keeps the last of
+// duplicate keys, and its errors often lack a position and quote the text, which may hold a token. `jsonc-parser` uses
+// about 40 bytes per escape in a string, too much for an import.
 
-/** The reader calls itself for each level. */
+/** Limits nesting, since the parser is recursive. */
 export const JSON_DEPTH_MAX = 32
 
 /**
- * `"C:\temp\new"` is valid JSON, with a tab and a line end in it. Texts may have these, so this matches only what has
- * the form of such a path: a drive, and one of JSON's escapes as the beginning of the first name.
+ * Matches a Windows path with unescaped backslashes: `"C:\temp\new"` is valid JSON, with a tab and a newline. Other
+ * strings may contain those, so this requires a drive letter directly followed by an escape.
  */
 const WINDOWS_PATH = /^"[A-Za-z]:\\[bfnrt]\w[^:]*$/
 
 const LITERAL = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null|/y
-/** How a token begins. */
+/** Matches the start of any JSON token. */
 const TOKEN = /["{}[\]:,]|-?\d|(?:true|false|null)\b/y
 
 /** The advice for a path with single backslashes. */
 export const BACKSLASHES = 'write each backslash twice, or write / in its place'
 
-/** @throws RangeError which ends a sentence that begins with the name of the file. It quotes keys, but no values. */
+/**
+ * Parses JSON strictly. @throws RangeError whose message is meant to follow the file name. It quotes keys, but no
+ * values.
+ */
 export function inputJson(bytes: Uint8Array): unknown {
   const text = fileText(bytes)
   if (text.trim() === '') throw new RangeError('is empty: write a JSON object')
@@ -50,7 +53,7 @@ export class JsonReader {
     return name
   }
 
-  /** Reads a text, a number, `true`, `false` or `null`. */
+  /** Reads a string, a number, `true`, `false` or `null`. */
   protected literal(): { readonly value: unknown; readonly to: number } {
     const { text, at } = this
     const to = text[at] === '"' ? closingAfter(text, at, '"') + 1 : after(LITERAL, text, at)
@@ -70,7 +73,7 @@ export class JsonReader {
     }
   }
 
-  /** Reads a comma, or the bracket that ends the object or list. */
+  /** Consumes a comma and returns true, or the closing bracket and returns false. */
   protected goesOn(bracket: string): boolean {
     if (this.takes(',')) return true
     if (this.takes(bracket)) return false
@@ -120,20 +123,20 @@ class JsonChecker extends JsonReader {
     throw new RangeError(`has the key ${quoted(key)} twice, ${both}: remove one of them`)
   }
 
-  /** In `{"ttl":10s}` no comma is missing: the value needs quotation marks. */
+  /** Reports a non-token as an invalid symbol: `{"ttl":10s}` needs quotes, not a comma. */
   protected override mistake(expected: Mistake): RangeError {
     return super.mistake(after(TOKEN, this.text, this.at) > 0 ? expected : 'InvalidSymbol')
   }
 }
 
-/** Checks the JSON value between two offsets. @throws RangeError as {@link inputJson} does */
+/** Throws a RangeError if the JSON value between two offsets looks like an unescaped Windows path. */
 export function refuseWindowsPath(text: string, from: number, to: number): void {
   if (!WINDOWS_PATH.test(text.slice(from, to))) return
   const advice = `${BACKSLASHES}; if you mean a line end, write \\u000a`
   throw new RangeError(`has a path with a control character in ${placeIn(text, from)}: ${advice}`)
 }
 
-/** What a person has done, and the advice, by what the reader has expected or found. */
+/** The description and the advice for each kind of syntax error. */
 const MISTAKES = {
   ValueExpected: ['a value is missing', 'write one'],
   CommaExpected: ['a comma or a closing bracket is missing', 'write it'],
@@ -155,14 +158,17 @@ function explain(mistake: Mistake, text: string, at: number): readonly [at: numb
   return [at, ...MISTAKES[mistake]]
 }
 
-/** Where a quotation ends; at or behind the end of the text if it does not. Only double marks have escapes. */
+/**
+ * Returns the offset of the closing quote, or at least `text.length` if there is none. Only double quotes allow
+ * escapes.
+ */
 export function closingAfter(text: string, opening: number, mark: string): number {
   let at = opening + 1
   while (at < text.length && text[at] !== mark) at += mark === '"' && text[at] === '\\' ? 2 : 1
   return at
 }
 
-/** The end of what a sticky pattern matches from there on; 0 if it does not match. */
+/** Returns the offset after a sticky pattern's match at `at`, or 0 if it does not match. */
 export function after(pattern: RegExp, text: string, at: number): number {
   pattern.lastIndex = at
   pattern.test(text)

@@ -29,7 +29,7 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
     if (!existsSync(path))
       throw new ParliamentError('USAGE', `there is no file ${path}: name the module of your law with --law`)
     const why = error instanceof Error ? error.message : String(error)
-    // Of a file in UTF-16, Node only says that it has an unexpected token.
+    // For a UTF-16 file Node only reports an unexpected token, so add a hint.
     const isMisread = error instanceof SyntaxError && !isUtf8(readFileSync(path))
     throw notLoaded(path, isMisread ? `${why}; the file is not UTF-8: save it as that` : why, error)
   }
@@ -39,9 +39,9 @@ export async function lawFrom(file: string): Promise<Law | DefinedLaw> {
 }
 
 /**
- * Lets `up` check a law before it starts any priest. The law is loaded in a process of its own (`try-law.ts`), which
- * ends at once, since a law may print, or start something that never ends.
- * @param log gets a warning when loading takes long; it may take any time
+ * Validates a law before `up` starts any priest. The law is loaded in a short-lived child process (`try-law.ts`), since
+ * it may print, or start something that never ends.
+ * @param log gets a warning if loading is slow; there is no timeout
  * @returns whether it was made with `defineLaw`
  * @throws ParliamentError USAGE, with the message that the priests would give
  */

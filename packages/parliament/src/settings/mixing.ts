@@ -7,10 +7,11 @@ import { RANK, type Resolved, rankOf, type Settings } from './settings.js'
 import { secretFrom } from './shared-flags.js'
 import { fileBytes } from './value-parsers.js'
 
-// A charter or a URL names one parliament, and other settings may replace its addresses, secret or CA. A flag does so
-// on purpose. A variable or a config file may be left over from another parliament, so its content is compared.
+// Detects settings that mix two parliaments. Other settings may override the addresses, secret or CA of a charter or
+// URL. A flag is taken as deliberate, but a variable or config file may be left over from another parliament, so its
+// content is compared.
 
-/** What a charter or a URL says of its parliament. */
+/** The addresses, secret and CAs that a charter or URL specifies. */
 interface Named {
   readonly by: 'charter' | 'url'
   readonly at: readonly string[]
@@ -19,8 +20,9 @@ interface Named {
 }
 
 /**
- * @param connects whether the charter decides which priests the command talks to. Other commands are only warned: a
- * priest must start as it did before, and `refound` needs the secret of the old parliament.
+ * Checks the other settings against a charter.
+ * @param connects whether the charter selects the priests to connect to. If not, mismatches only warn: a priest must
+ * still start, and `refound` needs the old parliament's secret.
  * @returns warnings. @throws ParliamentError USAGE
  */
 export async function besideCharter(dir: string, resolved: Resolved<Settings>, connects: boolean): Promise<string[]> {
@@ -34,26 +36,29 @@ export async function besideCharter(dir: string, resolved: Resolved<Settings>, c
   if (connects && (hasOtherSecret || (addresses.length > 0 && files.length > 0)))
     throw refusal('charter', [...addresses, ...files], resolved)
   const isOutside = (name: string) => isOutranked(name) && resolve(dirname(String(values[name]))) !== resolve(dir)
-  // Addresses alone may be those of the founders' successors. A stranger there would fail the charter's CA and secret.
+  // Different addresses alone only warn: they may be the founders' successors, and a foreign priest would fail the CA
+  // and secret checks.
   const doubtful = [...addresses.filter(isOutranked), ...files, ...['rights', 'accept-secrets'].filter(isOutside)]
   return doubtful.map((name) => warning('charter', name, resolved))
 }
 
-/** @returns warnings. @throws ParliamentError USAGE */
+/** Checks the other settings against a URL. @returns warnings. @throws ParliamentError USAGE */
 export async function besideUrl(url: ParliamentUrl, resolved: Resolved<Settings>): Promise<string[]> {
   const lead = (name: string) => rankOf(resolved.origins[name]) - rankOf(resolved.origins.url)
   if (lead('dir') > 0 || lead('charter') >= 0) return []
   const authorities = url.ca === undefined ? [] : cleanCertificates(url.ca, 'the CA of the URL')
   const hasSecret = (secret: string | undefined) => secret === url.secret
   const foreign = await foreignTo({ by: 'url', at: url.at, authorities, hasSecret }, resolved)
-  // What counts less than the URL replaces nothing of it, and a file may add what it lacks.
+  // Ignore settings with lower priority than the URL, and files that only supply what the URL omits.
   const addresses = foreign.addresses.filter((name) => lead(name) >= 0)
   const files = foreign.files.filter((name) => lead(name) >= 0 && url[name === 'tls-ca' ? 'ca' : 'secret'])
   if (addresses.length > 0 && files.length > 0) throw refusal('url', [...addresses, ...files], resolved)
   return [...(url.secret === undefined ? addresses : []), ...files].map((name) => warning('url', name, resolved))
 }
 
-/** The names of the settings that were not given together with it, and have nothing in common with it. */
+/**
+ * Returns the settings that may be left over from a variable or config file, and match nothing in the charter or URL.
+ */
 async function foreignTo({ by, at, hasSecret, authorities }: Named, { values, origins }: Resolved<Settings>) {
   const isLeftOver = (name: string) =>
     rankOf(origins[name]) === RANK.VARIABLE ||
@@ -72,13 +77,13 @@ async function foreignTo({ by, at, hasSecret, authorities }: Named, { values, or
       // A pipe can be read only once, so it cannot be compared.
       if (!statSync(path).isFile() || !(await isOwn(path))) files.push(name)
     } catch {
-      // The command reads the file too, and says what is wrong with it.
+      // Ignore: the command reads the file itself, and reports the error.
     }
   }
   return { addresses, files }
 }
 
-/** Whether it is an accepted secret of the charter, or one of its rights. */
+/** Whether `secret` is in one of the charter's `accepted-*` files, or belongs to an entry of its rights file. */
 async function isFurtherSecret(secret: string | undefined, { dir, files }: Charter): Promise<boolean> {
   const { readSecrets } = await import('../reloading/secrets.js')
   const paths = { 'secret-file': files.secret, 'accept-secrets': null, rights: files.rights, charter: dir }

@@ -4,18 +4,18 @@ import { delimiter, dirname, join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 
 type Resolve = (specifier: string, context: object) => unknown
-/** Node has `registerHooks` from 22.15 on. It needs no thread, and also serves `require`. */
+/** Node has `registerHooks` from 22.15 on. Unlike `register`, it needs no thread and also covers `require`. */
 const { registerHooks } = Module as {
   registerHooks?: (hooks: { resolve(specifier: string, context: object, next: Resolve): unknown }) => void
 }
 
 /**
- * Lets a law import `paxon` where that is not installed, as beside a global install or in the image: it gets the copy
- * that is running. This cannot wait until an import has failed, since Node remembers the failure.
+ * Resolves a law's import of `paxon` to the running copy if the package is not installed near the law, as with a global
+ * install or the Docker image. It must run before the import, since Node caches failures.
  */
 export function lendPackageTo(law: string): void {
   if (canImportPackage(law)) return
-  // The second place is the root of a clone, whose scoped packages run without bundles.
+  // The fallback is the root of a git clone, where the workspace packages run unbundled.
   const own = packageFor(import.meta.url) ?? packageFor(new URL('../../../../', import.meta.url).href)
   if (own === null) return
   const found = { url: pathToFileURL(own).href, shortCircuit: true }
@@ -25,7 +25,7 @@ export function lendPackageTo(law: string): void {
   Module.register(`data:text/javascript,${encodeURIComponent(hook)}`)
 }
 
-/** `require` also looks in NODE_PATH, as a global pnpm sets it, but `import` does not. */
+/** Whether the law can `import` `paxon`. Unlike `require`, `import` ignores NODE_PATH, which a global pnpm sets. */
 function canImportPackage(law: string): boolean {
   for (let path = law; dirname(path) !== path; path = dirname(path))
     if (existsSync(join(dirname(path), 'node_modules/paxon'))) return true

@@ -14,9 +14,9 @@ import { type HostPort, hostPort, name, path, size, url, urls, wholeNumber } fro
 type Options = Partial<PriestOptions>
 
 export interface Uses<T, Up> {
-  /** `up` takes the setting too, and passes it on to its priests. */
+  /** Whether `up` takes the setting too, and passes it on to its priests. */
   readonly up?: Up
-  /** The options of `Priest` that the value becomes. It is not called for null. */
+  /** Converts the value to `Priest` options. It is not called for null. */
   option?(value: NonNullable<T>): Options | Promise<Options>
 }
 
@@ -73,7 +73,7 @@ export const priestSettings = {
     },
     { up: true, option: (messagebook) => ({ messagebook }) },
   ),
-  // Sizes stay texts, so that `--print-config` shows them with the user's unit.
+  // Sizes are kept as strings, so that `--print-config` shows the user's unit.
   'messagebook-limit': row(
     orNull(
       'the size at which the messagebook ends, such as 64MiB',
@@ -163,7 +163,7 @@ export const flagsToPassOn = (values: Values<UpTable>): string[] =>
     return textsFor(setting, given).flatMap((text) => [`--${name}`, setting.isPath ? resolve(text) : text])
   })
 
-/** The options of `Priest` that the rows give. A later row wins. @throws ParliamentError USAGE */
+/** Converts the settings to `Priest` options. A later row wins. @throws ParliamentError USAGE */
 export async function optionsOf(values: Partial<Omit<Values<Table>, 'listen'>>): Promise<Options> {
   const options: Options = {}
   for (const [name, { option }] of rows) {

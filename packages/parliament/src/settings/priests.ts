@@ -21,29 +21,28 @@ import { names, path, urls } from './value-parsers.js'
 
 // Where a command finds the priests, and how it talks to them as a citizen.
 
-/** The folder of the island where the user names none. */
+/** The default data folder of a local cluster (an "island"). */
 export const ISLAND = './island'
 const FIRST_PORT = 4_701
 const PORTS = 9
 
-/** `--dir` of commands that need an island. */
+/** `--dir` of commands that need a local data folder. */
 export const islandDir = value('the folder of the island', path, {
   env: 'PARLIAMENT_DIR',
   defaultText: ISLAND,
   default: ISLAND,
 })
 
-/** `--priests` of commands that write a new island. */
+/** `--priests` of `restore` and `refound`. */
 export const priestNames: Setting<readonly Name[] | null> = list<readonly Name[] | null>(
   'the names of its priests, such as alpha,beta,gamma',
   names,
   { defaultText: 'those of the old parliament', default: null },
 )
 
-/** `--end-leases` of commands that write a new island. */
 export const endLeases = flag('leave out all leases, with their locks and their keys')
 
-/** `--dir` of commands that do without one. */
+/** `--dir` of commands for which a local data folder is optional. */
 export const dir: Setting<string | null> = {
   ...orNull('the folder of the island', path, `${ISLAND}, if it exists`, 'PARLIAMENT_DIR'),
   // The flag wins over addresses from a variable or a config file, which may be those of another parliament.
@@ -68,15 +67,14 @@ export interface PriestAddresses {
   readonly urls: readonly string[]
   /** The name of the priest at a URL, from `island.json`. */
   readonly names: ReadonlyMap<string, Name>
-  /** The user named no priest, so these are the default ports of this machine. */
+  /** Whether these are just this machine's default ports, because the user named no priest. */
   readonly guessed: boolean
-  /** The folder that has the addresses; null where they come from elsewhere. */
+  /** The data folder that the addresses were read from, or null. */
   readonly folder: string | null
-  /** The parliament of the folder. Another island may use its ports by now. Null: unknown, or not founded yet. */
+  /** The id of the folder's parliament, to detect another one on its ports. Null if unknown or not founded yet. */
   readonly parliament: string | null
 }
 
-/** No address was given, and no priest answers at the default ones. */
 export const noPriestFound = (): ParliamentError =>
   new ParliamentError(
     'UNREACHABLE',
@@ -84,8 +82,8 @@ export const noPriestFound = (): ParliamentError =>
   )
 
 /**
- * Says that the user named no parliament. The one that answers may be another user's, for example after an `up` that
- * was refused because of its port.
+ * Warns that the default ports were used. The parliament there may be another user's, for example if our own `up`
+ * failed because the port was taken.
  */
 export function sayGuessed(): void {
   process.stderr.write(
@@ -94,7 +92,6 @@ export function sayGuessed(): void {
   )
 }
 
-/** The priests at the addresses of this folder belong to another island. */
 export const otherIslandFound = (folder: string): ParliamentError =>
   new ParliamentError(
     'WRONG_PARLIAMENT',
@@ -113,7 +110,7 @@ export async function priestAddresses(values: {
   const unknown = { names: new Map(), folder: null, parliament: null }
   if (values.at !== null) return { ...unknown, urls: values.at, guessed: false }
   const folder = values.dir ?? ISLAND
-  // Loaded only where there may be an island: a tenth of the time that a command needs to start.
+  // Import `@paxon/god` only if there may be a local cluster: it costs a tenth of a command's startup time.
   const mayBeIsland = values.dir !== null || existsSync(join(folder, 'island.json'))
   const island = mayBeIsland ? (await import('@paxon/god')).readIsland(folder) : null
   if (island === null) {
@@ -146,21 +143,24 @@ export const citizenSettings = {
   'round-trip': roundTrip,
 } satisfies Settings
 
-/** For the commands that wait until the state is saved, which may take much longer than a call. */
+/** Settings for commands that wait for a snapshot, which may take much longer than an ordinary call. */
 export const savingSettings = {
   ...citizenSettings,
   deadline: { ...deadline, describe: 'how long to try each step', defaultText: '10s, and 10m for saving the state' },
 } satisfies Settings
 
-/** Only the flag limits the saving, since a config file's deadline is meant for ordinary calls. */
+/**
+ * Returns the deadline for saving a snapshot. Only the flag sets it, since a config file's deadline is meant for
+ * ordinary calls.
+ */
 export const savingDeadlineOf = ({ values, origins }: Resolved<typeof savingSettings>): number | undefined =>
   origins.deadline === '--deadline' ? values.deadline : undefined
 
 /**
  * Connects as a citizen and calls `act`. SIGINT and SIGTERM abort the call; its error then says whether a decree may
  * have passed.
- * @param values with `knowsSecret` the citizen has the secret itself, as accounts need it, and follows no change of it
- * @param act calls `onServed` if it goes on after it has got what it waited for
+ * @param values `knowsSecret` gives the citizen the secret itself, as account calls require; it is then not reloaded
+ * @param act if long-running, it calls `onServed` after its first result, to suppress the "still waiting" note
  */
 export async function asCitizen<T>(
   values: Values<typeof citizenSettings> & { readonly quiet?: boolean; readonly knowsSecret?: boolean },
@@ -169,7 +169,8 @@ export async function asCitizen<T>(
   const { urls, guessed, folder, parliament } = await priestAddresses(values)
   const tlsFiles = await tlsFilesFrom(values)
   const { secret = null } = secretFrom(values['secret-file'], values.url)
-  // The network proves the secret in place of the citizen, so that it can be replaced while the command runs.
+  // Authenticate in the network layer instead of the citizen, so that the secret can be replaced while the command
+  // runs.
   const network = new AuthenticatedNetwork(new WebSocketNetwork(), {
     secret,
     clock: systemClock,
@@ -182,7 +183,8 @@ export async function asCitizen<T>(
     ...(parliament === null ? {} : { parliament }),
     tls: tlsFiles.tls,
     at: urls,
-    // The default ports may belong to several parliaments, and each command must find the same one.
+    // Try the addresses in order: the default ports may belong to several parliaments, and each command must find the
+    // same one.
     spread: false,
     deadlineMs: values.deadline,
     roundTripMs: values['round-trip'],
@@ -204,7 +206,7 @@ export async function asCitizen<T>(
     if (guessed && error.outcome === 'none' && error.code === 'UNREACHABLE' && !isOfTls(error)) throw noPriestFound()
     if (guessed) sayGuessed()
     noMoreWaiting()
-    // JSON has no count, so a script does not wait for one.
+    // Ask how many priests are present, for the error message. JSON output omits that, so skip the wait there.
     if (mayLackMajority(error) && !runningCommand.json)
       runningCommand.attendance = await attendanceAfter(error, citizen, interrupt.signal)
     if (error.outcome !== 'none') throw error
@@ -222,16 +224,16 @@ export async function asCitizen<T>(
 const randomHex = (bytes: number): string => randomBytes(bytes).toString('hex')
 
 /**
- * Tells a person at a terminal why there is no result yet, if that is because no priest answers or none presides. The
- * command goes on until its deadline. In scripts stderr is no terminal, and gets only the final error.
- * @param where what the message calls the addresses
- * @returns to be called when there is a result
+ * Explains on a terminal why there is no result yet, if no priest answers or there is no president. Scripts get only
+ * the final error.
+ * @param where describes the addresses in the message
+ * @returns a function to call once there is a result
  */
 function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number }, times: Times, where: string) {
   if (!process.stderr.isTTY) return () => {}
   const ended = new AbortController()
   const timer = setTimeout(async () => {
-    // This asks with a citizen of its own. That of a watch would keep a connection open which it does not need.
+    // Use a separate client: a watch's own would be left with an open connection that it does not need.
     const asking = new Citizen({ ...options, deadlineMs: times.signOfLifeMs })
     const why = await asking.status({ signal: ended.signal }).then(
       ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),

@@ -4,9 +4,9 @@ import { RANK, type Resolved, rankOf, type Settings, type Sources } from './sett
 const REPEATED = ['config', 'charter', 'at', 'dir', 'secret-file', 'tls-ca', 'round-trip']
 
 /**
- * The flags with which another command reaches the parliament of this one. None of them has a secret.
+ * Returns the flags that a suggested command needs to reach the same parliament. None contains a secret.
  * @param flags as they were typed
- * @param options with `hasVariables`, the other command is taken to have the variables of this one
+ * @param options `hasVariables` assumes that the suggested command has the same environment variables
  */
 export function reachingFlags(
   flags: Sources['flags'],
@@ -18,15 +18,16 @@ export function reachingFlags(
   const reaching: Record<string, ShellFlags[string]> = {}
   // A variable may have been set for this one command, so it becomes a flag.
   for (const name of REPEATED) reaching[name] = textsOf(flags[name] ?? (isVariable(name) ? values[name] : null))
-  // As a flag, the folder would win over the addresses that were used.
+  // Omit `dir`: as a flag, it would override the addresses that were actually used.
   if (flags.dir === undefined && values.at != null) reaching.dir = null
   const url = values.url as ParliamentUrl | null | undefined
-  // The advised commands ask priests and have no --god. Without an address they would go to the folder's island.
+  // Suggested commands have no `--god`. Add a placeholder address, or they would default to the local cluster.
   if (flags.god !== undefined && values.charter == null && url == null)
     return { ...reaching, at: 'ADDRESS_OF_A_PRIEST', dir: null }
   if (url == null || rankOf(origins.url) === RANK.CONFIG) return reaching
   if (hasVariables && origins.url !== '--url') return reaching
-  // The user puts the URL back in. If it is left out, the line fails instead of going to another parliament.
+  // Hide a URL with credentials behind a placeholder. Unless the user fills it in, the command fails instead of
+  // reaching another parliament.
   if (origins.url === '--url' && (url.secret ?? url.ca) !== undefined)
     return { ...reaching, at: textsOf(flags.at), url: 'URL' }
   return { ...reaching, at: textsOf(values.at), dir: values.at == null ? (reaching.dir ?? null) : null }

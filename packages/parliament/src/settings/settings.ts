@@ -7,38 +7,41 @@ import { cleanText, definedOf, hideCredentials, listOf, ParliamentError } from '
  */
 export interface Setting<T> {
   /**
-   * `value` takes one value. `list` may be given several times, and splits at commas. `switch` takes none.
-   * `optional value` takes one value or none, which reads as the empty text.
+   * `value` takes one value. `list` is repeatable, and splits at commas. `switch` takes none. `optional value` takes
+   * one or none, which reads as ''.
    */
   readonly kind: 'value' | 'list' | 'switch' | 'optional value'
   readonly describe: string
   readonly env?: `PARLIAMENT_${string}`
   readonly default: T
-  /** For a time that waits for the network: its default with this value of `--round-trip`. */
+  /** For a network timeout: computes the default from `--round-trip`. */
   readonly defaultFor?: (roundTripMs: number) => T
   /** How `--help` shows the default. */
   readonly defaultText?: string
   /** All values that are allowed, where these are a few words. */
   readonly choices?: readonly string[]
-  /** In a config file it must be a text: a number there would be a mistake, and not the name of a folder. */
+  /** Whether the value is a path. In a config file it must then be a string, since a number would be a mistake. */
   readonly isPath?: boolean
-  /** No message shows its value. In a config file it must be a text, since a long number would be rounded. */
+  /**
+   * Whether to hide the value in messages. In a config file it must then be a string, since a long number would be
+   * rounded.
+   */
   readonly isSecret?: boolean
   /**
-   * A config file does not set it: there the name may be meant for another command, and would do harm in this one. The
-   * command warns of such a key, except with `silently`, which is for those that the manual lets commands share.
+   * Ignore this key in config files, where it may be meant for another command and would do harm here. The command
+   * warns about it unless this is `silently`, which is for keys that the manual documents as shared.
    */
   readonly isFlagOnly?: true | 'silently'
-  /** @throws RangeError which says what to write instead */
+  /** Parses the value. @throws RangeError which says what to write instead */
   readonly read: (texts: readonly string[]) => T
-  /** The text that `read` takes for a value, where that is not the value itself: `300ms` for 300. */
+  /** The inverse of `read`, where plain conversion is not enough: `300ms` for 300. */
   write?(value: T): string
   /**
    * Compares its value with the other settings, before `supply`. It is not called for null.
    * @returns warnings. @throws ParliamentError USAGE
    */
   check?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<readonly string[]>
-  /** For a setting that stands for several others: the values that replace theirs. It is not called for null. */
+  /** For a setting that implies others, such as `--charter`: returns their new values. It is not called for null. */
   supply?(value: NonNullable<T>, resolved: Resolved<Settings>): Promise<Readonly<Record<string, unknown>>>
 }
 
@@ -50,7 +53,7 @@ export type Origin = string
 
 export const RANK = { DEFAULT: 0, CONFIG: 1, VARIABLE: 2, FLAG: 3 } as const
 
-/** A flag counts more than a variable, and that more than a config file. */
+/** Returns an origin's priority: flag over variable over config file over default. */
 export function rankOf(origin: Origin = 'default'): number {
   if (origin === 'default') return RANK.DEFAULT
   return origin.startsWith('--') ? RANK.FLAG : origin.startsWith('PARLIAMENT_') ? RANK.VARIABLE : RANK.CONFIG
@@ -70,7 +73,7 @@ export interface Sources {
 
 type Options<T> = Pick<Setting<T>, 'env' | 'default' | 'defaultFor' | 'defaultText' | 'isSecret' | 'isFlagOnly'>
 
-/** Reads one value. Its fields become those of the setting. @throws RangeError which says what to write instead */
+/** Parses one value. Its properties are copied to the setting. @throws RangeError which says what to write instead */
 export type Reader<T> = ((text: string) => T) & Pick<Setting<T>, 'choices' | 'isPath' | 'write'>
 
 export const value = <T>(describe: string, read: Reader<T>, options: Options<T>): Setting<T> => ({
@@ -85,7 +88,7 @@ export const value = <T>(describe: string, read: Reader<T>, options: Options<T>)
   },
 })
 
-/** A setting that is null unless it is given. `defaultText` says in the help what holds then. */
+/** Defines a setting that defaults to null. `defaultText` describes the default behaviour in the help. */
 export const orNull = <T>(describe: string, read: Reader<T>, defaultText: string, env?: `PARLIAMENT_${string}`) =>
   value<T | null>(describe, read, { ...definedOf({ env }), defaultText, default: null })
 
@@ -105,11 +108,11 @@ export const flag = (describe: string): Setting<boolean> => ({
   kind: 'switch',
 })
 
-/** A value as a user would write it: one text for each time that the flag is given. */
+/** Formats a value as a user would write it, one string per occurrence of the flag. */
 export const textsFor = (setting: Setting<unknown>, of: unknown): string[] =>
   of === null ? [] : [setting.write?.(of) ?? of].flat().map(String)
 
-/** @throws ParliamentError USAGE which names the place of the wrong value */
+/** Resolves each setting's value and origin. @throws ParliamentError USAGE naming the origin of an invalid value */
 export function resolveSettings<S extends Settings>(settings: S, sources: Sources): Resolved<S> {
   const values: Record<string, unknown> = {}
   const origins: Record<string, Origin> = {}
@@ -172,7 +175,7 @@ const textsOf = (given: unknown): readonly string[] | null =>
 
 const textOf = (given: unknown): string => (typeof given === 'object' ? JSON.stringify(given) : String(given))
 
-/** @throws ParliamentError USAGE which names the place of the wrong value */
+/** Parses a value. @throws ParliamentError USAGE naming `origin` if it is invalid */
 export function readOrRefuse<T>(
   setting: Pick<Setting<T>, 'read' | 'isSecret'>,
   origin: Origin,
@@ -189,7 +192,7 @@ export function readOrRefuse<T>(
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
-/** What a word says about a switch; null if it says nothing. */
+/** Parses a boolean word such as `yes` or `off`. Returns null for any other. */
 export function switchWord(text: string): boolean | null {
   const word = cleanText(text).toLowerCase()
   return ['true', 'yes', 'on', '1'].includes(word) ? true : ['false', 'no', 'off', '0'].includes(word) ? false : null

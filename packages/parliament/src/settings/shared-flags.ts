@@ -3,8 +3,6 @@ import { cleanText, fileText, ParliamentError, type ParliamentUrl, ROUND_TRIP_MS
 import { flag, type Resolved, type Setting, type Settings, value } from './settings.js'
 import { duration, fileBytes, type HostPort, oneOf, roundTripTime, secretPath, shownPath } from './value-parsers.js'
 
-// Flags that several commands share.
-
 /** `--round-trip` of every command that listens or connects. */
 export const roundTrip = value(
   'the longest round trip to expect, up to 2s; default times grow with it',
@@ -16,7 +14,7 @@ export const roundTrip = value(
   },
 )
 
-/** The default of a time that waits for the network, in whole seconds. The arguments are those of {@link stretch}. */
+/** Returns the default of a network timeout, which grows with `--round-trip`. See {@link stretch} for the arguments. */
 export const networkDefault = (usualMs: number, roundTrips = 0) => ({
   defaultText: `${usualMs / 1_000}s`,
   default: usualMs,
@@ -26,7 +24,7 @@ export const networkDefault = (usualMs: number, roundTrips = 0) => ({
 /** `--deadline` of every command that asks a priest or god to do something. */
 export const deadline = value('how long to try', duration, networkDefault(10_000))
 
-/** Starts now. @returns how many ms are left: at least 1, since a socket cannot be given less */
+/** Starts a countdown, and returns a function that gives the ms left: at least 1, the smallest socket timeout. */
 export function countdown(ms: number): () => number {
   const end = performance.now() + ms
   return () => Math.max(1, Math.ceil(end - performance.now()))
@@ -39,14 +37,12 @@ export const secretFile: Setting<string | null> = value<string | null>(
   { env: 'PARLIAMENT_SECRET_FILE', default: null, isSecret: true },
 )
 
-/** `--accept-secrets` of `god`, `priest` and `up`. */
 export const acceptSecrets = value<string | null>(
   'a folder with more secrets that are accepted, one in each file, while the main secret is being changed',
   secretPath,
   { env: 'PARLIAMENT_ACCEPT_SECRETS', defaultText: 'none', default: null, isSecret: true },
 )
 
-/** `--rights` of `priest`, `up` and `url`. */
 export const rightsFile = value<string | null>(
   'a JSON file with secrets for clients that may only use some keys and locks',
   secretPath,
@@ -58,20 +54,20 @@ export const rightsFile = value<string | null>(
   },
 )
 
-/** Whether any setting is given that can replace a part of a charter or a URL. Only then is `mixing.ts` loaded. */
+/** Whether any given setting can override part of a charter or a URL. Only then is `mixing.ts` loaded. */
 export const mayMix = ({ origins }: Resolved<Settings>): boolean =>
   ['at', 'god', 'secret-file', 'tls-ca', 'rights', 'accept-secrets'].some(
     (name) => (origins[name] ?? 'default') !== 'default',
   )
 
-/** No secret is longer. A larger file is not the one that the user meant. */
+/** The maximum size of a secret. A larger file is assumed to be the wrong file. */
 export const SECRET_BYTES_MAX = 4_096
 
 /**
- * Reads the secret, without white space before and after it.
- * @param path null: there is no secret, or that of the URL
- * @returns to be spread into options
- * @throws ParliamentError USAGE, which never shows what is in the file
+ * Reads the secret, trimmed of white space.
+ * @param path if null, the secret of `url` is used, if any
+ * @returns an object to spread into options
+ * @throws ParliamentError USAGE, which never reveals the file's content
  */
 export function secretFrom(path: string | null, url?: ParliamentUrl | null): { readonly secret?: string } {
   if (path === null) return url?.secret === undefined ? {} : { secret: url.secret }
@@ -82,7 +78,7 @@ export function secretFrom(path: string | null, url?: ParliamentUrl | null): { r
   }
 }
 
-/** @param cause what reading the file of `--secret-file`, or {@link secretIn}, has thrown */
+/** @param cause the error from reading `--secret-file`, or from {@link secretIn} */
 export function unusableSecretFile(path: string, cause: unknown): ParliamentError {
   const why =
     cause instanceof RangeError
@@ -92,8 +88,8 @@ export function unusableSecretFile(path: string, cause: unknown): ParliamentErro
 }
 
 /**
- * A file is one secret, however many lines it has: `openssl rand -base64 64` writes two.
- * @throws RangeError which ends a sentence that begins with the name of the file
+ * Parses a secret file. All its lines form one secret: `openssl rand -base64 64` writes two.
+ * @throws RangeError whose message is meant to follow the file name
  */
 export function secretIn(bytes: Uint8Array): string {
   const secret = fileText(bytes).trim()
@@ -109,7 +105,6 @@ export const archiveFormat = value<'prose' | 'csv' | 'first'>(
   { defaultText: 'prose', default: 'prose' },
 )
 
-/** `--insecure` of every command that listens. */
 export const insecure = flag('listen beyond this machine without a secret, although anyone can connect')
 
 type ListenerValues = { readonly listen: HostPort; readonly 'secret-file': string | null; readonly insecure: boolean }

@@ -18,14 +18,12 @@ const pemPath: Reader<string> = Object.assign(
 const pemFile = (describe: string, env: `PARLIAMENT_${string}`, defaultText: string): Setting<string | null> =>
   value<string | null>(describe, pemPath, { env, defaultText, default: null, isSecret: true })
 
-/** `--tls-ca` of every command that connects. */
 export const tlsCa = pemFile(
   'a PEM file with the authorities to trust for wss://',
   'PARLIAMENT_TLS_CA',
   'those that Node knows',
 )
 
-/** `--tls-name` of `serve`. */
 export const tlsName = list<readonly string[]>(
   "another name or IP address for the certificate that it issues, such as a load balancer's; repeatable",
   (texts) => texts,

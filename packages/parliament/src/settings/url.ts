@@ -17,8 +17,8 @@ function urlFrom(text: string): ParliamentUrl {
 }
 
 /**
- * `--url` of every command that connects. It must stand before `charter` in their settings. A setting for the addresses,
- * the secret or the authorities replaces that part of it, unless it comes from a place that counts less.
+ * `--url` of every command that connects. It must precede `charter` in their settings. A separate setting for the
+ * addresses, secret or CAs overrides that part of the URL, unless its origin has lower priority.
  */
 export const parliamentUrl: Setting<ParliamentUrl | null> = {
   ...value<ParliamentUrl | null>('what "parliament url" prints, for addresses, secret and authority', urlFrom, {
@@ -34,7 +34,8 @@ export const parliamentUrl: Setting<ParliamentUrl | null> = {
       throw new ParliamentError('USAGE', `${origins.url} and ${origins.charter} both name a parliament: give only one`)
     const unlessOutranked = (name: string, own: unknown) => (own === undefined || lead(name) >= 0 ? values[name] : null)
     const name = 'god' in values ? 'god' : 'at'
-    // The god of an island has a port of its own, which no URL names.
+    // Prefer a local cluster's god over a URL from a variable or config file: that god has its own port, which no URL
+    // contains.
     const isForIsland = name === 'god' && origins.url !== '--url' && existsSync(join(String(values.dir), 'island.json'))
     const addresses = (isForIsland || lead(name) >= 0 ? values[name] : url.at) as readonly string[] | null
     return {

@@ -18,8 +18,8 @@ import {
 import { statOf } from '../stat-of.js'
 import type { Reader } from './settings.js'
 
-// Readers of settings come first. Each takes a text as the user gave it, and throws a RangeError that says what to
-// write instead. White space and quotation marks around it do not count: files of environment variables keep them.
+// Parsers for setting values. Each takes the user's raw text, and throws a RangeError that says what to write instead.
+// Surrounding white space and quotes are ignored, since env files may keep them.
 
 const MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const
 
@@ -34,17 +34,17 @@ const durationUpTo =
 
 const writeMs = (ms: number): string => `${ms}ms`
 
-/** `500ms`, `10 s`, `1m`, `1h`: whole ms from 1 up to an hour. */
+/** Parses `500ms`, `10 s`, `1m` or `1h` into whole ms, from 1 up to an hour. */
 export const duration = Object.assign(durationUpTo(MS.h, '1h'), { write: writeMs })
 
-/** The same up to a year, also in days: `30d`. */
+/** Like `duration`, but up to a year, such as `30d`. */
 export const keyTtl = durationUpTo(KEY_TTL_MS_MAX, `${KEY_TTL_MS_MAX / MS.d}d`)
 
-/** The same, or `0` with any unit or none. */
+/** Like `duration`, but also accepts `0`, with or without a unit. */
 export const durationOrNone = (text: string): number =>
   /^0\s*(?:ms|s|m|h)?$/i.test(cleanText(text)) ? 0 : duration(text)
 
-/** `800ms`, `0.8s`, `412.7 ms` as ping prints it: rounded to whole ms. */
+/** Parses `800ms`, `0.8s`, or ping's `412.7 ms`, rounding to whole ms. */
 export function roundTripTime(text: string): number {
   const [, number, unit] = /^(\d{1,9}(?:\.\d{1,9})?)\s*(ms|s)$/.exec(cleanText(text).toLowerCase()) ?? []
   const ms = Number(number) * (unit === 's' ? MS.s : MS.ms)
@@ -66,8 +66,8 @@ const MIB = 1024 * 1024
 const UNITS = { mib: MIB, gib: 1024 * MIB, mb: 1_000_000, gb: 1_000_000_000 } as const
 
 /**
- * `512MiB`, `2 GiB`, `500MB`: whole bytes from `least` on.
- * @param or another word that the setting takes
+ * Returns a parser of sizes such as `512MiB`, `2 GiB` or `500MB`, of at least `least` bytes.
+ * @param or another word that the setting accepts, for the error message
  */
 export const size =
   (least: number, or?: string) =>
@@ -108,7 +108,7 @@ hostPort.write = hostPortText
 /** Whether the host stands for all addresses of this machine. Others cannot connect to such an address. */
 export const isWildcard = (host: string): boolean => host === '0.0.0.0' || host === '::'
 
-/** Each `ws://host:port`. */
+/** Parses addresses of the form `ws://host:port`. */
 export function urls(texts: readonly string[]): readonly string[] {
   try {
     return addressesFrom(texts)
@@ -148,9 +148,8 @@ export const oneOf = <T extends string>(choices: readonly T[]): Reader<T> => {
 export const level: Reader<Level> = oneOf(LEVELS)
 
 /**
- * The path of a file or folder. What a shell would have replaced is replaced or refused here, since flags like
- * `--dir=~/island` and files of environment variables reach the program as they are. A path that exists as it is
- * written is taken as it is.
+ * Parses a path. It expands `~` and rejects other shell syntax, since `--dir=~/island` and env files reach the program
+ * unexpanded. A path that exists as written is accepted unchanged.
  */
 export const path: Reader<string> = Object.assign(
   (given: string): string => {
@@ -159,17 +158,17 @@ export const path: Reader<string> = Object.assign(
     if (text === '') throw new RangeError('it must not be empty')
     if (/^~(?=[/\\]|$)/.test(text)) return join(homedir(), text.slice(1))
     const [upToIt, sign] = FOR_SHELLS.exec(text) ?? []
-    // A folder may have such a name, also one that the path goes through.
+    // Accept apparent shell syntax if a folder of that literal name exists.
     if (upToIt === undefined || sign === undefined || existsSync(upToIt)) return text
     throw new RangeError(`${sign} is expanded only by a shell: write the whole path, or make such a folder first`)
   },
   { isPath: true },
 )
 
-/** Another user's home, a variable, a comment behind the value, or a single quotation mark. */
+/** Matches unexpanded shell syntax: `~user`, a variable, a trailing comment, or an unmatched quote. */
 const FOR_SHELLS = /^.*?(^~[^/\\]+|\$\{\w+\}|(?<![^/\\])\$\w+|%\w+%|(?<=\s)#|^["'])[^/\\]*/s
 
-/** The path of a file with a secret or a key. Its refusal quotes no part of it, since it may be the secret itself. */
+/** Parses the path of a secret or key file. Errors do not quote the input, since it may be the secret itself. */
 export const secretPath: Reader<string> = Object.assign(
   (given: string): string => {
     try {
@@ -182,27 +181,25 @@ export const secretPath: Reader<string> = Object.assign(
   { isPath: true },
 )
 
-/** A text of fewer bytes is no secret and no key. */
+/** A shorter string cannot be a secret or a key. */
 const HARMLESS_BYTES = 16
 
 /**
- * How a message names a file with a secret or a key. People give the secret itself in its place, so the path is shown
- * only if it is too short for that, or if it or its first folder exists.
+ * Masks the path of a secret or key file for messages, since people sometimes pass the secret itself. The path is shown
+ * only if it is too short to be a secret, or if it or its first folder exists.
  */
 export function shownPath(path: string): string {
   const [first = path] = /^\/?[^/]+\//.exec(path) ?? []
   return Buffer.byteLength(path) < HARMLESS_BYTES || existsSync(first) ? path : '********'
 }
 
-/**
- * Node puts this character in place of bytes of a command line that are not UTF-8. Two different keys would become one.
- */
+/** Node substitutes this for invalid UTF-8 in arguments, which could turn two different keys into one. */
 const REPLACED = '\u{FFFD}'
 
 /**
- * Refuses an argument where it is not certain which bytes the user gave.
+ * Rejects an argument that may have been invalid UTF-8.
  * @param what names the argument in the message: `the key`
- * @param instead says what to do
+ * @param instead the advice in the message
  * @throws ParliamentError USAGE
  */
 export function utf8Argument(what: string, text: string, instead: string): string {
@@ -213,7 +210,7 @@ export function utf8Argument(what: string, text: string, instead: string): strin
 /** @throws ParliamentError USAGE, as for {@link utf8Argument} */
 export const keyArgument = (key: string): string => utf8Argument('the key', key, 'encode it, for example as base64')
 
-/** The prefix and why it is probably not what was meant, although keys may begin with it; null if nothing says so. */
+/** Describes a likely typo in a prefix (a trailing `*`, or surrounding space), or returns null. */
 export function slipIn(prefix: string): string | null {
   if (/\*\/?$/.test(prefix)) return `${quoted(prefix)}: a prefix is not a pattern, so leave out the * at its end`
   if (prefix === prefix.trim()) return null
@@ -221,8 +218,8 @@ export function slipIn(prefix: string): string | null {
 }
 
 /**
- * A value as it was given; `-` stands for all that comes on stdin, byte for byte.
- * @throws ParliamentError USAGE; TOO_LARGE at the limit already, since stdin may never end
+ * Returns the argument, or for `-` all of stdin, byte for byte.
+ * @throws ParliamentError USAGE; TOO_LARGE as soon as the limit is exceeded, since stdin may never end
  */
 export async function valueOrStdin(given: string): Promise<string> {
   if (given !== '-') return utf8Argument('the value', given, 'write - and give it on stdin')
@@ -239,7 +236,7 @@ export async function valueOrStdin(given: string): Promise<string> {
 }
 
 /**
- * The bytes of a text for a law of the user's own; `-` stands for all that comes on stdin.
+ * Like {@link valueOrStdin}, but returns bytes, for a custom law.
  * @param what names them in messages: `the decree`
  * @throws ParliamentError as {@link valueOrStdin} does
  */
@@ -261,8 +258,8 @@ async function stdinBytes(what: string): Promise<Buffer> {
 }
 
 /**
- * Reads a small file. It stops one byte after the limit, so that a file without an end is refused too.
- * @throws RangeError which ends a sentence that begins with the name of the file; errors of the file system
+ * Reads a small file. It stops one byte after the limit, so that an endless file is rejected too.
+ * @throws RangeError whose message is meant to follow the file name; file system errors
  */
 export function fileBytes(path: string, bytesMax: number): Uint8Array {
   const bytes = new Uint8Array(bytesMax + 1)
@@ -291,7 +288,7 @@ export function priestArgument(text: string): Name {
   }
 }
 
-/** @param placeIn gives null for a text that is no cursor */
+/** Returns a parser for a decree number or a watch cursor. @param placeIn returns null for an invalid cursor */
 export const decreeOrCursor =
   (placeIn: (text: string) => object | null) =>
   (text: string): number | string => {

@@ -6,10 +6,10 @@ import type { Settings, Sources } from './settings.js'
 
 const PREFIX = 'PARLIAMENT_'
 
-/** What `lock` and `watch` set for their command, which may call `parliament` in turn. */
+/** The variables that `lock` and `watch` set for their child command, which may itself call `parliament`. */
 const FOR_COMMANDS: readonly string[] = ['PARLIAMENT_TOKEN', 'PARLIAMENT_DECREE']
 
-/** What other programs call a setting. */
+/** Other programs' names for our variables, for "did you mean" hints. */
 const OTHER_NAMES: Readonly<Record<string, readonly string[]>> = {
   URL: ['URI', 'DSN'],
   AT: ['URLS', 'ADDR', 'ADDRESS', 'ADDRESSES', 'ENDPOINT', 'ENDPOINTS', 'HOST', 'HOSTS', 'SERVER', 'SERVERS'],

@@ -27,7 +27,7 @@ export const loadedIn = ({ priests }: Found): LoadedCharter[] =>
   [...priests].flatMap(([name, visit]) => (visit?.status?.name === name && visit.loaded) || [])
 
 export function compareAll(local: LocalCharter, found: Found): Compared[] {
-  // Without a key of its own, this copy can still show that the priests' keys differ.
+  // If the local charter has no `ca.key`, take one priest's issuer as the reference, to still detect differing keys.
   const issuer = local.issuer ?? loadedIn(found).find(usesCaKey)?.issuer ?? null
   return [...found.priests].map(([name, visit]) => {
     const [state, ...reasons] = compare(name, visit, { ...local, issuer })
@@ -74,7 +74,7 @@ function compare(name: string, visit: Visit | undefined, local: LocalCharter): [
   return [reasons.length === 0 ? 'same' : 'differs', ...reasons]
 }
 
-/** A main secret that a priest only knows as that of an entry does not count. */
+/** Whether the priest rejected a main secret, or accepted it only as the secret of an entry in its rights file. */
 const isRefused = (answer: PriestAnswer): boolean =>
   answer.secretError !== null || statusIn(answer)?.entry !== undefined
 

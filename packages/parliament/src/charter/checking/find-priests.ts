@@ -3,22 +3,22 @@ import { decodeClients, type LoadedCharter, neededNames, type RollState, rollOf,
 import { statusIn } from '../../commands/ask-all-priests.js'
 import type { LocalCharter } from './local-charter.js'
 
-// Finds the priests that must have the charter, and keeps away from those that were removed.
+// Discovers the priests that must have the charter, without connecting to those that were removed from the roll.
 
-/** What has come of dialling one address with each secret of the charter. */
+/** The result of connecting to one address with each secret of the charter. */
 export interface Visit {
   readonly url: string
-  /** That to the main secret comes first. */
+  /** The main secret's answer comes first. */
   readonly answers: readonly PriestAnswer[]
-  /** These two are from the first secret that was let in. */
+  /** `status` and `loaded` come from the first secret that the priest accepted. */
   readonly status: Told | null
   readonly loaded: LoadedCharter | null
 }
 
 export interface Found {
-  /** Null if nobody tells it, or if priests of several parliaments answer. */
+  /** Null if no priest reports the roll, or if priests of several parliaments answer. */
   readonly roll: RollState | null
-  /** The seats and the connected learners, by name. The visit is missing if no address is known. */
+  /** The priests on the roll and the connected learners, by name. The value is undefined if no address is known. */
   readonly priests: ReadonlyMap<string, Visit | undefined>
   /** The addresses at which priests dial each other, by name. */
   readonly addresses: ReadonlyMap<string, string>
@@ -29,7 +29,11 @@ export interface Found {
 
 export type Ask = (url: string, secret: string) => Promise<PriestAnswer>
 
-/** @param given where to begin. They are tried one by one, since only an answer shows which must not be dialled */
+/**
+ * Finds the priests and asks each which charter it has loaded.
+ * @param given the starting addresses. They are tried one by one, since only an answer reveals which of them belong to
+ * removed priests and must not be contacted
+ */
 export async function findPriests(local: LocalCharter, given: readonly string[], ask: Ask): Promise<Found> {
   const visits = new Map<string, Visit>()
   const visit = async (url: string) => {
@@ -47,7 +51,7 @@ export async function findPriests(local: LocalCharter, given: readonly string[],
 async function visitAt(url: string, { secret, otherSecrets }: LocalCharter, ask: Ask): Promise<Visit> {
   const answers = await Promise.all([secret, ...otherSecrets].map((each) => ask(url, each)))
   const { reply, welcome } = answers.find(statusIn) ?? {}
-  // Through a load balancer each secret may have reached another priest.
+  // Behind a load balancer, the connection for each secret may have reached a different priest.
   const isOnePriest = new Set(answers.flatMap((answer) => answer.welcome?.name ?? [])).size === 1
   if (reply?.type !== 'status' || !isOnePriest) return { url, answers, status: null, loaded: null }
   const status = { ...reply.status, absent: false, parliament: welcome?.parliament ?? null }
@@ -62,7 +66,7 @@ function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: 
   const removed: string[] = (roll?.former ?? []).map(({ name }) => name).filter((name) => !needed.has(name))
   const heard = visits.filter(({ status }) => status !== null && !removed.includes(status.name))
   const peers = heard.flatMap(({ loaded }) => loaded?.peers ?? [])
-  // Later ones win. A priest that is connected has told its address itself.
+  // Later entries win in the map, so connected peers go last: their addresses are self-reported.
   const withUrls = [...peers, ...peers.filter(({ isConnected }) => isConnected)]
   const addresses = new Map(withUrls.flatMap(({ name, url }) => (url === null ? [] : [[name, withTls(url)] as const])))
   const forClients = heard.flatMap(({ answers }) => Object.entries(answers.find(statusIn)?.welcome?.priests ?? {}))
@@ -83,7 +87,7 @@ function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: 
   const all = [...new Set([...needed, ...connected, ...answering, ...addresses.keys()])].filter(
     (name) => !removed.includes(name),
   )
-  // A learner may have lost its connection just because it lacks the charter.
+  // Also count a learner that rejects the connection: an outdated charter may be the reason why it is disconnected.
   const counts = (name: string) => [...needed, ...connected, ...answering].includes(name) || isShutOutAt(visitOf(name))
   const names = all.filter(counts).sort()
   const missing = all.filter((name) => !answering.includes(name))
@@ -94,7 +98,7 @@ function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: 
     removed,
     away: all.filter((name) => !counts(name)),
     isShunned,
-    /** A priest without a president may not have heard of a removal. */
+    /** A priest without a president may have a stale roll that misses a removal. */
     isCurrent: roll !== null && heard.some(({ status }) => status?.president != null),
     unasked: [...given.filter((url) => !isShunned(url)), ...(roll === null ? [] : missing.flatMap(urlsOf))],
   }

@@ -8,18 +8,20 @@ import { readSecrets } from '../../reloading/secrets.js'
 import { type Charter, charterFile, NEW_SECRET, OLD_SECRET, readCharter } from '../charter.js'
 
 export interface Authority {
-  /** Its fingerprint. */
+  /** The SHA-256 fingerprint of the CA certificate. */
   readonly id: string
   readonly pem: string
-  /** Whether `init` or `authority` has made it. */
+  /** Whether `parliament init` or `parliament authority` created this CA. */
   readonly isOwn: boolean
 }
 
-/** All of a charter that priests load, and the files of a change that is under way. */
+/**
+ * The charter on this machine: all that priests load from it, plus the files of an unfinished secret or CA rotation.
+ */
 export interface LocalCharter extends Charter {
-  /** The secrets of the files `accepted-*`, by the names of those. */
+  /** The secrets in the `accepted-*` files, by file name. */
   readonly accepted: ReadonlyMap<string, string>
-  /** Each of those but the main secret, once. */
+  /** The distinct secrets in `accepted`, without the main secret. */
   readonly otherSecrets: readonly string[]
   /** Whether a new secret is accepted, and is yet to become the main one. */
   readonly awaitsNewSecret: boolean
@@ -28,16 +30,19 @@ export interface LocalCharter extends Charter {
   readonly trusted: readonly Authority[]
   /** Whether `cat` can append a certificate to `ca.crt`, which needs UTF-8 and a line end in both files. */
   readonly canAppend: boolean
-  /** The id of the authority of `ca.key`. A copy that only runs commands may lack that file. */
+  /** The id of the CA that `ca.key` belongs to, or null. A machine that only runs commands may not have that file. */
   readonly issuer: string | null
-  /** Whether `ca.key` fits no authority, which does no harm where all priests have `--tls-cert`. */
+  /** Whether `ca.key` matches no trusted CA. That is harmless if all priests use `--tls-cert`. */
   readonly hasStrayKey: boolean
-  /** That of `ca.crt.new`. */
+  /** The CA in `ca.crt.new`, or null. */
   readonly newAuthority: Authority | null
   readonly hasNewKey: boolean
 }
 
-/** @throws ParliamentError USAGE for a charter that a priest could not use, now or after the next step */
+/**
+ * Reads the charter in `dir`.
+ * @throws ParliamentError USAGE if a priest could not use it, now or after the next rotation step
+ */
 export async function readLocalCharter(dir: string): Promise<LocalCharter> {
   const charter = readCharter(dir)
   const { files, secret } = charter
@@ -59,7 +64,8 @@ export async function readLocalCharter(dir: string): Promise<LocalCharter> {
     ...charter,
     accepted,
     otherSecrets: [...new Set(accepted.values())].filter((text) => text !== secret),
-    // If the main secret is a third one, as after a theft during a change, both others must end.
+    // False if the main secret is neither the old nor the new one, as after a theft in mid-rotation: both of those must
+    // then be revoked.
     awaitsNewSecret: accepted.get(OLD_SECRET) === secret && (accepted.get(NEW_SECRET) ?? secret) !== secret,
     entries: Object.keys(rights),
     rightsDigest: rightsDigestOf(checkSecrets({ secret, rights }, true)),
@@ -79,7 +85,7 @@ function authorityOf(pem: string): Authority {
   return { id: fingerprint256, pem, isOwn: /^CN=Paxon charter [\da-f]{8}$/.test(subject) }
 }
 
-/** Null if there is no such file, and undefined if the key fits none of them. */
+/** Returns the CA that the key belongs to: null if `keyFile` does not exist, undefined if no CA matches. */
 function ownerOf(keyFile: string, authorities: readonly Authority[]): Authority | null | undefined {
   if (!existsSync(keyFile)) return null
   const key = createPrivateKey(cleanPrivateKey(bytesOf(keyFile), keyFile))

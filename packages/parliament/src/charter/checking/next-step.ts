@@ -4,7 +4,7 @@ import { NEW_SECRET, OLD_SECRET } from '../charter.js'
 import { usesCaKey } from './differences.js'
 import type { Authority, LocalCharter } from './local-charter.js'
 
-// Where a change of the secret or the CA stands, and how it goes on once every priest has the charter.
+// Determines the stage of a secret or CA rotation, and the next step once every priest has loaded the charter.
 
 export type SecretStage = 'settled' | 'new accepted' | 'old accepted' | 'files left' | 'unclear'
 export type AuthorityStage =
@@ -17,7 +17,7 @@ export type AuthorityStage =
 
 export interface Step {
   readonly does: 'trust new' | 'use new secret' | 'end old secret' | 'tidy' | 'use new key' | 'end old authority'
-  /** For a POSIX shell. */
+  /** Commands for a POSIX shell. */
   readonly lines: readonly string[]
 }
 
@@ -34,16 +34,21 @@ export function authorityStageOf({ newAuthority, trusted, issuer, hasNewKey }: L
   return trusted.some(({ id }) => id === newAuthority.id) ? 'new trusted' : 'new written'
 }
 
-/** Only authorities that Paxon has made are ever removed. Others may serve what no priest knows of. */
+/**
+ * Whether a CA is to be removed. Only CAs that Paxon created are, since others may have uses that no priest knows of.
+ */
 const isOld = ({ id, isOwn }: Authority, { newAuthority }: LocalCharter): boolean => isOwn && id !== newAuthority?.id
 
-/** Whether a priest was given a certificate of the old CA, which a new `ca.key` does not replace. */
+/** Whether a priest uses a `--tls-cert` from the old CA. Swapping `ca.key` does not replace such a certificate. */
 export const needsOldAuthority = (loaded: LoadedCharter, local: LocalCharter): boolean =>
   authorityStageOf(local) === 'old trusted' &&
   !usesCaKey(loaded) &&
   local.trusted.some((each) => each.id === loaded.issuer && isOld(each, local))
 
-/** The new key waits for the new secret, so that one new URL gives a client both. */
+/**
+ * Returns the next rotation steps. The CA key is swapped only after the secret, so that clients need just one new URL
+ * for both changes.
+ */
 export function nextSteps(local: LocalCharter, loaded: readonly LoadedCharter[]): Step[] {
   const [secret, authority] = [secretStageOf(local), authorityStageOf(local)]
   const path = (name: string) => shellWord(join(local.dir, name).replace(/^-/, './-'))

@@ -45,7 +45,6 @@ const STEPS: Readonly<Record<Step['does'], string>> = {
 
 const HOW_TO_COPY = 'The copy must also delete files that you have removed, as "rsync --delete" does.'
 
-/** The report for people. It ends with what to do next. */
 export function reportText(report: CharterReport, { dir, files }: Charter, isForCompose = false): string {
   const paragraphs = [
     [`${SECRET[report.secret]} ${AUTHORITY[report.authority]}`],
@@ -57,14 +56,14 @@ export function reportText(report: CharterReport, { dir, files }: Charter, isFor
     configLines(report, files.config),
     usersLines(report),
     trustLines(report, files.ca),
-    // Under Compose root makes the new files, and the priest of this machine reads the same folder as user 1000.
+    // Under Docker Compose, root creates the new files, but the local priest reads them as user 1000.
     nextLines(report, isForCompose ? [`chown -R 1000 ${shellWord(dir)}`] : []),
   ]
   const text = paragraphs.flatMap((lines) => (lines.length > 0 ? lines.join('\n') : [])).join('\n\n')
   return withoutControls(isForCompose ? forCompose(text) : text, '\n')
 }
 
-/** Why a report is not ready. */
+/** Explains why `report.isReady` is false. */
 export function obstacleIn({ priests, isRollKnown, leaving, oldSecretUsers }: CharterReport): string {
   const connected = oldSecretUsers.filter(({ isConnected }) => isConnected).length
   return [

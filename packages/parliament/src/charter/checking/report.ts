@@ -14,15 +14,15 @@ import {
   secretStageOf,
 } from './next-step.js'
 
-/** A program that uses the old main secret or an account from it, or has done so. */
+/** A client that uses or has used the old main secret, or an account secret derived from it. */
 export interface OldSecretUser {
   readonly label: string
   readonly account: string | null
   readonly isConnected: boolean
   readonly agoMs: number
-  /** A program of this name and machine has used the new secret since. That may be another program. */
+  /** Whether a client with the same name and host has since used the new secret. It may be a different program. */
   readonly hasMoved: boolean
-  /** Prints its new URL, or its token. */
+  /** The command line that prints the client's new URL or token. */
   readonly line: string
 }
 
@@ -35,20 +35,24 @@ export interface CharterReport {
   readonly authority: AuthorityStage
   readonly priests: readonly Compared[]
   readonly removed: readonly string[]
-  /** Those that an unfinished change of the roll removes. They are still needed, but should get no new secret. */
+  /** Priests that an unfinished roll change removes. They are still needed, but should not get a new secret. */
   readonly leaving: readonly string[]
   readonly away: readonly string[]
   readonly oldSecretUsers: readonly OldSecretUser[]
   readonly hasMoreClients: boolean
-  /** Those who need the new CA before the next step, although their secret may not show that. */
+  /**
+   * Rights file entries and HTTP clients that must trust the new CA before the next step. The secret that they use may
+   * not reveal whether they do.
+   */
   readonly mustTrust: { readonly entries: readonly { name: string; line: string }[]; readonly http: string[] } | null
   /**
-   * Before `ca.key` is swapped: the connected library clients whose URL no change of the secret has shown to be new.
+   * Set before `ca.key` is swapped: connected library clients whose URL may lack the new CA, because no secret rotation
+   * has shown the URL to be new.
    */
   readonly uncheckedClients: readonly string[]
   /** The priests whose `--tls-cert` is from the old CA. */
   readonly oldCertificates: readonly string[]
-  /** `config.json` as it should be, if it differs. An address is null if no priest tells it. */
+  /** What `config.json` should contain, or null if no correction is due. An address is null if it is unknown. */
   readonly config: { readonly priests: readonly string[]; readonly at: readonly (string | null)[] } | null
   readonly next: readonly Step[]
 }
@@ -59,7 +63,7 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
   if (local.hasStrayKey && loaded.some(usesCaKey)) throw strayKey(local.files.caKey, local.files.ca)
   const config = configFor(local, found)
   const urlLine = (entry: string | null) => advice('url', [], { for: entry, present: config !== null })
-  // A priest sorts the uses by the secret that has asked, so only answers to the main one count.
+  // A priest classifies its clients' secrets relative to the one we asked with, so use only answers to the main secret.
   const uses = [...found.priests.values()]
     .flatMap((visit) => (visit?.answers[0] && statusIn(visit.answers[0]) && visit.loaded?.uses) || [])
     .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
@@ -103,7 +107,7 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
 /** These commands always take their secret from a charter, and connect only for a moment. */
 const READ_CHARTER: ReadonlySet<string | null> = new Set(['parliament serve', 'parliament found'])
 
-/** @param uses the connected ones first, and then the latest */
+/** Returns the clients of the old secret. @param uses sorted with connected clients first, then most recent first */
 function oldUsersIn(uses: readonly CharterUse[], urlLine: string): OldSecretUser[] {
   const latest = new Map(firstOfEach(uses, userOf).map((use) => [userOf(use), use]))
   const old = uses.filter(
