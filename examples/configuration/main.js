@@ -1,6 +1,6 @@
 import { Citizen } from 'paxon/client'
 
-/** What an operator does while the service runs. Each change is made when the service has the last one. */
+/** Simulated operator changes. Each is made once the service has seen the previous one. */
 const CHANGES = [
   (settings) => settings.put('log', 'debug'),
   (settings) => settings.put('database', { host: 'db-2', port: 5433 }),
@@ -22,7 +22,7 @@ async function main(at) {
     else writes.push(change(settings))
   })
   await config.ready
-  // The service goes on with the values that it has, and says that they may be stale.
+  // While disconnected, the service keeps its last values and warns that they may be stale.
   config.onTouch((inTouch) => console.warn(inTouch ? 'the configuration is current' : 'the configuration may be stale'))
   await config.done
   // A change can be seen before its write is answered, and `close` fails calls that are still open.

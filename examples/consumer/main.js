@@ -1,6 +1,9 @@
 import { Citizen } from 'paxon/client'
 
-/** Its writes pass together with the cursor, so each change is recorded once. One value could not hold a long trail. */
+/**
+ * Writes to `tx` commit atomically with the cursor, so each change is recorded once. Each step gets its own key, since
+ * one value could not hold a long trail.
+ */
 async function record(changes, tx) {
   let length = Number((await tx.get('trail/length')).value)
   for (const { value } of changes) tx.put(`trail/steps/${String(++length).padStart(12, '0')}`, value ?? 'deleted')

@@ -7,9 +7,9 @@ async function main(at) {
   const steps = [
     () => ada.json('nodes/').register('ada', 'http://10.0.0.1', { ttlMs: 2_000 }),
     () => bob.json('nodes/').register('bob', 'http://10.0.0.2', { signal: leaving.signal }),
-    // Ada dies without a word. Its lease ends two seconds later.
+    // Ada crashes without deregistering. Her lease expires two seconds later.
     () => ada.close(),
-    // Bob says goodbye.
+    // Bob deregisters cleanly.
     () => leaving.abort(),
     () => nodes.close(),
   ]

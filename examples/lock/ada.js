@@ -7,7 +7,7 @@ const ada = await Citizen.connect({ at })
 const { token } = await ada.acquire('purse', { ttlMs: TTL_MS })
 parentPort.postMessage('holds the lock')
 
-// The whole thread stands still, as when a laptop is closed. No timer runs, so nothing can tell ada of the loss.
+// Freeze the whole thread, as when a laptop sleeps. No timer runs, so ada cannot notice losing the lock.
 Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 4 * TTL_MS)
 
 parentPort.postMessage({ coins: coins - 10, token })

@@ -9,7 +9,7 @@ export class Purse {
   }
 }
 
-/** The same, and it refuses a token that is lower than one that it has seen. */
+/** A purse with fencing: it rejects a write whose token is lower than one it has already seen. */
 export class FencedPurse extends Purse {
   #highest = 0
 

@@ -14,7 +14,7 @@ export async function share(citizen, { me, count, work, signal, ttlMs }) {
   const stops = new Map()
   const running = new Set()
 
-  /** If an error ended this worker, one bad partition would end each worker that takes it over. */
+  /** Retry after errors. Otherwise one bad partition would crash each worker that takes it over. */
   async function keepWorking(partition, lock) {
     let pauseMs = PAUSE_MS.first
     while (!lock.signal.aborted) {
@@ -37,7 +37,7 @@ export async function share(citizen, { me, count, work, signal, ttlMs }) {
     const leading = citizen.lead(`partitions/${partition}`, (lock) => keepWorking(partition, lock), options)
     stops.set(partition, stop)
     running.add(leading)
-    // An error of `lead` cannot heal, so its rejection ends this process.
+    // `lead` rejects only on permanent errors, so the rejection is left unhandled to end this process.
     leading.finally(() => running.delete(leading))
   }
 

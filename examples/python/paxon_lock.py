@@ -1,4 +1,4 @@
-"""A lock of a parliament, over HTTP and with the standard library alone. docs/reference/HTTP.md explains the rules."""
+"""A distributed lock over HTTP, using only the standard library. docs/reference/HTTP.md explains the rules."""
 
 import contextlib
 import functools
@@ -19,12 +19,12 @@ import uuid
 
 @functools.lru_cache(None)
 def _opener_without_proxy():
-    """It is built at its first use, since it reads SSL_CERT_FILE, which a program may set after its imports."""
+    """Builds the opener on first use, since it reads SSL_CERT_FILE, which a program may set after its imports."""
     return urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 class Refused(Exception):
-    """An answer for which another attempt is of no use, such as LOCKED or WRONG_SECRET."""
+    """The cluster refused the request, and another priest would too. `code` is LOCKED or WRONG_SECRET, for example."""
 
     def __init__(self, error):
         super().__init__(error["message"])
@@ -44,7 +44,7 @@ class Unavailable(Exception):
 
 
 class LockLost(Exception):
-    """Somebody else may have the lock."""
+    """The lock was not renewed in time or was taken away, so somebody else may hold it."""
 
 
 class _Turn:
@@ -81,7 +81,7 @@ class _Turn:
 
 
 class _Grant:
-    """One acquisition. Its renewals change only this, since one may be answered after the next thread has entered."""
+    """The state of one acquisition. It is separate from Lock, so a late renewal cannot affect the next holder."""
 
     def __init__(self, lease, token, valid_until):
         self.lease, self.token, self.valid_until = lease, token, valid_until
@@ -98,15 +98,15 @@ class Lock:
     environment (http_proxy, https_proxy) only with use_proxy=True.
     """
 
-    # Proxies give up a silent request after a minute. A longer wait asks again, and so goes to the end of the queue.
+    # Seconds. Proxies drop a silent request after a minute, so a longer wait asks again and loses its queue position.
     wait_per_request = 40.0
-    # A frozen priest is as silent as one at which a request waits, so it must first show within this time that it runs.
+    # A frozen priest looks like a long wait for the lock, so each priest must first answer a probe within this time.
     probe_timeout = 3.0
-    # For each write that a priest makes for us. Besides its wait, a request for the lock takes up to three.
+    # The deadline of each write that a priest makes for us. Taking the lock needs up to three, besides the wait.
     step_deadline = 4.0
     # The longest pause before all priests are asked again, unless one has asked for more with Retry-After.
     pause = 0.5
-    # For so long a release is repeated, since without it others would wait for the TTL.
+    # How long a release is retried. If it fails, others have to wait until the TTL runs out.
     release_timeout = 10.0
 
     def __init__(self, urls, name, ttl=10.0, wait=60.0, bearer=None, use_proxy=False):
@@ -115,7 +115,7 @@ class Lock:
         self.headers = {"Authorization": f"Bearer {bearer}"} if bearer else {}
         self.headers["User-Agent"] = urllib.parse.quote(os.fsencode(os.path.basename(sys.argv[0]))) or "python"
         self.use_proxy = use_proxy
-        # Each process has a turn of its own, since nobody would leave the one that a forked child inherits.
+        # One queue of threads per process id: a forked child inherits its parent's queue, but not the threads in it.
         self._turns, self._grant = {}, None
 
     def __getstate__(self):
@@ -173,9 +173,9 @@ class Lock:
         self._probe(url)
         if self._failed_mark:
             self._end_marked(url, self._failed_mark)
-            # The failed request may still have been on its way into the queue.
+            # The failed request may reach the lock's queue only after this cleanup, so clean up once more later.
             threading.Thread(target=self._look_again, args=[self._failed_mark], daemon=True).start()
-        # The request counts as failed until we know better.
+        # Tag the request with a unique value, so that the next attempt can find its lease if the answer is lost.
         self._failed_mark = uuid.uuid4().hex
         wait = max(0, min(end - time.monotonic(), self.wait_per_request))
         wish = {"name": self.name, "ttlMs": int(self.ttl * 1000), "waitMs": math.ceil(wait * 1000)}
@@ -185,7 +185,7 @@ class Lock:
             self._failed_mark = None
             raise
         grant = _Grant(held["lease"], held["token"], sent_at + held["validMs"] / 1000)
-        # After a long wait little of that time may be left.
+        # The validity counts from when the request was sent, so little of it may be left after a long wait.
         if grant.valid_until - time.monotonic() < self.ttl / 2:
             self._renew(grant)
         return grant
@@ -235,7 +235,7 @@ class Lock:
         return self._at_any(lambda url: self._post(url, route, arguments, timeout))
 
     def _at_any(self, ask):
-        """Asks one priest after another. Later calls begin behind the last one that has failed."""
+        """Tries each priest in turn. A priest that fails moves to the end of the list for later calls."""
         urls, failures = self.urls, []
         for at, url in enumerate(urls, 1):
             try:
@@ -251,7 +251,7 @@ class Lock:
 
     def _post(self, url, route, arguments, timeout):
         """Returns when the request was sent, and its answer."""
-        # With a deadline below our timeout we get an answer that says why, such as the limit of the account.
+        # With a deadline below our timeout, the priest reports why a request failed, such as an account's rate limit.
         body = json.dumps({**arguments, "deadlineMs": int(min(0.8 * timeout, self.step_deadline) * 1000)})
         sent_at = time.monotonic()
         return sent_at, self._request(url, route, timeout, "POST", body.encode())[0]

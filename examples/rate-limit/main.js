@@ -9,6 +9,6 @@ app.use(rateLimit({ windowMs: 60_000, limit: 3, store: new PaxonStore(citizen, {
 app.get('/', (_, response) => response.send('welcome\n'))
 app.listen(process.env.PORT ?? 3000, '127.0.0.1')
 
-// Each new address adds a key, and strangers must not fill the store.
-// This comes last and waits up to an hour, so that the server can start while the parliament is away.
+// Cap the prefix's size: each new address adds a key, and strangers must not fill the store. This comes last and waits
+// up to an hour, so that the server can start while the parliament is unreachable.
 await citizen.limitPrefix('rate/', 16 * 1024 * 1024, { deadlineMs: 3_600_000 })

@@ -8,7 +8,7 @@ export async function keepSchedule(citizen, job, work, { checkMs, signal }) {
       await runDue(citizen, job, work)
       pauseMs = checkMs
     } catch (error) {
-      // The next check finds the same run due. It comes later each time, to spare whatever has failed.
+      // The next check retries the same run. Back off to spare whatever has failed.
       console.error(`job ${job.name}:`, error)
       pauseMs = Math.min(2 * pauseMs, 16 * checkMs)
     }

@@ -26,8 +26,8 @@ export async function workOff(citizen, prefix, work, { signal, pauseMs = 1_000, 
       const { value, version } = await citizen.get(key, { signal })
       if (value === null) return
       await work({ key, value }, lock)
-      // The signal aborts while the parliament still counts the lock as held. Without this check, the delete could
-      // succeed for work that has given up.
+      // `lock.signal` aborts before the lock expires on the server. Without this check, the delete could succeed for
+      // work that was abandoned.
       lock.signal.throwIfAborted()
       // An item that was written again meanwhile has a new version, and stays for the next scan.
       await citizen.transact({ if: [{ key, version }], then: [{ delete: key }] }, { lock })
