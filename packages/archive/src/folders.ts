@@ -67,8 +67,8 @@ function hintWithin(disk: Disk, folder: string, isIn: (priest: string) => boolea
 }
 
 /**
- * Suggests naming one backup in the folder. The user must choose, since the newest may already contain the mistake to
- * be undone.
+ * If the folder holds backups, returns advice to name one of them. The newest is not picked automatically, since it may
+ * already contain the mistake that the user wants to undo.
  */
 function hintAtBackup(disk: Disk, folder: string): string | null {
   const name = look(folder, null, () => disk.list(resolve(folder)))?.find((each) => each.endsWith('.backup'))
@@ -136,6 +136,10 @@ export const refusedLedgersIn = (disk: Disk, dir: string): UnreadFile[] =>
     }
   })
 
-/** Lists the subfolders of `dir` that are valid priest names. @throws ParliamentError USAGE if `dir` cannot be read */
+/**
+ * Lists the subfolders of `dir` that are valid priest names.
+ *
+ * @throws ParliamentError USAGE if `dir` cannot be read
+ */
 export const priestFoldersIn = (disk: Disk, dir: string): Name[] =>
   (look(dir, null, () => disk.list(dir)) ?? []).filter(isName)

@@ -1,6 +1,7 @@
 /**
- * A map that evicts old entries a whole generation at a time. Repeatedly deleting the first key of a single `Map` would
- * be slow, because iteration walks over the holes left behind.
+ * A map that keeps only recent entries. It writes to `newer`, and `beginGeneration` discards `older` as a whole.
+ * Evicting entries one by one from a single `Map` would be slow, because finding the first key walks over all the
+ * deleted slots.
  */
 export class RecentMap<K, V> {
   private newer = new Map<K, V>()

@@ -5,7 +5,10 @@ import type { Answer, Operation } from './calls/call.js'
 /** What `backup` needs of a citizen. */
 export interface BackupCalls {
   status(): Promise<PriestStatus>
-  /** @param leastMs the minimum deadline for this call, unless the user set a deadline for the backup */
+  /**
+   * Makes one request.
+   * @param leastMs the minimum deadline for this request; ignored if the user set a deadline for the backup
+   */
   call(build: (done: (answer: Answer) => void) => Operation, leastMs?: number): Promise<Answer>
 }
 

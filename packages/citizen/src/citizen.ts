@@ -167,8 +167,8 @@ export class Citizen implements Record<StepName, unknown> {
 
   /**
    * Whether this citizen can reach a working majority. False before it connects, after {@link close}, and once no
-   * majority has answered for about 5 s (longer with a higher `roundTripMs`). An ordinary election does not change it.
-   * Once you use this or {@link onTouch}, an idle citizen makes a small read about every 2.5 s.
+   * majority has answered for about 5 s (longer with a higher `roundTripMs`). It stays true during an ordinary
+   * election. Once you use this or {@link onTouch}, an idle citizen makes a small read about every 2.5 s.
    * @example console.log(citizen.inTouch ? 200 : 503)
    */
   get inTouch(): boolean {
@@ -176,8 +176,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Calls `listener` when {@link inTouch} becomes true, and with the reason when an outage begins, including one at
-   * startup. Closing the citizen does not call it. If it throws, that is an unhandled rejection.
+   * Calls `listener` with true when {@link inTouch} becomes true. Calls it with false and the reason when an outage
+   * begins, or if there is one at startup. Closing the citizen does not call the listener. An error thrown by the
+   * listener becomes an unhandled rejection.
    * @returns a function that removes the listener
    * @example citizen.onTouch((inTouch, reason) => console.log(inTouch ? 'back' : reason?.code))
    */
@@ -638,7 +639,10 @@ export class Citizen implements Record<StepName, unknown> {
     return this.#parts.watches.watchLock(name, options)
   }
 
-  /** @internal Gives the HTTP API access to this citizen's leases, locks and account limit. */
+  /**
+   * Gives the HTTP API access to this citizen's leases and locks, and to the state of its account's rate limit.
+   * @internal
+   */
   static handed(citizen: Citizen, writing?: Writing): HandedLeases {
     return handedLeasesOf(citizen.#parts, writing)
   }
@@ -713,7 +717,7 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Returns a priest's status with its recent decrees, its clients or its samples, for the chamber web page.
+   * Returns a priest's status with its recent decrees, its clients or its sampled metrics, for the web console.
    * @internal
    */
   static glance(citizen: Citizen, options: CallOptions, more?: ClientsQuestion | 'samples') {
@@ -814,7 +818,11 @@ export class Citizen implements Record<StepName, unknown> {
     return this.#parts.end.admit(() => this.#calls.setLawMode('running', options))
   }
 
-  /** @internal Like `pauseLaw`, but the next start ends the pause. Used by `parliament up`. */
+  /**
+   * Like `pauseLaw`, but the pause ends by itself when the priests restart, or after a timeout. Used by `parliament
+   * up`.
+   * @internal
+   */
   static pauseLawBriefly(citizen: Citizen, options?: CallOptions): Promise<unknown> {
     return citizen.#calls.setLawMode('paused briefly', options)
   }

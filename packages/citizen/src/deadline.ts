@@ -30,8 +30,8 @@ export const stepOf = (whole: StepOptions & { readonly deadlineMs: number }, lef
 export const wholeMsOf = (options: StepOptions): number | undefined => options[WHOLE_MS]
 
 /**
- * Marks a call as exempt from `failFast` and `CALLS_MAX`. Used for renewals, releases and the record that `runOnce`
- * writes.
+ * Marks a call that must be sent even during an outage or overload: it is exempt from `failFast` and `CALLS_MAX`. Used
+ * for lease renewals, lock releases, and the write with which `runOnce` records its result.
  */
 export const vital = (options?: CallOptions, spareMs = 0): StepOptions => ({
   ...limitsIn(options),

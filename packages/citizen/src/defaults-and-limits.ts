@@ -14,22 +14,28 @@ export const DEADLINE_MS_MAX = 3_600_000
 export const LEASE_TTL_MS = 10_000
 
 /**
- * The maximum reads in flight, counted separately for those that need a majority and the rest. Writes are limited by
- * UNACKED_ANSWERS_MAX.
+ * The maximum reads in flight. Reads that need a majority and reads that one priest answers alone each get this many.
+ * Writes are limited by UNACKED_ANSWERS_MAX.
  */
 export const INQUIRIES_MAX = 1_024
 /**
  * The maximum bytes of unanswered writes, equal to a president's in-flight limit. The last write may exceed it. Further
- * writes wait in the client, where a timeout has the outcome `none`.
+ * writes wait in the client: if one times out there, it has certainly not happened.
  */
 export const PETITION_BYTES_MAX = 4 * 1024 * 1024
-/** How many of a session's UNACKED_ANSWERS_MAX cached answers are reserved for releases. */
+/**
+ * A session can have UNACKED_ANSWERS_MAX unacknowledged writes. This many of those slots are reserved for releasing
+ * locks and leases.
+ */
 export const RELEASES_ROOM = 24
 /** How long updates are not chained (pipelined) after the account's limit has delayed a write. */
 export const UNCHAINED_MS = 60_000
 /** The maximum unanswered calls, queued or in flight. Further calls fail with OVERLOADED. */
 export const CALLS_MAX = 11_024
-/** A frame is sent at this size, so that one more body of any size keeps it below CITIZEN_FRAME_BYTES_MAX. */
+/**
+ * A frame is sent once it has reached this size. Even if the last request added has the largest allowed body, the frame
+ * stays below CITIZEN_FRAME_BYTES_MAX.
+ */
 export const FRAME_FILL_BYTES = 512 * 1024
 /** A generous estimate for the JSON of one request. */
 export const REQUEST_HEAD_BYTES = 200
@@ -45,8 +51,8 @@ export const CONNECT_MS_MAX = 1_000
 /** The handshake timeout doubles up to this after each failed round, so that slow priests are reached too. */
 export const WELCOME_MS_MAX = 5_000
 /**
- * When all priests are full, calls fail after this many rounds of dialling (150 to 300 ms), enough for a closed
- * client's slot to be freed.
+ * When all priests are at their client limit, calls fail after this many rounds of dialling (150 to 300 ms). That is
+ * long enough for a priest to free the slot of a client that has just closed.
  */
 export const FULL_ROUNDS = 5
 /** A watch ends if some priests refuse it and the others are silent for this long, which allows for a restart. */
@@ -56,7 +62,8 @@ export const SWITCH_EVERY_MS = 500
 /** A citizen that cannot reach the president uses a priest that forwards, and tries again after this time. */
 export const PRESIDENT_RETRY_MS = 10_000
 /**
- * A citizen moves to the president after this many forwarded calls within PRESIDENT_RETRY_MS, and back after CALM_MS.
+ * A citizen moves to the president after this many forwarded calls within PRESIDENT_RETRY_MS. It moves back once it has
+ * been less busy for CALM_MS.
  */
 export const BUSY_CALLS = 16
 /**
@@ -65,20 +72,28 @@ export const BUSY_CALLS = 16
  */
 export const FIRST_TIMEOUT_MS = 1_000
 /**
- * A write's first attempt may take this many times as long as the last write, since on slow disks each retry adds a
- * decree.
+ * The first timeout of a write is raised to this multiple of the previous write's latency. On slow disks, an early
+ * retry would only add another decree.
  */
 export const DECREE_TIMEOUTS = 3
 /** If a priest has not answered this long after an attempt's timeout, it has lost the request or is down. */
 export const GRACE_MS = 500
-/** After this much silence a waiting citizen probes its priest, and after as much again it switches priests. */
+/**
+ * A citizen that awaits a reply asks its priest for its status after this much silence. If that goes unanswered for as
+ * long again, it switches priests.
+ */
 export const PROBE_MS = 200
-/** PROBE_MS doubles after each false alarm, up to this factor, and halves after each CALM_MS without one. */
+/**
+ * PROBE_MS doubles, up to this factor, each time a priest that seemed dead answers after all. It halves after each
+ * CALM_MS without such a false alarm.
+ */
 export const PATIENCE_FACTOR_MAX = 8
 export const CALM_MS = 60_000
 /**
- * A priest is not expected to answer while a larger frame may still be in transit to it. Also, more bytes of unanswered
- * writes go directly to the president, and this many bytes of an answer count as one call toward BUSY_CALLS.
+ * The size above which a transfer counts as large. It has three uses:
+ * - A priest gets extra time to answer while a larger frame may still be on its way there.
+ * - With more bytes of unanswered writes, the citizen moves to the president.
+ * - Each such amount of an answer counts as one more call toward BUSY_CALLS.
  */
 export const LARGE_FRAME_BYTES = 64 * 1024
 /** The lowest speed assumed for a large frame: 1 Mbit/s. */
@@ -86,8 +101,8 @@ export const SLOW_BYTES_PER_MS = 125
 /** While a large answer may be arriving, other calls wait up to this long. 1 MiB takes 8 s at 1 Mbit/s. */
 export const SILENCE_MS_MAX = 8_000
 /**
- * Priests are asked to answer this long before the deadline (at most a tenth of it), so that the answer arrives in
- * time.
+ * A priest is asked to answer this long before the call's deadline, so that the answer arrives in time. The margin is
+ * at most a tenth of the deadline.
  */
 export const MARGIN_MS = 100
 
@@ -95,21 +110,24 @@ export const MARGIN_MS = 100
 export const WATCH_ROOM_BYTES = 512 * 1024
 /** A watch's window doubles up to this while the program keeps up, since a few large values would fill it. */
 export const WATCH_ROOM_BYTES_MAX = 2 * 1024 * 1024
-/** Watch windows do not grow while a citizen has more watches than this, since all readers may stall together. */
+/**
+ * With more watches than this, a citizen's flow control windows do not grow. If all readers stalled together, every
+ * window would fill with unread changes.
+ */
 export const GROWING_WATCHES_MAX = 4
 /**
  * A watch with more unread bytes is paused. Needed because mirrors, and watches at older priests, have no flow control.
  */
 export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 
-/** A mirror is `inTouch` while a majority has confirmed that it has every decree that had passed this many ms ago. */
+/** A mirror is `inTouch` while it is known to be at most this many ms out of date, as confirmed by a majority. */
 export const IN_TOUCH_MS = 5_000
 
 /** A watch waits this long, or half of its deadline, for a majority to confirm its first state, ms. */
 export const UNCONFIRMED_AFTER_MS = 3_000
 
 /**
- * The maximum locks in one call of `lock`. Each becomes a condition of a fenced write, which needs space for its own
- * too.
+ * The maximum locks in one call of `lock`. A write under these locks is a transaction with one condition per lock, and
+ * must leave room for its own steps.
  */
 export const LOCKS_AT_ONCE_MAX = 100

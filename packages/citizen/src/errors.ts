@@ -11,8 +11,8 @@ export const abortedError = (signal: AbortSignal, outcome: Outcome): ParliamentE
   new ParliamentError('ABORTED', 'The call was aborted.', outcome, { cause: signal.reason })
 
 /**
- * An abort reason that cancels a write delayed by its account's limit. Unlike a plain abort, it waits for the answer to
- * an attempt in flight, so the outcome stays certain.
+ * An abort reason that cancels a write delayed by its account's rate limit. With a plain abort, a call fails at once.
+ * With this one, an attempt in flight still gets its answer, so the outcome stays certain.
  */
 export class Withdrawal extends ParliamentError {
   readonly hasCallerLeft: boolean
@@ -92,7 +92,8 @@ export const ttlTooShortError = (ttlMs: number): ParliamentError =>
 type LostLock = { readonly name: string; readonly signal: AbortSignal }
 
 /**
- * Describes why a lock was lost. `signal` has not aborted if only the answer to a release or write revealed the loss.
+ * Describes why a lock was lost. The lock's `signal` has the reason, unless we learnt of the loss only from the answer
+ * to a release or a write.
  */
 export const whyLost = ({ signal }: Pick<LostLock, 'signal'>): string =>
   signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'

@@ -1,8 +1,8 @@
 // Options for other parts of Paxon. They are symbols that `paxon` does not export.
 
 /**
- * Makes `list` keep the priest's copy of the state alive by timer until the loop ends, since the CLI may block on a
- * pipe.
+ * Makes `list` refresh the priest's snapshot on a timer until the loop ends. Normally only reading refreshes it, but
+ * the CLI may block on a full pipe for longer than the snapshot is kept.
  */
 export const HELD_VIEW = Symbol('held view')
 

@@ -33,10 +33,8 @@ export interface PriestHere {
 export interface CitizenOptions {
   /**
    * The addresses of priests, `ws://host:port` or `wss://host:port`, with a path if a reverse proxy needs one. One
-   * reachable address is enough; with several, the citizen can start while one priest is down. A string may hold
+   * reachable address is enough; with several, the citizen can start while one priest is absent. A string may hold
    * several, separated by commas.
-   *
-   * A `Priest` in the same program can be given instead. The citizen then uses that priest alone, without a socket.
    */
   readonly at: string | readonly string[] | PriestHere
   /**
@@ -86,10 +84,10 @@ export interface CitizenOptions {
    */
   readonly tls?: TlsTrust | undefined
   /**
-   * This program's name in `parliament clients`, the list of locks and the priests' logs, shown with its host, process
-   * id and release. It is truncated to 80 characters. Default: the names of its package and script, such as
-   * `billing/worker.js`, and in a browser the site. With `false` the citizen sends none of the four. With a custom
-   * `clock` it sends no host, process id or default name.
+   * This program's name in `parliament clients`, the list of locks and the priests' logs. It is truncated to 80
+   * characters, and shown with the host, process id and release. `false` sends none of this information. Default: the
+   * names of its package and script, such as `billing/worker.js`, and in a browser the site. With a custom `clock`, no
+   * host, process id or default name is sent.
    */
   readonly name?: string | false | undefined
   /** How connections are made. Default: WebSocket. Another network is for tests. */

@@ -7,7 +7,10 @@ import { yielding } from './yielding.js'
 
 /** The fraction of the shutdown time that calls in flight get. The rest is reserved for ending the leases. */
 const FOR_CALLS = 3 / 4
-/** The fraction that consumers get first, to finish their batches. Their handlers may still make calls meanwhile. */
+/**
+ * The fraction of the shutdown time that consumers get first, to finish their batches. Their handlers may still make
+ * calls meanwhile.
+ */
 const FOR_BATCHES = 1 / 4
 
 /** A call of `consume`. */
@@ -18,8 +21,8 @@ export interface Consumption {
 }
 
 /**
- * The graceful shutdown of a citizen by `await using`. Tracks multi-step calls itself, since such a call may have no
- * request pending between its steps.
+ * The graceful shutdown of a citizen by `await using`. It keeps its own list of multi-step calls such as `update`.
+ * Between two steps they have no request pending, and would otherwise look finished.
  */
 export class OrderlyEnd {
   readonly consumers = new Set<Consumption>()

@@ -14,7 +14,8 @@ export async function setLawMode({ status, call }: BackupCalls, law: LawMode): P
   if (body.length === 0) throw olderRelease(by)
   if (law === 'running') return { decree }
   const saved = await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
-  // Read past the end to free the priest's backup slot. It has few, and would otherwise hold this one for a minute.
+  // The last request began a backup, which occupies one of the priest's few slots for a minute. Reading past its end
+  // frees the slot now.
   call((done) => ({ kind: 'saved', decree: saved.decree, offset: Number.MAX_SAFE_INTEGER, done })).catch(() => {})
   return { decree }
 }

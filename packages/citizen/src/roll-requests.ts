@@ -22,13 +22,16 @@ export interface RollStatus {
   readonly seats: readonly { readonly name: string; readonly since: number }[]
   /** The target membership. It differs from `seats` while a change is pending. */
   readonly wanted: readonly string[]
-  /** Priests that have lost their seats and must not be stopped yet. */
+  /** Priests that no longer vote, but must not be stopped yet. */
   readonly leaving: readonly string[]
-  /** Priests that are connected and have no seat. */
+  /** Priests that are connected but do not vote. */
   readonly learners: readonly string[]
   /** Current or wanted voters that cannot take part at the moment. `lag` is how many decrees one is behind. */
   readonly unready: readonly { readonly name: string; readonly why: string; readonly lag: number }[]
-  /** Names under which two processes connect to the president, excluding its own name. Absent if there are none. */
+  /**
+   * Priest names that two processes are using at once, as seen by the president. Its own name is never listed. Absent
+   * if there are none.
+   */
   readonly doubled?: readonly string[]
   /** A description of what the pending change waits for; null if no change is pending. */
   readonly waitsFor: string | null
@@ -86,7 +89,7 @@ export class RollCall {
     const [wantedAt, namesBefore] = [roll.decree, namesOf(roll)]
     for (;;) {
       const { seats, former, wanted, isSettled } = roll
-      // Between two polls another change may have undone this one, so a seat that was held meanwhile counts too.
+      // A priest may have been added and removed again between two polls. That still counts as added.
       const toAdd = add.filter(
         (name) => !hasSeat(roll, name) && !former.some((one) => one.name === name && one.until > wantedAt),
       )
@@ -106,8 +109,8 @@ export class RollCall {
   }
 
   /**
-   * Cancels a pending change by decreeing the current members. Does so even if none is pending, so that an earlier
-   * request with unknown outcome cannot pass later.
+   * Cancels a pending change, by decreeing that the current members are the wanted ones. It passes that decree even if
+   * nothing is pending, which keeps a delayed earlier request from passing later.
    */
   async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
     let waitingRoll: string | null = null
@@ -138,8 +141,9 @@ export class RollCall {
   }
 
   /**
-   * Decrees the target membership, once the previous change has settled. If a concurrent change wins, calls `choose`
-   * again and retries, unless our earlier attempt may have passed: a retry would then undo a later cancel.
+   * Decrees the target membership, once the previous change has settled. If a concurrent change wins, it calls `choose`
+   * again and retries. It does not retry if an answer was lost: our change may have passed and then been cancelled, and
+   * a retry would bring it back.
    * @param isWanted whether the target membership is what this call asks for
    */
   async #want(

@@ -11,8 +11,9 @@ interface Slot {
 }
 
 /**
- * Coalesces long timers that expire at about the same time. Each client sets several per second, and they live too long
- * for cheap garbage collection, so in a process with many clients they would cost more than the network frames.
+ * Merges long timers that expire at about the same time. Each client sets several per second, and they live long enough
+ * to be expensive for the garbage collector. In a process with many clients, they would cost more than the network
+ * traffic.
  */
 export function withSharedTimers(clock: Clock): Clock {
   const slots = new Map<number, Slot>()

@@ -35,9 +35,9 @@ export function newCall<T>(
 }
 
 /**
- * Makes an iterator yield to the event loop occasionally. Reading a backlog needs no I/O, and neither do messages that
- * arrive together, as TLS records do. The pause precedes each step, so that no item is delivered after a signal has
- * aborted.
+ * Makes an iterator yield to the event loop occasionally. Reading buffered items needs no I/O, nor do messages that
+ * arrive together, as with TLS, so the loop would block timers and lease renewals. The pause comes before an item is
+ * fetched, so an abort during the pause delivers no further item.
  */
 export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   { eventLoop }: Clock,
@@ -46,8 +46,8 @@ export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   if (eventLoop === undefined) return items
   const next = items.next.bind(items)
   const laterStep = () => eventLoop.pause()?.then(() => next()) ?? next()
-  // The first step does not pause: its request must be sent before the program's next call, and its item needs I/O
-  // anyway.
+  // Do not pause before the first item. Its request must be sent before the program's next call, and waiting for the
+  // answer yields anyway.
   let step = async () => {
     step = laterStep
     let isOver = true

@@ -36,7 +36,11 @@ export interface ChamberOptions {
   /** The page's origin, `http://host:port`. Change requests from other origins are refused. */
   readonly origin: () => string
   readonly facts: () => ChamberFacts
-  /** Applies `change` to a priest. @throws ParliamentError */
+  /**
+   * Applies `change` to a priest.
+   *
+   * @throws ParliamentError
+   */
   readonly change: (name: Name, change: PriestChange) => Promise<void>
 }
 
@@ -98,8 +102,8 @@ const policySource = ({ origin, protocol, hostname, port }: URL): string =>
   /^[a-z0-9.-]+$/.test(hostname) ? origin : `${protocol}//*${port === '' ? '' : `:${port}`}`
 
 /**
- * Handles `POST /priests`. To stop other web pages, it requires both the token in the body, which browsers do not add
- * automatically, and the right `Origin`, in case the token leaks.
+ * Handles `POST /priests`. Two checks keep other web pages from forging the request. The body must hold the token,
+ * which unlike a cookie is never sent automatically. And `Origin` must match, in case the token leaks.
  */
 async function changePriest({ origin, body }: HttpPost, options: ChamberOptions): Promise<HttpAnswer> {
   if (origin !== options.origin())

@@ -45,11 +45,14 @@ import { nodeRandomHex } from './random-hex.js'
 import { timesFor } from './scaled-timeouts.js'
 import { waitUntil } from './wait.js'
 
-/** Caps the backoff after another god's higher ballot: from the sixth refusal on, it stays at 32 retry intervals. */
+/**
+ * Caps the exponential backoff when a rival god's higher ballot preempts this god's founding ballot. From the sixth
+ * time on, the pause stays at 32 retry intervals.
+ */
 const REFUSALS_MAX = 6
 /** How often a god with `isCautious` repeats the warning that `names` differs from the roll. */
 const WARN_MS = 60_000
-/** Above this many addresses, unused ones are evicted. Also bounds `turnedAway`. */
+/** How many priests' addresses god keeps before evicting unused ones. Also the most rejection reasons that it keeps. */
 const REMEMBERED_MAX = 64
 const DISMISS_POLL_MS = 10
 /** A connection with more unsent data is terminated: god sends little, so the other side is not reading. */
@@ -78,9 +81,9 @@ export interface GodOptions extends GodAddress {
   /** Found a parliament only while a `found` command is connected. Until then god only relays addresses. */
   readonly foundsOnCommand?: boolean | undefined
   /**
-   * Set this if god may be restarted with outdated `names`: if those priests had lost their disks, it would found a
-   * second parliament. God then waits for other priests to connect first, and warns while the roll differs from
-   * `names`.
+   * Set this if god may be restarted with outdated `names`. If the named priests had lost their disks, god would found
+   * a second parliament with them. With this option, god first gives other priests time to connect and report the
+   * existing one. It also warns while the roll differs from `names`.
    */
   readonly isCautious?: boolean | undefined
   /** `{ cert, key }`, as for a priest. Default: no TLS. {@link God.setTls} replaces them. */
@@ -179,15 +182,20 @@ export class God {
     this.presence = new PresenceRequests(options.clock, presenceMs, (name) => this.links.get(name)?.connection)
   }
 
-  /** Starts listening and founding a parliament. @throws ParliamentError USAGE if the port is not available */
+  /**
+   * Starts listening and founding a parliament.
+   *
+   * @throws ParliamentError USAGE if the port is not available
+   */
   async enter(port = this.options.port): Promise<void> {
     this.listening = await listenAsGod({ ...this.options, network: this.network, port }, this.greet)
     this.begin()
   }
 
   /**
-   * God's endpoint, for mounting on a priest's port, which handles TLS and authentication. Then call `begin` instead of
-   * `enter`.
+   * God's WebSocket endpoint, for a god that shares a priest's port. The priest then handles TLS and authentication.
+   * Start such a god with `begin` instead of `enter`.
+   *
    * @internal
    */
   get door(): Door {
@@ -332,13 +340,13 @@ export class God {
       return connection.close(CLOSE.VERSION, `this god speaks versions ${VERSIONS.join(' to ')}`)
     if (this.turnAway({ hello, connection }, this.options.objection?.(hello) ?? null)) return this.showRefused(hello)
     this.founder.toldParliament(hello)
-    // God adopts the parliament of the first priest that has one. This hello may reveal that choice as wrong, so
-    // recheck the connected priests.
+    // This hello may have shown that more of the priests belong to another parliament than to the one god assumed. God
+    // has then switched to that one, so recheck the connected priests.
     for (const link of this.links.values()) this.turnAway(link)
     if (this.turnAway({ hello, connection })) return this.showRefused(hello)
     this.turnedAway.delete(name)
-    // Forget the address stored while this priest was rejected, so that `shareAddress` sends it to the priests it was
-    // hidden from.
+    // While this priest was rejected, its address was hidden from some priests. Forget the address, so that
+    // `shareAddress` treats it as new and sends it to all.
     if (this.strangers.delete(name)) this.addresses.delete(name)
     this.links.get(name)?.connection.close(CLOSE.REPLACED, `a newer connection of ${name} took its place`)
     this.links.set(name, { hello, connection })
@@ -382,8 +390,8 @@ export class God {
   }
 
   /**
-   * Handles a repeated hello, sent when the roll changes. Resends the addresses, since the priest may have ignored that
-   * of a name that has since been added.
+   * Handles the hello that a priest repeats when the roll changes. God resends the addresses, since the priest may have
+   * ignored that of a new member while it was not on the roll.
    */
   private heardAgain(connection: Connection, hello: GodHello): void {
     this.links.set(hello.name, { hello, connection })
@@ -394,8 +402,8 @@ export class God {
   }
 
   /**
-   * If a rejected priest is one that the roll is waiting to add, shares its address, so that the president can find the
-   * cause and report it.
+   * Shares a rejected priest's address if that priest is waiting to be added to the roll. The president can then dial
+   * it, and report why it cannot join.
    */
   private showRefused({ name, address }: GodHello): void {
     const { roll } = this
@@ -466,8 +474,9 @@ export class God {
   }
 
   /**
-   * Handles the command `found`, founding only while its connection is open. It does not wait for missing priests: if
-   * the caller lost its network meanwhile, god would not notice, and might found days later.
+   * Handles the command `found`. God tries to found only while the command's connection is open. If priests are
+   * missing, it refuses rather than waits. Otherwise the caller could vanish unnoticed, and god might found a
+   * parliament days later.
    */
   private found(connection: Connection, expected: readonly Name[]): void {
     const refusal = this.refusalToFound(expected)
@@ -491,8 +500,8 @@ export class God {
   }
 
   /**
-   * Answers all pending `found` commands. On an error the attempt is abandoned; by B3 the next attempt adopts any votes
-   * already cast.
+   * Answers all pending `found` commands. On an error, the founding attempt is abandoned. That is safe: as in any Paxos
+   * ballot, the next attempt adopts the votes already cast.
    */
   private answerFound(done: Done): void {
     if (this.foundCommands.size === 0) return
@@ -532,15 +541,16 @@ export class God {
     if (before === undefined) this.makeRoom()
     const isNew = isAddress(address) && (before?.peer !== address.peer || before.citizens !== address.citizens)
     if (isNew) this.addresses.set(name, address)
-    // Filter out stale addresses only while a member is connected, since only then does god know the current roll.
+    // Leave out the addresses of disconnected non-members. Do so only while a member is connected, since otherwise
+    // god's copy of the roll may be outdated.
     const stale = this.roll?.seats.some((seat) => this.links.has(seat.name)) === true ? this.unusedNames() : []
     for (const [other, { hello, connection }] of this.links)
       if (isNew || other === name) send(connection, { type: 'addresses', addresses: this.addressesFor(hello, stale) })
   }
 
   /**
-   * Hides rejected priests from a priest with an empty ledger, which would join the parliament of the first peer it
-   * meets.
+   * Returns the addresses to send to one priest. A priest without a parliament does not get those of rejected priests,
+   * since it joins the parliament of the first peer it meets.
    */
   private addressesFor({ founding }: GodHello, stale: readonly Name[]): Record<string, Address> {
     const isShown = (name: Name) => !stale.includes(name) && (founding !== null || !this.strangers.has(name))

@@ -49,7 +49,11 @@ export type Pages = Required<Pick<ListenOptions, 'onGet' | 'onPost'>>
 /** The secrets that god accepts. */
 export type GodSecrets = Pick<GodAddress, 'acceptSecrets'> & { readonly secret: Secret }
 
-/** Returns a network that requires one of god's secrets on each connection. @throws ParliamentError USAGE */
+/**
+ * Returns a network that requires one of god's secrets on each connection.
+ *
+ * @throws ParliamentError USAGE
+ */
 export function godNetwork(address: GodAddress): AuthenticatedNetwork {
   const { logger, secret = null, acceptSecrets } = address
   const onRejected = (rejected: RejectedConnection) =>
@@ -122,7 +126,11 @@ type Place = Pick<GodAddress, 'network' | 'host' | 'port'>
 const PORT_MS = 300
 const PORT_POLL_MS = 20
 
-/** Checks that a priest's port is available before starting it. @throws ParliamentError USAGE */
+/**
+ * Checks that a priest's port is available before starting it.
+ *
+ * @throws ParliamentError USAGE
+ */
 export async function requireFreePort(name: Name, place: Place, clock: Clock): Promise<void> {
   const why = await portError(place, clock)
   if (why === null) return

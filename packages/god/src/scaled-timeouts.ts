@@ -5,7 +5,8 @@ export const HELLO_MS = 3_000
 /** The interval at which god retries or advances a founding ballot, multiplied by a random 1 to 2. */
 export const FOUNDING_BEAT_MS = 100
 /**
- * A god with `isCautious` waits this long after startup before founding. Priests try to connect at least once a second.
+ * A god with `isCautious` waits this long before founding a parliament, so that priests of an existing one can connect
+ * first. They try at least once a second.
  */
 export const CAUTION_MS = 3_000
 /** How long a priest may take to become absent or present. */

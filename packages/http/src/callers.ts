@@ -11,7 +11,10 @@ export interface Caller {
    * connection.
    */
   admitted: { readonly bearer: Bearer; readonly release: () => void } | null
-  /** The connection's client statistics, null until a request is admitted, and the user agent that they are for. */
+  /**
+   * The statistics of the client on this connection; null until a request is admitted. `agent` is that client's user
+   * agent.
+   */
   record: CallerRecord | null
   agent?: string | undefined
   /** The unanswered request. Stays set if its answer closes the connection. */

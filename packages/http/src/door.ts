@@ -46,8 +46,11 @@ export class Door implements HttpDoor {
   private readonly context: RequestContext
   private readonly streams: Streams
   /**
-   * One shared client per rights entry: a session per request would evict all other sessions after 10,000 requests. An
-   * account has one client per version, so that a write made with an old token is never retried with a new one.
+   * Requests with the same rights share one client. With a client session per request, 10,000 requests would evict all
+   * other sessions.
+   *
+   * An account gets a new client whenever it changes, so that a write made with an old token is never retried with a
+   * new one.
    */
   private readonly clients = new Map<string | number | null, Client>()
   private readonly limited: LimitedWrites
@@ -74,7 +77,8 @@ export class Door implements HttpDoor {
     // Covers the whole request, whose headers may take as long as its body.
     this.requestTimeoutMs = 3 * limits.bodyMs
     const answers = Object.fromEntries([200, 304, ...Object.keys(ERROR_STATUSES)].map((status) => [status, 0]))
-    // Watches may hold most connections, so rate-limited writes get a fraction of the remainder.
+    // Limit how many writes may wait for a rate limit. Watches may hold most connections, so take a fraction of those
+    // that are left.
     this.limited = new LimitedWrites(host, () => ({
       count: LIMITED_PART * (limits.connectionsMax - this.lasting.size),
       bytes: limits.bodiesBytesMax,

@@ -60,8 +60,10 @@ export class Readings {
   }
 
   /**
-   * Yields each change from a peer once the local priest has applied its decree; see `Relays.reach`. `past` does not
-   * need this: it asks a peer only after the local read fails, and that read begins only once the decree is applied.
+   * Yields each change from a peer only once the local priest has applied its decree. By then we know whether the
+   * caller's access was revoked earlier.
+   *
+   * `past` needs no such wait: it asks a peer only after its local read, which already waits for the decree.
    */
   private async *reached(changes: KeyHistory, caller: Citizen): AsyncGenerator<object, undefined> {
     for await (const change of changes) {

@@ -10,8 +10,10 @@ const NO_LIMITS: WriteLimits = { rate: null, bandwidth: null }
 /** Describes a call that counts towards an account's rate limit. */
 export interface WriteCall {
   /**
-   * Only a `write` is rejected because the queue is too long. A `release` is sent even if its caller has disconnected.
-   * A `read` at level `decree` is retried on its own, and so delays no queued write.
+   * How the call is treated while its account is rate-limited:
+   * - Only a `write` is rejected because the queue is too long.
+   * - A `release` is sent even if its caller has disconnected.
+   * - A `read` (at level `decree`) is retried on its own, and so delays no queued write.
    */
   readonly kind: 'write' | 'lock' | 'release' | 'read'
   /** The arguments, whose strings count towards the bandwidth limit. */
@@ -36,9 +38,15 @@ export class AccountWrite {
   readonly writer: Writer
   readonly account: string
   private readonly limit: AccountLimit
-  /** The rate limit rejection that delayed this write, possibly that of an earlier write; null if none has. */
+  /**
+   * The rate limit error that has delayed this write, or null. It may be the error of an earlier write of the same
+   * account.
+   */
   heldBy: ParliamentError | null = null
-  /** Whether the write is waiting in `Shares` as a large request, where small writes overtake it. */
+  /**
+   * Whether the write is large and still waits for its program's quota of bytes in flight (`Shares`). Small writes
+   * overtake it meanwhile.
+   */
   awaitsShare = false
   readonly deadlineAt: number
   readonly isRelease: boolean
@@ -73,7 +81,7 @@ export class AccountWrite {
   }
 }
 
-/** The pending writes of one version of an account, which share a `Citizen` and therefore one queue. */
+/** The pending writes of one account, made since it last changed. They share a `Citizen`, and therefore one queue. */
 export class AccountWrites {
   readonly name: string
   readonly limit: AccountLimit
@@ -83,8 +91,8 @@ export class AccountWrites {
   /** The writes that the rate limit has delayed, oldest first. */
   private readonly line = new Set<AccountWrite>()
   /**
-   * The latest deadline of a queued write whose caller disconnected. Until then, other callers are expected to
-   * disconnect too.
+   * When a caller disconnects while its write is queued, we expect others to do the same until that write's deadline.
+   * This is the latest such deadline.
    */
   private callersLeaveUntil = Number.NEGATIVE_INFINITY
   private readonly bearer: Bearer
@@ -108,7 +116,7 @@ export class AccountWrites {
     if (refusal === null) this.unhindered.add(write)
     else this.hold(write, refusal)
     try {
-      // Always attempt a release once, since one that frees something is exempt from the limit.
+      // Always attempt a release (ending a lease) once: if it frees something, the rate limit does not apply.
       if (!write.isRelease) write.signal.throwIfAborted()
       return await work()
     } finally {
@@ -125,8 +133,10 @@ export class AccountWrites {
   }
 
   /**
-   * Estimates how long this write would wait behind the queue if it arrived now. Abandoned writes cost nothing, so this
-   * ignores other programs' writes, which may have shorter timeouts, and returns 0 while callers are disconnecting.
+   * Estimates how long this write would wait in the rate limit queue if it arrived now. A write whose caller gives up
+   * costs no time, so the estimate is cautious:
+   * - It ignores other programs' writes, whose callers may give up sooner.
+   * - It is 0 while callers are disconnecting.
    */
   aheadMs({ writer, awaitsShare }: AccountWrite): number {
     const now = this.limited.clock.now()

@@ -25,8 +25,9 @@ export const HTTP_LIMITS = {
 export type HttpLimits = typeof HTTP_LIMITS
 
 /**
- * Admission limits for long-lived requests. One is admitted only while all of them together use less than its route's
- * fraction of the connections, so watches leave room for locks, and both for writes and renewals.
+ * Limits for long-lived requests, as fractions of all connections. A watch is admitted only while long-lived requests
+ * use less than 3/4, a lock request less than 7/8. So watches leave room for locks, and both leave room for writes and
+ * lease renewals.
  */
 export const LASTING_SHARES: Readonly<Record<string, number>> = { '/v1/watch': 3 / 4, '/v1/lock': 7 / 8 }
 /** An extra fraction of the connections, reserved for each client program's first few long-lived requests. */
@@ -39,8 +40,8 @@ export const SHARE_BYTES = MIB
 /** The assumed cost of a list page, until the client program has received one. */
 export const FIRST_PAGE_BYTES = MIB / 2
 /**
- * Rate-limited and other bodies together may use this multiple of `bodiesBytesMax`, since their parsed values take heap
- * too.
+ * Rate-limited writes have their own budget of `bodiesBytesMax`. But all bodies together may use only this multiple of
+ * it, since their parsed values take heap too.
  */
 export const ALL_BODIES = 3 / 2
 /** Bodies up to this size, such as lease renewals, are accepted even beyond `bodiesBytesMax`. */

@@ -99,8 +99,8 @@ export class OpenRequest {
   }
 
   /**
-   * Runs `work`, which makes a call and writes its response. A large call first waits for its program's quota in
-   * `Shares`.
+   * Runs `work`, which makes a call and writes its response. A large call first waits while its client program has too
+   * many bytes in flight (see `Shares`).
    * @param work gets `options` with the remaining deadline
    */
   inTurn<Options extends object | undefined, T>(
@@ -341,8 +341,8 @@ export class OpenRequest {
 }
 
 /**
- * Unwraps a rate limit error: the priest's statistics recognize a limit by its original message, which the wrappers
- * only quote.
+ * Returns the original error inside a wrapped rate limit error. The priest's statistics recognize a limit only by that
+ * original message.
  */
 const causeOf = (error: ParliamentError): Error =>
   error.reason === 'account-limit' && error.cause instanceof ParliamentError ? causeOf(error.cause) : error

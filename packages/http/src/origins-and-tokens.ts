@@ -7,9 +7,10 @@ import { HttpError } from './error-statuses.js'
 // Access checks. They use only the headers, and run before the body is read.
 
 /**
- * Rejects requests from untrusted web pages. Any page can POST to its visitor's machine. With DNS rebinding to
- * 127.0.0.1 it can also read responses, and its GETs have no `Origin`, so `Host` is checked too. With a secret that is
- * unnecessary, since the page lacks the token.
+ * Rejects requests from untrusted web pages:
+ * - Any page can POST to its visitor's machine, so we check `Origin`.
+ * - With DNS rebinding to 127.0.0.1, a page can also read responses, and its GETs have no `Origin`. So we check `Host`
+ *   too, unless the parliament has a secret: the page then lacks the token anyway.
  * @throws HttpError 403
  */
 export function refuseForeignPages(exchange: HttpExchange, host: HttpHost): void {

@@ -16,8 +16,8 @@ export interface Precondition {
 }
 
 /**
- * The limit on attempts of a conditional write, which is retried if the key has an unexpected version that still
- * satisfies the condition.
+ * The most attempts of a conditional write. Each attempt guesses the key's version. It is repeated if the key has
+ * another version that also satisfies the condition.
  */
 const ATTEMPTS_MAX = 8
 const TAG = /(?:W\/)?"[^"]*"/g

@@ -5,9 +5,11 @@ import type { HttpHost } from '@paxon/priest'
 export type Peers = NonNullable<ReturnType<HttpHost['peersFor']>>
 
 /**
- * Clients of the other priests, which fetch history that this priest has discarded, since the caller may know no other
- * address. They have all rights, so use them only for a request that this priest has authorized, and forward only what
- * {@link Relays.reach} allows.
+ * Clients of the other priests. They fetch history that this priest has discarded, since the HTTP caller may know no
+ * other address.
+ *
+ * These clients have all rights. Use them only for a request that this priest has authorized, and call
+ * {@link Relays.reach} before forwarding their data.
  */
 export class Relays {
   private readonly host: HttpHost
@@ -19,8 +21,8 @@ export class Relays {
   }
 
   /**
-   * Waits until this priest has applied `decree`, before data from it is forwarded. If the caller's account was revoked
-   * before that decree, this closes its connection first, so nothing leaks.
+   * Waits until this priest has applied `decree`. Call it before forwarding that decree's data from a peer. If an
+   * earlier decree revoked the caller's account, applying it closes the caller's connection, so nothing leaks.
    */
   async reach(decree: number, caller: Citizen, signal?: AbortSignal): Promise<void> {
     if (decree > this.host.applied()) await caller.inquire(EMPTY_QUESTION, { atLeast: decree, signal })

@@ -43,7 +43,7 @@ export interface RouteCall {
   readonly body: Buffer
 }
 
-/** A route passes this signal on to each of its writes. */
+/** The signal that aborts a write that is held up by a rate limit. A route passes it to each of its writes. */
 type Withdrawable = { readonly signal?: AbortSignal | undefined }
 
 export const bodyBytesMax = ({ bodyType }: Route): number =>
@@ -113,7 +113,7 @@ function withinLimit<Options extends Record<string, unknown> | undefined>(
   options: Options,
   call: (options: Options) => Promise<void>,
 ): Promise<void> {
-  // `lock` registers its individual writes itself, since it also waits for other holders.
+  // Leave out `lock`: much of its time is spent waiting for other holders, so it counts each of its writes itself.
   const counts = (writes && id !== 'lock') || options?.level === 'decree'
   if (!counts || request.writes === null) return call(options)
   const kind = KINDS[id] ?? (writes ? 'write' : 'read')

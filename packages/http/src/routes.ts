@@ -31,8 +31,8 @@ function withOneEnd<T extends { lease?: number | undefined; ttlMs?: number | und
 }
 
 /**
- * Ties a read with `atLeast`, which may wait for its whole deadline, to the request's lifetime. Callers share a
- * `Citizen`, so abandoned reads would block the others. Other reads skip the cost of a signal.
+ * Makes a read with `atLeast` abort when its caller disconnects. Such a read may wait until its deadline, and abandoned
+ * ones would block other callers of the shared `Citizen`. Other reads skip the cost of a signal.
  */
 function whileOpen<T extends { atLeast?: number | undefined } | undefined>(request: OpenRequest, options: T): T {
   return options?.atLeast === undefined ? options : { ...options, signal: request.signal }

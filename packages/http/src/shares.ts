@@ -22,7 +22,7 @@ export interface LargeStep {
 interface Share {
   steps: number
   bytes: number
-  /** The weighted size of the last list page, which is charged for the next. */
+  /** The size of this program's last list page, times `PAGE_WEIGHT`. It is the estimated cost of its next page. */
   pageBytes: number
   /** Callbacks that each start a waiting step. */
   readonly waiting: Set<() => void>
@@ -38,8 +38,8 @@ const ATTEMPT_MS = 1_000
  */
 const PAGE_WEIGHT = 4
 /**
- * The pause in ms after a page that fills its program's quota. It lets small requests that arrived meanwhile finish,
- * instead of waiting for the next page too.
+ * After a list page that has used up its program's quota, wait this many ms before that program's next one. Small
+ * requests that arrived meanwhile can then finish first.
  */
 const PAGE_PAUSE_MS = 3
 

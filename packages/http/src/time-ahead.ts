@@ -8,9 +8,10 @@ export type WriteLimits = Pick<AccountRights, 'rate' | 'bandwidth'>
 /** The president's token bucket holds this many ms of writes, so writes may pass that much earlier. */
 const BUCKET_MS = 1_000
 /**
- * A queued write's bytes delay only writes whose deadline is at most this many ms later than its own. It may expire,
- * costing nothing, while the account repays a bandwidth debt unknown here. Without a margin, no write in a flood would
- * count, since each has a later deadline than those ahead.
+ * A queued write may expire without being sent, because the account is still over its bandwidth limit by an amount that
+ * we cannot see. So we count its bytes only against writes with about the same deadline: at most this many ms later.
+ *
+ * The margin is needed because in a flood, each write's deadline is slightly later than those ahead of it.
  */
 const SAME_DEADLINE_MS = 100
 

@@ -14,7 +14,10 @@ const STALL_MS = 50
 
 type Events = AsyncIterableIterator<WatchEvent, undefined>
 
-/** Why an internal watch stopped, and the position (`place`) at which the next one resumes. */
+/**
+ * One HTTP stream is fed by a series of `Citizen` watches. This says why one of them stopped, and where (`place`) the
+ * next resumes.
+ */
 type Stop = { readonly place: WatchOptions['after'] } & (
   | { readonly why: 'paused' | 'caught up' | 'gap' }
   | { readonly why: 'long state'; readonly parliament: string | null }
@@ -125,8 +128,8 @@ export class Streams {
       }
       place = written.cursor
       if (written.hasRoom) continue
-      // End the watch if the reader stalls; `serve` resumes it later. The library buffers changes for each unread
-      // watch, and a thousand would fill the heap.
+      // If the HTTP reader stalls, end the underlying watch; `serve` resumes it later. Each open watch buffers its
+      // changes, so a thousand stalled ones would fill the heap.
       const cancelStall = this.host.clock.after(STALL_MS, () => void events.return?.())
       await request.drained()
       cancelStall()
@@ -193,8 +196,8 @@ export async function writeLocks(
 }
 
 /**
- * Streams a large initial state from list pages, so that no changes are buffered meanwhile. A watch interrupted
- * mid-state must start over, so slow readers might never finish.
+ * Streams the large initial state of a watch by listing the keys page by page. A real watch would buffer changes
+ * meanwhile, and start over whenever we end it for a stalled reader. A slow reader might then never finish.
  * @returns the state's cursor; undefined if the priest discarded the state too soon
  */
 async function writeState(

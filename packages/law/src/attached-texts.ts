@@ -31,24 +31,30 @@ export const jsonPartOf = (bytes: Uint8Array): Uint8Array =>
   isAttachedForm(bytes) ? bytes.subarray(0, bytes.indexOf(MARK)) : bytes
 
 /**
- * A string with a lone surrogate has no UTF-8 form, so it stays in the JSON. Browsers from before 2023 lack
- * `isWellFormed`, and attach nothing.
+ * Whether a string is sent as raw bytes after the JSON. A string with a lone surrogate is not, since it has no UTF-8
+ * form. Browsers from before 2023 lack `isWellFormed`, and attach nothing.
  */
 const getsAttached = (text: string): boolean =>
   (text.length >= LONG_CHARS || (text.length >= QUOTED_CHARS && text.includes('"'))) &&
   (text as { readonly isWellFormed?: () => boolean }).isWellFormed?.() === true
 
-/** Returns a value's size in the attached form, excluding its mark and length. It never exceeds the size in JSON. */
+/**
+ * Returns a value's encoded size when long strings follow the JSON as raw bytes, excluding their 4-byte header. It
+ * never exceeds the size in JSON.
+ */
 export const attachedBytes = (text: string | null): number =>
   text !== null && getsAttached(text) ? byteCount(text) : jsonLength(text)
 
 /**
- * Encodes `json` in the attached form, or as plain JSON if there is nothing to attach.
+ * Encodes `json` with its long strings attached as raw bytes after it. Without such strings, the result is plain JSON.
  * @param json as for {@link encodeJson}
  */
 export const encodeAttached = (json: object): Uint8Array => encodeJson(json, new Texts(false))
 
-/** Encodes a request in the attached form even if it has nothing to attach, to ask for an answer in that form. */
+/**
+ * Like {@link encodeAttached}, but always adds the final 0xff byte. That tells the law that its answer may have
+ * attached strings too.
+ */
 export const encodeAsking = (json: object): Uint8Array => encodeJson(json, new Texts(true))
 
 class Texts implements JsonTail {

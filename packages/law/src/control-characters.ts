@@ -3,9 +3,9 @@ import { base64, decodeUtf8 } from './encoding.js'
 /** Formats clients' bytes and strings for display. The content is untrusted, since any client can choose it. */
 
 /**
- * Matches line breaks, terminal control codes, invisible characters, and those that change the text direction. Emoji
- * and scripts such as Persian need two exceptions: a variation selector after a pictograph, and a joiner between
- * visible non-ASCII characters.
+ * Matches line breaks, terminal control codes, invisible characters, and those that change the text direction. Two
+ * cases are not matched, because emoji and scripts such as Persian need them: a variation selector after a pictograph,
+ * and a joiner between visible non-ASCII characters.
  */
 const HIDDEN =
   /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}\p{DI}](?<!\p{Extended_Pictographic}[\uFE0E\uFE0F])(?<![^\p{ASCII}\p{DI}]\uFE0F?[\u200C\u200D](?=[^\p{ASCII}\p{DI}]))/gu
@@ -56,7 +56,10 @@ export function ownBytesText(bytes: Uint8Array): string {
   return text !== null && (isReadable(text) || structureIn(text) !== null) ? text : `b64 ${base64(bytes)}`
 }
 
-/** Binary numbers may be valid UTF-8 by chance. They then contain control characters, which real text does not. */
+/**
+ * Whether the decoded bytes look like text. Binary data may be valid UTF-8 by chance, so control characters other than
+ * tabs and line ends disqualify it.
+ */
 const isReadable = (text: string | null): text is string =>
   text !== null && !/(?![\t\n\r])[\p{Cc}\p{Zl}\p{Zp}]/u.test(text)
 

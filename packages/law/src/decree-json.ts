@@ -45,7 +45,10 @@ export type BodyJson =
       readonly op: 'account'
       readonly after: number
       readonly name: string
-      /** Null if the account is removed. `salts` is only a count, so that a printed ledger reveals no salt. */
+      /**
+       * The account's settings; null if it is removed. `salts` only counts the random values behind its secrets, so
+       * that a printed ledger does not reveal them.
+       */
       readonly terms: (AccountRights & { readonly salts: number }) | null
     }
   | { readonly op: 'raise'; readonly level: number }
@@ -60,8 +63,8 @@ export type BodyJson =
   | ({ readonly op: 'inquire' } & Base64)
 
 /**
- * A decree as a JSON value. Numeric fields that its kind of envelope lacks are null. Bytes that are not a valid
- * envelope are shown as base64, and an olive-day (no-op) decree is null.
+ * A decree as a JSON value. Numeric fields that this kind of decree lacks are null. A decree that cannot be decoded is
+ * shown as base64, and an olive-day (no-op) decree is null.
  */
 export type DecreeJson =
   | {
@@ -69,9 +72,9 @@ export type DecreeJson =
       readonly seq: number | null
       readonly acked: number | null
       readonly time: number | null
-      /** The account or rights-file entry that sent the request; absent for the shared secret. */
+      /** The account or rights-file entry that sent the request; absent for the parliament's main secret. */
       readonly owner?: string
-      /** The version of the account, if `owner` is an account. */
+      /** If `owner` is an account: the version of the secret that the sender used. */
       readonly stamp?: number
       readonly body: BodyJson
     }
@@ -95,7 +98,7 @@ export function decreeJsonString(decree: Uint8Array, law: string): string {
   return (law === KEY_VALUE ? plainPutJson(decree) : null) ?? JSON.stringify(decreeJson(decree, law))
 }
 
-/** Returns the JSON string of a plain put without an owner, or null for any other decree. */
+/** Returns the JSON string of a put that needs no escapes and names no account. Returns null for any other decree. */
 export function plainPutJson(decree: Uint8Array): string | null {
   const envelope = decodeEnvelope(decree)
   if (envelope?.kind !== 'decree' || envelope.owner !== undefined || !isPlainPut(envelope.body)) return null
@@ -104,8 +107,8 @@ export function plainPutJson(decree: Uint8Array): string | null {
 }
 
 /**
- * Whether a messagebook (message trace) records a decree as raw bytes instead of JSON. Account decrees are excluded,
- * because their bytes would reveal the salts.
+ * Whether a message trace records this decree as raw bytes instead of JSON, as it does for custom laws. Account decrees
+ * stay JSON, because their bytes contain the salts from which secrets are derived.
  */
 export const isBytesInBook = (decree: Uint8Array, law: string): boolean =>
   law !== KEY_VALUE && decree.length > 0 && decodeEnvelope(decree)?.kind !== 'account'

@@ -1,6 +1,9 @@
 /** A fixed nesting limit, so that a machine's stack size never decides whether a value is refused. */
 const DEPTH_MAX = 256
-/** More values than fit in any decree. Bounds the walk over a few objects that reference each other many times. */
+/**
+ * The most values that validation visits; no decree can hold more. Without it, a few objects that reference each other
+ * many times could take exponential time.
+ */
 const VALUES_MAX = 2_000_000
 
 /** Thrown if JSON would change or drop part of a value. */
@@ -83,8 +86,8 @@ function faultOf(value: unknown, walk: Walk): string | null {
 }
 
 /**
- * Recognises plain objects and arrays by their prototype's shape, since another realm, as under jest, has its own
- * prototypes.
+ * Whether `value` is a plain object or array. Checks the prototype's shape, not its identity, since another realm (as
+ * under jest) has its own prototypes.
  */
 function isPlain(value: object): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)

@@ -26,23 +26,29 @@ export const TRANSACTIONS_LEVEL = 3
 /** From this level on the key-value law has leases, locks, and questions other than `get`. */
 export const LEASES_LEVEL = 3
 /**
- * From this level on snapshots are saved and ledgers may be truncated. An older priest could not catch up from those.
+ * From this level on snapshots are saved and ledgers may be truncated. An older release could not catch up from a
+ * truncated ledger.
  */
 export const SNAPSHOTS_LEVEL = 3
 /** From this level on the names on the roll may change. */
 export const MEMBERSHIP_LEVEL = 4
 /** From this level on locks can be shared, stolen, freed and listed. */
 export const LOCK_MODES_LEVEL = 4
-/** From this level on keys may expire and be incremented, and leases have a reserve above the memory limit. */
+/**
+ * From this level on keys may expire and be incremented, and leases may use some memory even when the store is full.
+ */
 export const EXPIRY_LEVEL = 4
-/** From this level on sessions and leases may have an owner, without which rights could not protect them. */
+/**
+ * From this level on sessions and leases record who created them, so that other accounts can be kept from using them.
+ */
 export const RIGHTS_LEVEL = 4
 /** From this level on the president adds its wall-clock time to the decrees that can change a key. */
 export const DATES_LEVEL = 6
 /** From this level on a decree can limit the memory of the keys with a prefix. */
 export const PREFIX_LIMITS_LEVEL = 5
 /**
- * From this level on a custom law has terms (see terms.ts), and ledgers record the digests that a majority agreed on.
+ * From this level on a custom law has replicated settings, such as being paused (terms.ts). Ledgers also record the
+ * checksums that a majority agreed on.
  */
 export const TERMS_LEVEL = 6
 /** From this level on a decree can drop old answers from the sessions. */
@@ -50,8 +56,8 @@ export const FORGETTING_LEVEL = 7
 /** From this level on a custom law's state has a revision number, which a migration raises. */
 export const REVISIONS_LEVEL = 7
 /**
- * From this level on sweeps are rare while no key has expired, and a new ledger copies the change history from its
- * peers.
+ * From this level on the decrees that delete expired keys are rare while no key is due. A new ledger also copies the
+ * change history from its peers.
  */
 export const HISTORY_LEVEL = 8
 /** From this level on the key-value law accepts long strings as raw bytes after the JSON (see attached-texts.ts). */
@@ -60,5 +66,8 @@ export const ATTACHED_LEVEL = 8
 export const SHORT_CHAIN_LEVEL = 8
 /** From this level on a transaction's condition can refer to an earlier petition of its session (chained writes). */
 export const CHAINS_LEVEL = 9
-/** From this level on decrees can add accounts, and an account's requests are stamped with its secret's version. */
+/**
+ * From this level on decrees can add accounts, and an account's requests carry the version of the secret that they
+ * used.
+ */
 export const ACCOUNTS_LEVEL = 9

@@ -7,8 +7,8 @@ export const KEY_VALUE = 'key-value'
  * other outside input. Priests compare their answers and snapshots, so diverging states are detected when an answer
  * differs, or else at the next snapshot.
  *
- * Pause the law before you change what an existing kind of decree does. Without a pause, add a new kind, and send it
- * only when all priests have it. In both cases, `restore()` must accept the snapshots of the old law.
+ * To change what an existing kind of decree does, pause the law first. A new kind needs no pause, but send it only once
+ * all priests have the new code. In both cases, `restore()` must accept the snapshots of the old law.
  */
 export interface Law {
   /**
@@ -27,8 +27,8 @@ export interface Law {
    * (docs/programs/STATE-MACHINE.md).
    *
    * @param number the decree number. It increases from call to call, and may skip numbers
-   * @param time parliament time in whole ms. It starts near 0 at the founding, never decreases, and stops while there
-   * is no president. It is not a wall clock, so compare it only with other parliament times
+   * @param time the parliament's own clock, in whole ms. It starts near 0 at the founding, never decreases, and stops
+   * while there is no president. Do not compare it with a wall clock
    */
   apply(decree: Uint8Array, number: number, time: number): Uint8Array
   /**

@@ -43,14 +43,14 @@ export const KEYS_MAX = 8_000_000
  */
 export const UNITS_MAX = 1_000_000_000
 /**
- * The maximum number of keys that one decree deletes through a transaction, a lease's end or a sweep. Deleting a
+ * The maximum number of keys that one decree deletes through a transaction, a lease's end or TTL expiry. Deleting a
  * million in one decree would stall every priest.
  */
 export const DELETED_MAX = 1_000
 /** The most bytes that the answer to a transaction may have. */
 export const TRANSACT_ANSWER_BYTES_MAX = 1.5 * 1024 * 1024
 
-/** The shortest TTL of a lease. A parliament needs about a second to elect a new president. */
+/** The shortest TTL of a lease. A shorter one would not outlast an election, which takes about a second. */
 export const LEASE_TTL_MS_MIN = 1_000
 /** The longest time to live of a lease: a day. */
 export const LEASE_TTL_MS_MAX = 86_400_000

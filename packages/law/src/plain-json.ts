@@ -2,12 +2,12 @@ import { decodeUtf8, digitsOf, encodeUtf8, encodeUtf8Into, SHORT_JSON_BYTES, wri
 import { HEAP_BYTES_MAX, SHARING_BYTES_MAX, shortLivedBytes } from './short-lived-bytes.js'
 
 /**
- * A fast JSON codec that works directly on bytes. Operations, questions and answers are small objects, for which the
- * built-in functions spend more on call overhead than on the work, and they scan a long value several times. The
- * results always equal those of `JSON.parse` and `JSON.stringify`, which handle whatever is not plain. With
+ * A fast JSON codec that works directly on bytes. Operations, questions and answers are small objects. For those, the
+ * built-in functions spend more on call overhead than on the work, and they scan a long value several times. With
  * `JSON.parse` alone, a parliament passed 4 to 9 % fewer writes under load.
  *
- * "Plain" is JSON as this project mostly writes it: few values, no spaces, no escapes, and only non-negative integers.
+ * It handles only "plain" JSON: few values, no spaces, no escapes, and only non-negative integers. Anything else goes
+ * to `JSON.parse` and `JSON.stringify`, and the results always equal theirs.
  */
 
 const QUOTE = 0x22
@@ -28,8 +28,8 @@ const LOOP_CHARS_MAX = 32
 
 /**
  * The size of the scratch buffer in which all JSON is read and written, so that V8 can use fixed addresses. Its
- * contents do not outlive a call, and the OS commits only the part in use. The 16 extra bytes leave space for a
- * sentinel and the word reads that cover it.
+ * contents do not outlive a call, and the OS commits only the part in use. The 16 extra bytes hold an end marker, and
+ * let multi-byte reads run past it.
  */
 const SCRATCH_BYTES = 2 * 1024 * 1024
 const scratchBuffer = new ArrayBuffer(SCRATCH_BYTES + 16)
@@ -129,7 +129,8 @@ function readList(): unknown[] | undefined {
 }
 
 /**
- * A cache of recent field names, indexed by hash. V8 would have to intern a new string each time it is used as a key.
+ * A cache of recent field names, indexed by hash. Reusing them is faster, because V8 must intern each newly built
+ * string that is used as a property name.
  */
 const names = new Array<string>(1_024).fill('')
 const NAME = /^[a-zA-Z]{1,32}$/
@@ -146,7 +147,8 @@ function readName(): string | undefined {
   const known = names[hash] ?? ''
   if (known.length === to - from && isAt(from, known)) return known
   const name = textBetween(from, to) ?? ''
-  // Reject inherited names, since assigning to one may do something other than create a field.
+  // Reject names that objects inherit, such as `__proto__`, since assigning to one may do something other than create a
+  // field.
   if (!NAME.test(name) || name in {}) return undefined
   names[hash] = Object.keys({ [name]: 0 })[0] ?? name
   return name
@@ -207,8 +209,9 @@ function plainEnd(from: number): number {
 }
 
 /**
- * Returns zero if all four bytes are plain. Each subtraction sets the high bit of a byte below its operand. The first
- * finds control characters and the quote, which the XOR swaps with the space. The second finds the backslash.
+ * Returns zero if none of the four bytes needs a JSON escape. Subtracting n sets the high bit of each byte below n.
+ * - The first XOR turns the quote into 0x20, so "below 0x21" finds it along with the control characters.
+ * - The second turns the backslash into 0, which "below 1" finds.
  */
 const marksOf = (word: number): number =>
   (((word ^ 0x02020202) - 0x21212121) | ((word ^ 0x5c5c5c5c) - 0x01010101)) & ~word & 0x80808080
@@ -224,7 +227,8 @@ export interface JsonTail {
 /**
  * Returns the bytes of `JSON.stringify(json)`. They may be a view of a buffer that other results share.
  * @param json plain data, without any `toJSON` method
- * @param ownTail ignored if the result is too long for any request or answer
+ * @param ownTail moves long strings out of the JSON, to follow it as raw bytes. Ignored if the result is too long for
+ * any request or answer
  */
 export function encodeJson(json: unknown, ownTail?: JsonTail): Uint8Array {
   at = 0

@@ -4,7 +4,10 @@ import { encodeUtf8 } from './encoding.js'
 /** The maximum bytes that {@link PutJsonWriter} writes in addition to a decree's body. */
 export const PUT_JSON_HEAD_BYTES_MAX = 160
 
-/** Writes plain-put decrees as JSON. Paxon itself does not use it; it is kept because releases have exported it. */
+/**
+ * Writes put decrees that need no escaping as JSON. Paxon itself does not use it; it is kept because releases have
+ * exported it.
+ */
 export class PutJsonWriter {
   private readonly target: Uint8Array
 

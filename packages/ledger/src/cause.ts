@@ -5,8 +5,8 @@ export interface Cause {
   /** In ISO 8601, by the clock of the president that proposed it; null where the decree has no date. */
   readonly time: string | null
   /**
-   * The access-rights entry whose secret the client used. Null for the parliament's shared secret, and for decrees that
-   * a president proposes by itself.
+   * The name of the account or rights file entry whose secret the client used. Null for the main secret, and for
+   * decrees that a president proposes by itself.
    */
   readonly who: string | null
   /** `put`, `delete`, `cas`, `increment`, `deletePrefix`, `transact`, `ttl` or `leaseEnd`. */
@@ -28,7 +28,8 @@ function operationIn(body: Uint8Array, level?: number): string {
   // A subclass of the store may have operations of its own.
   if (typeof operation === 'string') return 'other'
   if (!('then' in operation)) return operation.op === 'end' ? 'leaseEnd' : operation.op
-  // Report a chained update, which is sent as a transaction, as `cas` like an unchained one.
+  // A client may send an update as a transaction that depends on its own previous write (`after`). Report that as
+  // `cas`, like any other update.
   if (isChainedCas(operation)) return 'cas'
   // Clients send `increment`, `deletePrefix` and a put with a TTL as a transaction of that one step.
   const [step = {}] = operation.if.length === 0 && operation.then.length === 1 ? operation.then : []

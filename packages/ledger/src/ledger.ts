@@ -10,13 +10,13 @@ export type OpeningCase = 'new' | 'whole' | 'torn' | 'damaged, restated' | 'in d
 export interface Opened {
   readonly case: OpeningCase
   /**
-   * Descriptions of torn writes, damage or lost data, naming the file and offset. In case 'whole' these are only about
-   * damaged snapshots.
+   * Descriptions of torn writes, damage or lost data, naming the file and offset. If `case` is 'whole', these are only
+   * about damaged snapshots.
    */
   readonly findings: readonly string[]
   /**
-   * The ledger's identity from now on. In case 'in doubt' it has a new birth (storage id), and the next incarnation
-   * number so that operators can see the change.
+   * The ledger's identity from now on. If the old ledger was discarded (`case` is 'in doubt'), the identity has a new
+   * random id, and the next incarnation number so that operators can see the change.
    */
   readonly me: Identity
   /** Null until the parliament is founded. */
@@ -37,7 +37,7 @@ export interface Opened {
    * priest has received a snapshot and reopened its ledger.
    */
   readonly lacksSnapshot: boolean
-  /** The folder into which older decrees were moved, if this open skipped ahead to a snapshot and archived them. */
+  /** Set if this open skipped ahead to a snapshot and archived the older decrees: the folder that has them now. */
   readonly archive?: string
 }
 
@@ -66,7 +66,7 @@ export interface Ledger {
    * the votes in it.
    */
   readonly durableState: DurableState
-  /** The total size of all pages in bytes. */
+  /** The total size of the ledger's pages (log segment files) in bytes. */
   readonly bytes: number
   /** Free bytes on the ledger's disk, queried on each access. Infinity if unknown. */
   readonly freeBytes: number
@@ -77,12 +77,13 @@ export interface Ledger {
   /** About how many bytes of the pages were written after this decree. */
   bytesAfter(number: number): number
   /**
-   * Sets the history size. Older snapshots are retained so that at least half of `bytes` of the ledger can be replayed.
+   * Sets how much history to keep, in bytes of the ledger. History is replayed from a snapshot, so older snapshots are
+   * retained to keep at least half of `bytes` replayable.
    */
   keepHistory(bytes: number): void
   /**
-   * Truncates without waiting for the current page to fill: begins a new page if that frees older ones and `freeBytes`
-   * leaves enough space.
+   * Truncates the ledger now, by starting a new page (log segment file) early. Does so only if older pages can then be
+   * removed, and `freeBytes` leaves enough space for the new one.
    */
   cutNow(freeBytes: number): void
   /** The first decree retained after truncation; 1 if the ledger was never truncated. */
@@ -93,15 +94,18 @@ export interface Ledger {
    */
   readonly heldTo: number
   /**
-   * Allows decrees below `before` to be truncated. Whole pages are removed whenever a new page begins, and
-   * {@link keptFrom} shows the result. Decrees after the older of the last two agreed snapshots are retained, as are
-   * the newest pages totalling `historyBytes`. Has no effect below the feature level that supports snapshots.
+   * Allows decrees below `before` to be truncated. This happens later: whenever a new page (log segment file) begins,
+   * whole old pages are removed, and {@link keptFrom} shows the result. Always retained are:
+   * - the decrees after the second-newest snapshot that a majority has agreed on;
+   * - the newest pages, totalling `historyBytes`.
+   *
+   * Has no effect below the feature level that supports snapshots.
    */
   cut(before: number, historyBytes?: number): void
   /**
-   * Raises the page format to the feature level that the parliament has reached. Later records go into a page of that
-   * format, so that a release that does not support the level refuses to open the ledger instead of misbehaving. Does
-   * nothing if the format is already that high.
+   * Raises the file format to the feature level (cluster version) that the parliament has reached. Later records go
+   * into a new file of that format. A release that is too old for the level then refuses to open the ledger instead of
+   * misbehaving. Does nothing if the format is already that high.
    */
   raiseFormat(format: number): void
   /**
@@ -131,9 +135,12 @@ export interface Ledger {
    */
   onFailed: (error: NodeJS.ErrnoException) => void
   /**
-   * Reads consecutive passed and synced decrees after number `after`, up to about `maxBytes` but at least one if there
-   * is any. If they are stored but unreadable, the run is empty and the error is LEDGER_FAILED, with the disk's error
-   * as its cause. Decrees below {@link keptFrom} give an error whose `isCut` is true. Never calls `done` synchronously.
+   * Reads consecutive passed and synced decrees after number `after`: up to about `maxBytes`, but at least one if there
+   * is any. Never calls `done` synchronously.
+   *
+   * `done` gets no decrees and an error in two cases:
+   * - They are stored but unreadable: LEDGER_FAILED, with the disk's error as its cause.
+   * - They are below {@link keptFrom}: an error whose `isCut` is true.
    */
   read(after: number, maxBytes: number, done: (run: Run, error: ReadError | null) => void): void
   /**

@@ -53,7 +53,10 @@ export interface PriestAnswer {
   readonly isForeign?: boolean
   /** Why authentication with the shared secret failed. */
   readonly secretError: string | null
-  /** With `secretError`: the priest has no law yet or lags, so it may still accept an account's secret later. */
+  /**
+   * Set with `secretError` if the priest has not caught up. It may yet learn of the secret's account, and accept the
+   * secret.
+   */
   readonly isUnsure?: true
   /** Why a certificate was not accepted, or that only one side speaks TLS. */
   readonly tlsError?: string
@@ -65,7 +68,10 @@ export interface PriestAnswer {
 }
 
 const NO_ANSWER: PriestAnswer = { welcome: null, reply: null, isAbsent: false, secretError: null }
-/** An attempt that ends within this time did not time out, since all handshake timeouts are longer. */
+/**
+ * An attempt that ends within this time counts as an immediate failure. It cannot be a timeout, since all handshake
+ * timeouts are longer.
+ */
 const AT_ONCE_MS = 1_000
 const ASK_AGAIN_MS = 100
 
@@ -155,7 +161,8 @@ function tryOnce(url: string, { network, clock, client }: Asker, question: Pries
     connection.send(encodeRequests([{ type: 'hello', versions: [...CITIZEN_VERSIONS], parliament, seen: 0, client }]))
     if (request !== undefined) connection.send(encodeRequests([request()]))
   })
-  // The dial's own timeout restarts for authentication, so this timer bounds both together.
+  // `network.dial` applies `timeoutMs` twice: to connecting, then to authenticating. This timer limits the two
+  // together.
   let stopTimer = clock.after(dial.timeoutMs, () => end())
   return cancel
 }

@@ -18,8 +18,10 @@ export const warn = (_code: string, _message: string): void => {}
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
- * Runs `start` outside the caller's async context, which timers, sockets and promises would inherit. Otherwise a trace
- * would attribute work shared by all callers to one finished request. Browsers have no such contexts.
+ * Calls `start`. In Node it does so outside the caller's async context, which timers and sockets created by `start`
+ * would inherit. A tracer would then attribute shared background work to that one caller's request. Browsers have no
+ * async contexts.
+ *
  * @internal
  */
 export const inBackground = <T>(start: () => T): T => start()

@@ -27,8 +27,8 @@ export interface Clock {
 const TIMEOUT_MS_MAX = 2 ** 31 - 1
 
 /**
- * The system's monotonic clock. Its timers keep the process alive, or a citizen waiting to reconnect would let the
- * process exit with a write unanswered. Every timer must therefore be cancelled when its owner closes.
+ * The system's monotonic clock. Its timers keep the process alive: otherwise the process could exit while a citizen
+ * waits to reconnect and resend a write. So whoever sets a timer must cancel it on closing.
  */
 export const systemClock: Clock = {
   now: () => realTime().performance.now(),
@@ -67,13 +67,18 @@ function afterReading(time: Time, call: () => void): () => void {
   return () => time.clearTimeout(timer)
 }
 
-/** A TLS dial to a host name takes four event loop iterations: DNS lookup, TCP, TLS and the HTTP response. */
+/**
+ * How many timers `limitExchange` splits a timeout into. Each spans at least one event loop iteration, and a TLS dial
+ * needs four: DNS lookup, TCP, TLS and the HTTP response.
+ */
 const TURNS_MIN = 5
 
 /**
- * Sets a timeout for a multi-step exchange, such as a handshake. A process that runs long synchronous tasks advances
- * the exchange by at most one message between two tasks. The timeout is therefore a chain of {@link TURNS_MIN} timers,
- * so that each long task uses up only one of them.
+ * Sets a timeout for a multi-step exchange, such as a handshake. If this process is busy with long synchronous tasks,
+ * the exchange advances only one step between two tasks, and a single timer would expire through no fault of the other
+ * side. The timeout is therefore split into {@link TURNS_MIN} consecutive timers. A task, however long, uses up only
+ * one of them.
+ *
  * @returns a function that cancels the timeout
  */
 export function limitExchange(clock: Clock, ms: number, late: () => void): () => void {

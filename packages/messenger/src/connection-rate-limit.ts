@@ -10,15 +10,18 @@ interface Rate {
 export const CONNECTION_RATE: Rate = { atOnce: 2_048, perSecond: 1_000 }
 /** The limit on new connections from one host, so that a flooding host leaves most of the endpoint's rate to others. */
 export const CONNECTION_RATE_OF_HOST: Rate = { atOnce: 1_536, perSecond: 250 }
-/** An endpoint that allows more connections than this gets a proportionally larger burst, at the same refill rate. */
+/**
+ * The burst sizes above suit an endpoint that allows this many connections. A larger endpoint gets proportionally
+ * larger bursts, at the same refill rate.
+ */
 const USUAL_PLACES = 1_024
 /** How many hosts are tracked per endpoint. Beyond that, the least recently seen is evicted. */
 export const HOSTS_COUNTED_MAX = 1_024
 
 /**
- * Rate-limits new connections at one endpoint (door). Each takes a token from its host's bucket and one from the
- * endpoint's. Both bursts let all priests and citizens of a parliament reconnect together. A flooding host costs a
- * bounded number of handshakes, and leaves capacity for others.
+ * Rate-limits new connections at one endpoint. Each connection takes a token from two buckets: its host's and the
+ * endpoint's. The buckets are large enough for all priests and citizens to reconnect together. A flooding host empties
+ * its own bucket first, which bounds its handshakes and leaves capacity for other hosts.
  */
 export class ConnectionRateLimit {
   private readonly clock: Clock

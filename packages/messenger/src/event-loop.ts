@@ -7,10 +7,16 @@ export interface EventLoop {
 }
 
 const SLICE_MS = 50
-/** Event loop iterations per pause. A due timer fires within two, and `systemClock` calls back one later. */
+/**
+ * How many event loop iterations `pause` waits, so that due timers can run. Such a timer fires within two iterations,
+ * and `systemClock` defers its callback by one more.
+ */
 const TURNS = 3
 
-/** Falls back on an event's `timeStamp`, which fake timers leave alone. A fake clock would not show starvation. */
+/**
+ * Returns the real time in ms, even under a test's fake timers. If `performance` was faked before this file loaded, it
+ * reads a new event's `timeStamp`, which is never faked.
+ */
 const now = (): number => atLoad?.performance.now() ?? new Event('now').timeStamp
 
 let turnedAt = 0

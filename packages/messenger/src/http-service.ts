@@ -16,7 +16,10 @@ export interface HttpConnection {
   readonly remote: string
   /** The number of response bytes buffered in this process. */
   readonly bufferedBytes: number
-  /** Exempts the connection from eviction by the listener. The service must limit the number of such connections. */
+  /**
+   * Stops the listener from closing this connection to make room for new ones. The service must limit how many it
+   * keeps.
+   */
   keep(): void
   /** Closes the connection immediately. */
   terminate(): void
@@ -31,11 +34,19 @@ export interface HttpExchange {
   readonly target: string
   /** False for a web page whose origin is not among the allowed ones. */
   readonly isOriginAllowed: boolean
-  /** Returns a request header. A host in the request target overrides `host`. @param name in lower case */
+  /**
+   * Returns a request header. For `host`, a host in an absolute request URL takes precedence.
+   *
+   * @param name in lower case
+   */
   header(name: string): string | undefined
   /** Reads the body. `onEnd` is not called if the connection ends first. */
   read(onPart: (part: Uint8Array) => void, onEnd: () => void): void
-  /** Starts the response. @param headers alternating names and values */
+  /**
+   * Starts the response.
+   *
+   * @param headers alternating names and values
+   */
   begin(status: number, headers: string[]): void
   /** False means that too much is buffered: wait for the next drain before writing more. */
   write(body: Uint8Array | string): boolean

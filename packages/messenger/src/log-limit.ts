@@ -9,7 +9,7 @@ export interface LogRule {
   readonly pauseMs?: number
   /** How many keys are tracked. Without this limit, an attacker with many addresses could fill the log. */
   readonly keysMax?: number
-  /** How long after its last line a key is safe from eviction. Default: `pauseMs`. */
+  /** How long after its last line a key keeps its place among the `keysMax` tracked keys. Default: `pauseMs`. */
   readonly keyMs?: number
 }
 
@@ -35,7 +35,10 @@ const NEVER = Number.MAX_SAFE_INTEGER
  */
 export class LogLimit {
   private readonly rule: Required<LogRule>
-  /** The state per key, least recently logged first. {@link count} puts keys beyond `keysMax` under null. */
+  /**
+   * The state per key, least recently logged first. Once `keysMax` keys are tracked, {@link count} lumps all further
+   * keys together under the key null.
+   */
   private readonly kinds = new Map<string | null, Kind>()
   private isClosed = false
 

@@ -48,8 +48,8 @@ export interface Connection {
   /** Closes the connection immediately, without a close frame. */
   terminate(): void
   /**
-   * Limits how many more bytes may arrive, roughly including framing. One byte more closes the connection (1009) before
-   * it is buffered. Null removes this limit, but not the limit per frame.
+   * Limits how many more bytes may arrive in total, roughly including frame headers. Exceeding the limit closes the
+   * connection (1009) before the excess is buffered. Null removes this limit; `maxFrameBytes` still applies.
    */
   limitIncoming(bytes: number | null): void
   /** Receives each frame. It may be a view of a larger buffer, so copy bytes that are kept for long. */
@@ -66,9 +66,14 @@ export interface Connection {
 }
 
 /**
- * Why a dial failed. `refused`: nothing listens at the port. `unreachable`: no answer in time, or no such host.
- * `rejected`: a server answered and refused. `full`: the endpoint is at its connection limit. `unproved`: the two sides
- * do not share a secret. `tls`: a certificate was not accepted, or only one side speaks TLS.
+ * Why a dial failed. The kinds:
+ *
+ * - `refused`: nothing listens at the port.
+ * - `unreachable`: no answer in time, or no such host.
+ * - `rejected`: a server answered and refused.
+ * - `full`: the endpoint is at its connection limit.
+ * - `unproved`: the two sides do not share a secret.
+ * - `tls`: a certificate was not accepted, or only one side speaks TLS.
  */
 export interface DialFailure {
   readonly kind: 'refused' | 'unreachable' | 'rejected' | 'full' | 'unproved' | 'tls'
@@ -108,9 +113,15 @@ export interface ProvedSecret {
   readonly version: number | undefined
   /** Whether a newer secret has superseded this one. */
   readonly isOlder: boolean
-  /** Whether it derives from a main secret that is still accepted, but is not the one this process dials with. */
+  /**
+   * Whether the secret derives from a main (all-rights) secret other than the one this process dials with. Several main
+   * secrets are accepted during a rotation.
+   */
   readonly isOfOtherMain: boolean
-  /** The main secret that this secret is or derives from; undefined for the secret of an access-rights entry. */
+  /**
+   * The main (all-rights) secret behind this one: the secret itself, or the one from which an account's secret derives.
+   * Undefined for a secret from the rights file.
+   */
   readonly main?: MainSecret | undefined
 }
 
@@ -123,13 +134,14 @@ export interface Door {
   admits?(address: string): boolean
   onConnection(connection: Connection, secret?: ProvedSecret): void
   /**
-   * Receives connections that authenticated as an account or access-rights entry. An endpoint without this method
-   * rejects their secrets.
+   * Receives connections whose secret has limited rights. `name` is the secret's account, or its entry in the rights
+   * file. An endpoint without this method rejects such secrets.
    */
   onNamedConnection?(connection: Connection, name: string, secret?: ProvedSecret): void
   /**
-   * Called before an unknown secret is rejected, since it may belong to a new account. After `done`, the proof is
-   * checked again.
+   * Called before an unknown secret is rejected: it may belong to a new account that this priest has not learnt of yet.
+   * The endpoint catches up and calls `done`, and the secret is then checked again.
+   *
    * @param done receives whether all secrets that existed at the time of the call are known
    */
   catchUp?(done: (isCaughtUp: boolean) => void): void
@@ -142,7 +154,10 @@ export interface ListenOptions {
   /** 0 for any free port. */
   readonly port: number
   readonly doors: Partial<Record<DoorName, Door>>
-  /** The maximum number of sockets of all kinds. Sockets that no endpoint has admitted are evicted for new ones. */
+  /**
+   * The maximum number of sockets of all kinds. At the limit, a new socket displaces one that no endpoint has accepted
+   * yet.
+   */
   readonly socketsMax?: number
   /** Ignored by the in-memory network. */
   readonly tls?: ListenTls
@@ -210,8 +225,8 @@ export const NETWORK_CLOSE = {
 export const CLOSE_TIMEOUT_MS = 1_000
 
 /**
- * The HTTP status line of an endpoint at its connection limit. Its text distinguishes it from the 503 for rate
- * limiting.
+ * The HTTP status line of an endpoint at its connection limit. Rate limiting also answers 503, so diallers tell the two
+ * apart by this text.
  */
 export const FULL = '503 Service Unavailable: all places are taken'
 

@@ -17,8 +17,8 @@ export { nodeMac as platformMac }
 export const HTTP_DOOR = 'http'
 
 /**
- * Derives the token that HTTP requests send instead of the secret. It is the key of the HTTP endpoint alone, so a token
- * leaked in a proxy's log opens no other endpoint.
+ * Derives the bearer token that HTTP requests send instead of the secret. The token is valid only for the HTTP API: if
+ * it leaks into a proxy's log, it cannot open a WebSocket endpoint.
  */
 export const httpToken = (secret: Secret): string =>
   createHmac('sha256', secretText(secret)).update(doorKeyText(HTTP_DOOR)).digest('hex')
@@ -43,7 +43,8 @@ if (isTimeFrozen())
 export const { checkOptionsOf, warnOfIgnored } = optionChecks(warn)
 
 /**
- * The async context in which this module was loaded. Background work runs in it, since Node cannot exit all contexts.
+ * The async context in which this module was loaded. `inBackground` switches to it, since Node has no way to run code
+ * outside every context.
  */
 const background = new AsyncResource('paxon')
 

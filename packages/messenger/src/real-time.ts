@@ -37,7 +37,9 @@ export const atLoad: Time | null =
 export const isTimeFrozen = (): boolean => atLoad === null && !fakeClock()?.attachedInterval
 
 /**
- * Returns timers and clocks that advance by themselves. Frozen fake timers in a user's test would hang a call, so the
- * real ones saved at load are used. Self-advancing fake timers are respected, so that a test can skip to a deadline.
+ * Returns timers and clocks that keep running when a user's test has installed fake timers:
+ *
+ * - Frozen fakes would hang our calls, so the real timers saved at load are returned.
+ * - Fakes that advance by themselves are returned, so that the test can skip ahead to a deadline.
  */
 export const realTime = (): Time => (atLoad === null || fakeClock()?.attachedInterval ? globalThis : atLoad)

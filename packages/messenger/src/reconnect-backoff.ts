@@ -33,9 +33,9 @@ export class Redialer {
   }
 
   /**
-   * Dials after a backoff, which is skipped the first time and after a long-lived connection. Without a backoff after
-   * short connections, two processes with one name that replace each other, or a peer that closes after the handshake,
-   * would cause a busy loop.
+   * Dials after a backoff, which is skipped the first time and after a long-lived connection. A short-lived connection
+   * counts as a failure. Otherwise redialling would spin if the peer closes after each handshake, or if two processes
+   * with one name keep displacing each other.
    *
    * @param lastedMs how long the previous connection was usable
    * @param waitedMs how long the failed attempt took, which is deducted from the backoff

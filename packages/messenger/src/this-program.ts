@@ -18,7 +18,8 @@ export const thisProgram: () => ClientWords = onFirstUse(() => {
  * argument.
  */
 function scriptOf({ argv: [, first = ''], execArgv }: NodeJS.Process): string | null {
-  // Under pm2, `argv[1]` is pm2's loader. Test that rather than `pm_exec_path` alone, which child processes inherit.
+  // Under pm2, `argv[1]` is pm2's loader, and the real script is in `pm_exec_path`. Child processes inherit that
+  // variable, so trust it only if `argv[1]` is the loader.
   if (/^ProcessContainer\w*\.js$/.test(basename(first)))
     return unlessDenied('env', () => process.env.pm_exec_path) ?? first
   const isEvaluated = execArgv.some((option) => /^(?:-e|-p|-pe|--eval|--print)(?:=|$)/.test(option))

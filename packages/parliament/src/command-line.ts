@@ -133,8 +133,8 @@ const HELP_WIDTH_MAX = 110
 const helpWidth = (): number => Math.min(HELP_WIDTH_MAX, process.stdout.columns || HELP_WIDTH_MAX)
 
 /**
- * Regroups yargs' help with the commands in sections; yargs can group only flags. Without `showsAll`, the output ends
- * after `USUAL_SECTIONS`.
+ * Rewrites the help text of yargs so that the commands are in sections; yargs itself can group only flags. Unless
+ * `showsAll` is set, only the `USUAL_SECTIONS` are shown.
  */
 function mainHelp(help: string, showsAll: boolean): string {
   const [head, optionsAndExamples] = help.split(/^Commands:\n.*?\n\n/ms)
@@ -161,9 +161,9 @@ function commandSections(shown: readonly string[]): string {
 }
 
 /**
- * Builds the yargs parser for a target.
- * @param choices whether to declare each flag's allowed values. Only for completions, since yargs' error messages about
- * them span several lines
+ * Builds the yargs parser for a command or a group of commands.
+ * @param choices whether to declare each flag's allowed values. Set it only for shell completions: yargs would reject a
+ * wrong value with an error of several lines
  */
 function parserFor({ path, describe, command, commands }: Target, choices = false): Argv {
   const args = command === null ? ['<command>'] : command.usage.split(' ').slice(1)
@@ -206,9 +206,10 @@ const optionOf = ({ kind, describe, env, defaultText }: Setting<unknown>) => ({
 })
 
 /**
- * Gives each boolean flag an explicit value: `--json` becomes `--json=true`. Otherwise yargs would consume a following
- * argument `true` or `false`, and no option prevents that while still allowing `--json=false`. yargs also treats every
- * value but `true` as false, so values such as `--json=yes` are parsed here.
+ * Gives each boolean flag an explicit value: `--json` becomes `--json=true`. Otherwise yargs would take a following
+ * argument `true` or `false` as the flag's value. (No yargs option prevents that and still allows `--json=false`.)
+ *
+ * Values such as `--json=yes` are also parsed here, because yargs reads everything but `true` as false.
  */
 function withClosedSwitches({ argv, command }: Target): string[] {
   const { settings = {}, aliases = {} } = command ?? {}
@@ -232,8 +233,9 @@ function flagsWithOneDash({ command, argv }: Target): string[] {
 }
 
 /**
- * Throws a usage error for unknown flags, which yargs leaves among the arguments or takes as the value of the preceding
- * flag. A word counts as a flag if a letter follows its dashes. Such a value can still be given as `--if=--x`.
+ * Throws a usage error for unknown flags. Any word that begins with dashes and a letter counts as a flag. yargs leaves
+ * unknown ones in `args`, or takes them as the value of the preceding flag, so we check both. A real value that looks
+ * like a flag can be written as `--if=--x`.
  */
 function refuseUnknownFlags(
   args: readonly string[],
@@ -298,8 +300,8 @@ async function printCompletions(words: readonly string[]): Promise<number> {
   const [typed, current = ''] = [words.slice(0, -1), words.at(-1)]
   const target = await findTarget(typed)
   const offered = await parserFor(target, true).getCompletion([...target.argv, current])
-  // For free text, drop the flags: the shell would insert their common dashes. With nothing offered, it completes file
-  // names.
+  // If the next word is an argument or a flag's value, offer no flags: the shell would insert the dashes that they all
+  // begin with. If nothing is offered, the shell completes file names.
   const isFreeText = current === '' && expectsFreeText(target)
   const shown = isFreeText ? offered.filter((word) => target.command !== null && !word.startsWith('-')) : offered
   printText(shown.map((word) => `${word}\n`).join(''))

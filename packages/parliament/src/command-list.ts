@@ -375,7 +375,8 @@ export const COMMANDS: readonly Row[] = [
 ]
 
 /**
- * Checks `names` against the settings of all commands. It loads commands only until every name is found, usually none.
+ * Finds the `names` that no command declares in its settings. Further commands are loaded only until every name is
+ * found, so usually none are.
  * @param own the settings of the running command
  * @param namesOf extracts the names that settings declare, such as their environment variables
  * @returns `unknown`, the names that no command declares; if there are any, `known` has all declared names

@@ -2,16 +2,19 @@ import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 
-// File watchers such as nodemon signal a whole process tree, and may start the next run immediately. So while `up`
-// shuts down a cluster with a custom law, it records its current step in a file. Its priests and the next `up` wait on
-// that file.
+// File watchers such as nodemon signal `up` and its priests together, and may start the next `up` at once. But a custom
+// law must be paused before the priests stop. So `up` records its current shutdown step in a file, on which its priests
+// and the next `up` wait.
 
 export type Step = 'pausing' | 'leaving'
 
 /** How much later than its priests `up` may receive the same signal. */
 const SIGNAL_MS = 300
 const POLL_MS = 50
-/** The longest wait for one step. The limit is needed because the pid of a killed `up` may have been reused. */
+/**
+ * The longest wait for one shutdown step. A killed `up` leaves its file behind, and if its pid is reused, we would
+ * otherwise wait forever.
+ */
 const STEP_MS_MAX = 30_000
 
 const noteIn = (dir: string): string => join(dir, 'ENDING')

@@ -39,8 +39,8 @@ export function hasTerminal(): boolean {
 let outlivesTerminal = false
 
 /**
- * Keeps a process that was started with `nohup` running when its terminal closes. Node resets the SIGHUP that nohup
- * ignored, so nohup is inferred from stdin, stdout and stderr not being terminals.
+ * Keeps a process that was started with `nohup` running when its terminal closes. nohup sets SIGHUP to be ignored, but
+ * Node resets that at startup. So we infer nohup: there is a terminal, but stdin, stdout and stderr are all redirected.
  */
 export function outliveTerminal(): void {
   const usesTerminal = [0, 1, 2].some((descriptor) => isatty(descriptor))
@@ -68,8 +68,8 @@ const PARENT_MS = 500
 const ONLY_THIS_PROGRAM = /^(?:node )?['"]?(?:[^\s'"]*\/)?(?:parliament|paxon)(?:\.js)?['"]?(?:\s[^&;|]*)?$/
 
 /**
- * Shuts down a process started by npm (`npx parliament up`) once npm is killed. npm runs programs through a shell and
- * forwards SIGTERM only to that shell, so this polls for a change of parent.
+ * Shuts down a process started by npm (`npx parliament up`) once npm is killed. npm runs us through a shell, and
+ * forwards SIGTERM only to that shell. We get no signal, so we poll until our parent pid changes.
  */
 export function leaveWithNpm(): void {
   if (!ONLY_THIS_PROGRAM.test(process.env.npm_lifecycle_script ?? '')) return

@@ -1,8 +1,8 @@
 import { type BigIntStats, fstatSync } from 'node:fs'
 
 /**
- * An `fstat` that is safe for pipes and sockets. Node keeps the last plain `fstatSync` result in a shared buffer, and
- * while that is a pipe, `import` does not resolve symlinks, so linked modules miss their packages. `bigint` uses
- * another buffer.
+ * An `fstat` that avoids a bug in Node. A plain `fstatSync` leaves its result in a shared buffer. While that buffer
+ * describes a pipe or socket, `import` does not resolve symlinks, so linked modules cannot find their packages. With
+ * `bigint`, Node uses another buffer.
  */
 export const statOf = (fd: number): BigIntStats => fstatSync(fd, { bigint: true })

@@ -18,9 +18,11 @@ const SILENT_ELECTIONS = 2
 export interface Absence {
   readonly name: Name
   /**
-   * `gone`: nothing listens at its address. `unreachable`: no connection can be made. `silent`: it is connected and
-   * does not answer. `rejected`: one side does not accept the other. `no vote`: its ledger is not the one that holds
-   * the seat.
+   * - `gone`: nothing listens at its address.
+   * - `unreachable`: no connection can be made.
+   * - `silent`: it is connected and does not answer.
+   * - `rejected`: one side does not accept the other.
+   * - `no vote`: its ledger may not vote, for example because it replaces a lost one.
    */
   readonly why: 'gone' | 'unreachable' | 'silent' | 'another secret' | 'rejected' | 'no vote'
   /** The error of the last attempt to connect. */
@@ -61,7 +63,7 @@ export class Attendance {
   private readonly silentMs: number
   private readonly peers = new Map<Name, Peer>()
   private tickedAt: number
-  /** False while no incoming frame could change any `owedMs`, so that `heard` can skip most frames. */
+  /** Whether an incoming frame could reset some peer's `owedMs`. While false, `heard` has nothing to do. */
   private isWaiting = false
 
   constructor(options: AttendanceOptions, now: number) {

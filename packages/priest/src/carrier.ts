@@ -17,7 +17,7 @@ export const FORWARDED_REQUESTS = 0
 export const FORWARDED_REPLIES = 1
 export const DIGESTS = 2
 export const SNAPSHOTS = 3
-/** Requests with the name of their rights entry. Since feature level 4. */
+/** Forwarded requests that also name each caller's entry in the rights file. Since feature level 4. */
 export const OWNED_REQUESTS = 4
 /** Messages of `Confirmations`. Since feature level 6. */
 export const CONFIRMATIONS = 5

@@ -9,7 +9,10 @@ const DESCRIPTORS_KEPT = 4_096
 /** The part of `DESCRIPTORS_KEPT` that is reserved for files and outgoing connections. */
 const DESCRIPTORS_FOR_FILES = 256
 
-/** HTTP may use the descriptors that citizens cannot, except this many for peers and unfinished handshakes. */
+/**
+ * Descriptors kept for peers and unfinished handshakes. HTTP may use the sockets that remain after these and the
+ * citizens'.
+ */
 const DESCRIPTORS_SPARE = 768
 
 /** How many connections a priest accepts. */

@@ -34,14 +34,15 @@ export interface HttpHost {
   catchUp?(done: (isCaughtUp: boolean) => void): void
   /**
    * Returns in-process access to the priest, with the rights of `entry`.
-   * @param version if given, `entry` names an account, and `ended` aborts when this version of it ends
+   * @param version given if `entry` names an account: the version of its secret. `ended` aborts when that version is
+   * revoked
    */
   hereAs(entry: string | null, version?: number): Here & { readonly ended?: AbortSignal }
   /** Lists a caller among the priest's clients until `leave` is called on the returned record. */
   recordOf(address: string, userAgent: string | undefined, entry: string | null, secret?: ProvedSecret): CallerRecord
   /**
-   * If this priest's history lacks changes after decree `after`, returns how to reach the connected peers with all
-   * rights. Otherwise, or without peers, returns null.
+   * Returns how to reach the connected peers, with all rights, to fetch the changes after decree `after`. Returns null
+   * if this priest's own history has those changes, or no peer is connected.
    */
   peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */

@@ -32,9 +32,12 @@ export interface PeerSender {
 }
 
 interface SentPage {
-  /** The page began after this decree number. */
+  /** The page (a batch of decrees for a peer that is catching up) began after this decree number. */
   readonly after: number
-  /** Monotonic ms; -Infinity while the page is being read or if it is empty, so that it does not count as in flight. */
+  /**
+   * When the page was sent, monotonic ms. -Infinity while it is being read or if it is empty, so that it does not count
+   * as in flight.
+   */
   sentAt: number
 }
 
@@ -46,9 +49,12 @@ export interface LoopListener {
   /** The law has applied a passed decree; called in the order of the numbers. */
   onApplied(number: number, outcome: DecreeOutcome): void
   onNotice(notice: Notice): void
-  /** Called before the turn ends; petitions given to the core now are still part of it. */
+  /**
+   * Called near the end of a turn (one iteration of the priest's loop). Petitions given to the core now are still sent
+   * in this turn.
+   */
   onTurnEnds(): void
-  /** Everything from this turn was given to the messenger and the ledger. */
+  /** Called after a turn, once its messages and records have been given to the messenger and the ledger. */
   onTurnEnded(): void
   /**
    * The ledger cannot read a requested page of decrees. The requester, a peer or this priest, will ask another priest.
@@ -86,13 +92,19 @@ export interface LoopOptions {
 
 /** The shortest interval between ticks, used while the core has work due, ms. */
 export const TICK_MS = 25
-/** A turn begins with a tick if the last one is this old, so that timed work shares the turn's messages and fsync. */
+/**
+ * If the last tick is this old when the loop wakes for an event, it ticks first. Timed work, such as heartbeats, then
+ * shares that event's messages and fsync.
+ */
 const AWAKE_TICK_MS = 2 * TICK_MS
 /** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
 const SLEEP_MS_MAX = 200
-/** The most bytes of decrees in a page for a peer that is behind. */
+/** The most bytes in a page, which is one batch of decrees sent to a peer that is catching up. */
 const PAGE_BYTES = 1024 * 1024
-/** The most decrees in a page. Olive-day decrees have no bytes, and a frame holds at most RUN_MAX decrees. */
+/**
+ * The most decrees in a page. The byte limit is not enough, since olive-days have no bytes, and a network frame holds
+ * at most RUN_MAX decrees.
+ */
 const PAGE_DECREES = 16_384
 
 /**
@@ -117,7 +129,7 @@ export class PriestLoop {
   private synced = 0
   /** Actions to run in order, each once the ledger is durable up to its `position`. */
   private readonly waitingForSync: { readonly position: number; readonly act: () => void }[] = []
-  /** Maps ledger positions to the core's, which count only the core's own records. */
+  /** Maps positions in the ledger to positions as the core counts them. The core counts only its own records. */
   private readonly positions: { readonly ledger: number; readonly core: number }[] = []
   private coreSynced = 0
   private readonly applyQueue: ApplyQueue
@@ -127,9 +139,11 @@ export class PriestLoop {
   private readonly readingFor = new Set<Name>()
   /** The last page sent to each peer since it connected. */
   private readonly lastPages = new Map<Name, SentPage>()
-  /** For each peer, the `after` of a requested page that could not be sent yet. */
+  /**
+   * For each peer whose request for missed decrees had to be postponed: the decree number after which it wants them.
+   */
   private readonly postponedPages = new Map<Name, number>()
-  /** This priest's last `PageWanted`, held back while the apply queue is half full. */
+  /** This priest's last request for missed decrees (`PageWanted`), held back while the apply queue is half full. */
   private heldQuestion: { readonly to: Name; readonly message: Message } | null = null
   private lastTickAt: number
   /** When the timer fires for the next tick. */
@@ -185,8 +199,8 @@ export class PriestLoop {
   }
 
   /**
-   * Reports a decree that was applied during a rebuild. The core is stepped immediately, ahead of this turn's events:
-   * it must know of a roll change before anything that follows from later decrees.
+   * Tells the core of a decree applied during a rebuild of the law, ahead of the queued events. The decree may have
+   * changed the roll, which the core must know before anything caused by later decrees.
    */
   appliedInRebuild(number: number, outcome: DecreeOutcome): void {
     const change = rollChangeBy(outcome)
@@ -196,7 +210,8 @@ export class PriestLoop {
   }
 
   /**
-   * Whether the law ran out of its time slice. It continues only after the next turn has handled all that has arrived.
+   * Whether the law ran out of its time slice with decrees still to apply. It continues once the loop has handled the
+   * events that arrived meanwhile.
    */
   get isLawBehind(): boolean {
     return this.applyQueue.isBehind
@@ -256,7 +271,7 @@ export class PriestLoop {
     if (!lawWaits) this.applySlice()
     listener.onTurnEnds()
     if (!lawWaits) this.applyPassed()
-    // Cleared only here, since this turn has served all calls of `schedule` so far.
+    // Cleared only now, since the work above has served every call of `schedule` so far.
     this.isScheduled = false
     if (this.events.length > 0 || this.isLawBehind) this.schedule()
     this.flush()
@@ -266,9 +281,10 @@ export class PriestLoop {
   }
 
   /**
-   * Sends the messages and writes the batch of this turn.
-   * @returns whether an fsync has begun. A follower then defers applying decrees to a turn without one, or to the next
-   * tick: no citizen waits for its law, and on a busy machine the law could starve the fsync thread of CPU.
+   * Sends the queued messages, and writes the queued records as one batch.
+   * @returns whether an fsync has begun. If so, a follower postpones applying decrees until a turn of the loop begins
+   * no fsync, or until the next tick. No write waits for a follower's law, and on a busy machine the law could starve
+   * the fsync thread of CPU.
    */
   private flush(): boolean {
     const { messenger, ledger, messagebook } = this.options
@@ -298,7 +314,10 @@ export class PriestLoop {
     for (const { to, after } of effects.pages) this.sendPage(to, after)
   }
 
-  /** Applies decrees that have passed, unless the law is behind: then it has already used its slice of this turn. */
+  /**
+   * Applies decrees that have passed. Does nothing if the law has already used up its time slice for this turn of the
+   * loop.
+   */
   private applyPassed(): void {
     if (!this.isLawBehind) this.applySlice()
   }
@@ -342,8 +361,8 @@ export class PriestLoop {
   }
 
   /**
-   * Sends a promise or vote that has become durable. Those for this priest itself are queued as received messages, so
-   * it votes like any other.
+   * Sends a promise or vote that has become durable. If it is addressed to this priest, it is queued as a received
+   * message, so a president counts its own vote like any other.
    */
   private sendSynced({ to, message }: Outgoing<MessageAfterSync>): void {
     const { me, messagebook } = this.options
@@ -362,9 +381,11 @@ export class PriestLoop {
   }
 
   /**
-   * Sends a page of decrees to a peer that is behind. To bound memory, pages go one at a time, and not while the peer's
-   * send buffer is full. A request that arrives meanwhile is served later; if it were dropped, a peer on a slow link
-   * would have to ask again, and nothing would pass while a majority needs it.
+   * Sends a page (a batch of missed decrees) to a peer that is behind. To bound memory, pages go one at a time, and not
+   * while the send buffer for that peer is full.
+   *
+   * A request that cannot be served yet is postponed, not dropped. Otherwise a peer on a slow link would have to ask
+   * again, and if the majority needs that peer, nothing would pass meanwhile.
    */
   private sendPage(to: Name, after: number): void {
     const { me, ledger, core, listener, messenger, clock } = this.options
@@ -398,8 +419,8 @@ export class PriestLoop {
   }
 
   /**
-   * Whether `to` can take another page. For this priest itself the limit is the apply queue, since the law may be
-   * slower than the disk.
+   * Whether `to` can take another batch of missed decrees. When this priest reads its own ledger, the limit is the
+   * apply queue, since the law may be slower than the disk.
    */
   private hasRoomForPage(to: Name): boolean {
     const { me, messenger } = this.options
@@ -426,7 +447,8 @@ export class PriestLoop {
     // Do not reschedule an overdue tick, since the core must learn how late it is.
     if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
-    // If this turn has outlasted the longest sleep, the next tick counts as late.
+    // `this.dueAt` lies in the past if more than `SLEEP_MS_MAX` has gone by since the last tick. The next tick then
+    // reports that it is late.
     this.dueAt = Math.min(dueAt, this.lastTickAt + SLEEP_MS_MAX)
     this.cancelTick = clock.after(dueAt - now, this.wake)
   }

@@ -73,14 +73,14 @@ export interface MemberOptions {
    * again.
    */
   readonly wasBroken: boolean
-  /** The last decree that the ledger held when the priest was given its law. */
+  /** The last decree that the ledger held when this priest loaded the law's code. */
   readonly loadedAt: number
   readonly ledger: Ledger
   readonly law: Law
   readonly messenger: Messenger
   readonly door: CitizensDoor
   readonly environment: Environment
-  /** Identifies this run in forwarded requests. */
+  /** Identifies this start of the priest in the requests that it forwards. */
   readonly life: Life
   readonly knownBatches: KnownBatches
   readonly counts: Counts
@@ -98,7 +98,7 @@ export interface MemberOptions {
    * higher.
    */
   readonly holdLevel: number
-  /** Opens the messagebook; returns null where none is kept. */
+  /** Opens the messagebook (the optional trace of protocol messages); returns null if none is kept. */
   readonly openBook: (core: LegislatorCore, durableState: DurableState) => Messagebook | null
   /** Whether the priest still wants to take part. It may have left or stopped while its ledger was read. */
   readonly isWanted: () => boolean
@@ -109,13 +109,13 @@ export interface MemberOptions {
   readonly onAccounts: (accounts: Accounts) => void
   /** Called when the core has finished leaving. */
   readonly onLeft: () => void
-  /** Called when the ledger is in doubt, and has recorded that. */
+  /** Called once the ledger has recorded that it cannot be trusted, and must never vote again. */
   readonly onDoubted: (member: Member) => void
 }
 
 /**
- * The minimum interval between records of how far the peers' ledgers have got, ms. Their progress since the last record
- * may be forgotten if all priests stop together.
+ * The minimum interval between records of how far each peer's ledger has got, ms. They expose a peer that returns with
+ * an old copy. Progress since the last record may be forgotten if all priests stop together.
  */
 const REMEMBER_MS = 250
 
@@ -162,7 +162,7 @@ export class Member implements LoopListener, MemberFacts {
   readonly memoryCheck: MemoryCheck
   private isDisputedSeat = false
   private expiredAt = 0
-  /** The value of the last `Watched` event given to the core. */
+  /** Whether anybody waits for this priest's law to apply decrees, as last told to the core in a `Watched` event. */
   private isWatched = false
   /** When this priest last had a live connection to the president, or presided. */
   private reachedPresidentAt = Number.NEGATIVE_INFINITY
@@ -204,8 +204,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * @param durableState must not be kept, also not through a closure of `enter`: its votes would stay in memory after
-   * their decrees have passed
+   * @param durableState must not stay referenced, not even by a closure in `enter`. It holds votes, which would then
+   * stay in memory after their decrees have passed
    */
   private constructor(options: MemberOptions, durableState: DurableState, law: MemberLaw) {
     const { executor, past, history, lastDecrees } = law
@@ -325,7 +325,7 @@ export class Member implements LoopListener, MemberFacts {
       hearsPresident: () => core.presidentName !== null,
       isBehind: () =>
         core.knownTo > this.lawKeeper.number || (this.lawKeeper.number === 0 && core.learnerReason !== null),
-      // A `roll` request serves as a linearizable read that runs no user-defined code.
+      // Any linearizable read would do. A `roll` request is used because it runs no user-defined code.
       read: (requester, left) =>
         this.requestTable.submit(pendingRequest(requester, { type: 'roll', id: 1, left }, clock.now() + left)),
       patienceMs: times.catchUpMs,
@@ -366,8 +366,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Whether this priest lacks decrees that others have, or its law is far behind. Under load, a lag of up to α decrees
-   * is normal.
+   * Whether this priest lacks decrees that others have, or its law is far behind. Under load, the law normally lags by
+   * up to `alpha` decrees, the number that may be in flight.
    */
   get isCatchingUp(): boolean {
     const { core, lawKeeper, options } = this
@@ -428,8 +428,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Reports the start or end of a dispute to the core. Called only on ticks, since most disputes end as soon as a third
-   * digest arrives.
+   * Tells the core when a dispute (two members' answers differ, and neither has a majority) starts or ends. Called only
+   * on ticks, since most end as soon as a third priest reports.
    */
   private followDispute(): void {
     const { isDisputedSeat } = this.lawKeeper.verdict
@@ -444,8 +444,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Locks out releases that do not support `level`, from this ledger and as peers: they would apply later decrees
-   * wrongly.
+   * Keeps releases that do not support feature level `level` from opening this ledger or connecting as peers: they
+   * would apply later decrees wrongly.
    */
   private levelReached(level: number): void {
     logHold(this.options.log, level, this.options)
@@ -455,9 +455,9 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Raises the ledger's format in the same batch that records a `raise` decree as passed. The first release does not
-   * stop at a `raise`, and would apply later decrees wrongly. `levelReached` is too late, since it may run after that
-   * batch's fsync.
+   * Raises the ledger's format in the same write that records a `raise` decree (a new feature level) as passed. The
+   * first release would ignore that decree and apply later ones wrongly, so it must be unable to open the ledger.
+   * `levelReached` raises the format too, but may run only after that write's fsync.
    */
   private raiseFormatBefore({ passed, writes }: Effects): void {
     const { core } = this
@@ -513,8 +513,8 @@ export class Member implements LoopListener, MemberFacts {
   onApplied(number: number, outcome: DecreeOutcome): void {
     this.options.counts.applied(number, outcome)
     if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
-    // Notify watches before replying: a client's mirror takes a reply as of this decree to mean that it has received
-    // the changes.
+    // Notify watches before replying. When a client gets a reply as of this decree, its local mirror of the store
+    // assumes that it has received all changes up to that decree.
     this.store?.applied(number)
     this.requestTable.writes.applied(number, outcome)
     this.requestTable.reads.applied(number)
@@ -531,8 +531,7 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onNotice(notice: Notice): void {
-    // Check now: at the end of the turn, the lost-ledger warning would be logged after the readmission that resolves
-    // it.
+    // Warn of a lost ledger now, or the warning would be logged after the line that says the priest may vote again.
     if (notice.event === 'readmitted') this.lostLedgerLog.check(true)
     this.noticeLog.noticed(notice, this.options.environment.clock.now())
     if (notice.event === 'presides')
@@ -558,7 +557,10 @@ export class Member implements LoopListener, MemberFacts {
     this.options.door.flushForwarded()
   }
 
-  /** Tells the core whether anybody waits for this law, so that the president sends it each Success immediately. */
+  /**
+   * Tells the core whether anybody waits for this priest's law. If so, the president tells this priest of each passed
+   * decree immediately, instead of with its next message.
+   */
   private followReaders(): void {
     const { reads } = this.requestTable
     const isWatched =
@@ -594,8 +596,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Sends pending replies, then lets the scheduler serve waiting work. If sending ran out of time, the new replies wait
-   * for the next turn too.
+   * Sends pending replies, then lets the scheduler run waiting work. The replies from that work are sent now only if
+   * the first flush finished within its time limit.
    */
   onTurnEnded(): void {
     const { door, messenger } = this.options
@@ -638,8 +640,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Whether the law's roll is current. A ledger that never had a seat may be empty, and needs a president to know how
-   * far behind it is.
+   * Whether the law's roll is current. A priest that has never been a voter may have an empty ledger, and cannot tell
+   * how far behind it is until it hears a president.
    */
   private get knowsRoll(): boolean {
     return (
@@ -650,8 +652,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Records how far the peers' ledgers have got. Does so only after decrees have passed, or idle priests would record
-   * each other's batches forever.
+   * Records in our ledger how far each peer's ledger has got, but only after decrees have passed. The record itself
+   * advances our ledger, so idle priests would otherwise record each other's records forever.
    */
   private rememberPeers(now: number): void {
     const { passedTo } = this.core

@@ -15,8 +15,8 @@ export interface HeapFacts {
 
 /**
  * Estimates the size limit of V8's old generation, the only part of the heap that holds long-lived data. V8 reports
- * only the sum with the young generation (up to 192 MiB on Node 24). This picks the first setting consistent with that
- * sum, since a program may have changed NODE_OPTIONS after starting.
+ * only its sum with the young generation (up to 192 MiB on Node 24). The flags alone cannot be trusted, since a program
+ * may have changed NODE_OPTIONS after starting. So this picks the first setting that fits the reported sum.
  */
 export function oldGenerationBytes({ limitBytes, memoryBytes, flags, workerMiB = 0 }: HeapFacts): number {
   const given = [...flags.replaceAll('_', '-').matchAll(/--max-([a-z-]{1,30})[= ]"?([\d.]+)/g)]

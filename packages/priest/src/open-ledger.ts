@@ -21,8 +21,8 @@ export function logOpened(log: Log, opened: Opened, port: number): void {
 }
 
 /**
- * Delay in ms before retrying to open a ledger when file descriptors have run out. Short enough for a leaving priest to
- * wait.
+ * Delay in ms before retrying to open a ledger when file descriptors have run out. It is short, since a shutdown waits
+ * for the retry.
  */
 const OPEN_AGAIN_MS = 1_000
 

@@ -10,8 +10,8 @@ export interface Proposer {
 }
 
 /**
- * Proposes a president's internal decrees, which no citizen requested. Their tags are negative; requests have positive
- * tags.
+ * Proposes a president's internal decrees, which no citizen requested. Their tags (the ids under which the core reports
+ * on them) are negative, whereas those of requests are positive.
  */
 export class OwnDecrees {
   private readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
@@ -55,8 +55,9 @@ export class OwnDecrees {
   }
 
   /**
-   * Moves the core above the ballot recorded in the law, if that is higher than ours, as it can be after a roll change.
-   * The law would otherwise ignore decrees that name our ballot. @returns whether that was needed
+   * Makes the core start a higher ballot if the law has recorded one above ours, as can happen after a roll change. The
+   * law would otherwise ignore decrees that name our ballot.
+   * @returns whether that was needed
    */
   goAboveNamed(): boolean {
     const { namedBallot } = this.law

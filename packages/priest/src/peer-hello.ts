@@ -39,7 +39,8 @@ export function helloOf({
   const { start } = opened
   return {
     type: 'hello',
-    // Capping the second number enforces `holdLevel`: no president, of any release, raises the feature level beyond it.
+    // Cap the highest supported level at `holdLevel`, unless the current level is above it. No president, of any
+    // release, raises the feature level beyond what a member announces.
     versions: [level, Math.min(latest, Math.max(level, holdLevel))],
     ...(holdLevel < latest ? { supports: latest } : {}),
     name: me.name,
@@ -59,16 +60,16 @@ export function helloOf({
 
 export interface CheckFacts {
   readonly founding: Founding | null
-  /** Whether this identity has a seat on the roll. */
+  /** Whether this identity is a voting member of the roll. */
   readonly isSeated: (who: Identity) => boolean
-  /** Whether this priest has voted for another founding. */
+  /** Whether this priest has voted to found a different parliament. */
   readonly hasVotedAgainst: (founding: Founding) => boolean
   readonly law: { readonly name: string; readonly version: number }
 }
 
 /**
- * Decides whether a peer may connect. It is refused if it belongs to another parliament, runs another law, or claims a
- * name whose seat another connected process holds, as when two copies of a ledger were started.
+ * Decides whether a peer may connect. It is refused if it belongs to another parliament or runs another law. It is also
+ * refused if another connected process holds the vote under that name, as when two copies of a ledger were started.
  * @param connected the peer already connected under that name
  * @returns null if the peer may connect
  */
@@ -130,16 +131,18 @@ function whatPeerRemembers(
   return { remembers: 0, remembersBefore: Math.max(batch, before), remembersLater: start >= opened.start }
 }
 
-/** Maximum number of peer ledgers (births) tracked. Beyond it, the longest-silent one without a seat is forgotten. */
+/** Maximum number of peer ledgers tracked. Beyond it, the non-voter that has been silent longest is forgotten. */
 const REMEMBERED_MAX = 64
 
 type KnownBatch = Omit<PeerLedger, 'birth'>
 
 /**
- * Detects ledger rollbacks by tracking the highest batch number that each peer ledger (birth) has reported. The numbers
- * are sent in every hello and persisted in our ledger. A priest restored from an old copy thus learns that it has lost
- * promises or votes, and stops voting under that birth. Batches from a peer's current run (life) are tracked
- * separately, because its ledger did not hold them when that run began.
+ * Detects a peer whose ledger was replaced by an old copy. Each peer reports the number of its last synced batch of
+ * writes. We store the highest number per ledger id (birth), and send it back in every handshake. A priest whose ledger
+ * has fewer batches thus learns that it has lost promises or votes, and stops voting with that ledger.
+ *
+ * Batches from the peer's current run (life) are tracked separately, because its ledger did not hold them when that run
+ * began.
  */
 export class KnownBatches {
   /** Ordered by last contact, oldest first. */
@@ -161,8 +164,8 @@ export class KnownBatches {
   }
 
   /**
-   * Records a peer's hello, from its current run or a new one. A new run must have a higher start counter. Otherwise
-   * the hello is a late one from an earlier run, or the ledger was restored from a copy, and it is ignored.
+   * Records a peer's handshake. One from an unknown run (`life`) of the peer counts only if its start counter is higher
+   * than the last. Otherwise it is a late message from an earlier run, or the ledger was restored from a copy.
    */
   helloReceived(birth: Birth, { life, start, batch }: Pick<PeerHello, 'life' | 'start' | 'batch'>): void {
     const known = this.births.get(birth)

@@ -75,8 +75,8 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   /** Start even if a STOPPED.json records that this priest stopped itself after a failure. */
   readonly resume?: boolean | undefined
   /**
-   * Marks an intended learner (non-voting member): without a seat, it is {@link Priest.ready} once it has caught up. A
-   * roll change that names it still gives it a seat.
+   * Marks a priest that is meant to be a learner (non-voting member). It is {@link Priest.ready} once it has caught up,
+   * even without a vote. A roll change that names it still makes it a voter.
    */
   readonly noSeat?: boolean | undefined
   /**
@@ -90,11 +90,14 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
    */
   readonly teamMetrics?: boolean | undefined
   /**
-   * While this priest has a seat, the feature level does not rise above this value, so that an upgrade can be rolled
-   * back. A level that is already higher stays. Default: it rises once all priests support the next one.
+   * While this priest is a voting member, the feature level (cluster version) does not rise above this value, so that
+   * an upgrade can be rolled back. A level that is already higher stays. Default: it rises once all priests support the
+   * next one.
    */
   readonly holdLevel?: number | undefined
-  /** Record all messages in a messagebook, with decrees whole or as digests; none unless given. */
+  /**
+   * Record all protocol messages in a trace file (the messagebook), with decrees whole or as hashes; none unless given.
+   */
   readonly messagebook?: BookForm | undefined
   /** Size at which the messagebook stops recording, as on a full disk; none unless given. The priest keeps running. */
   readonly messagebookLimitBytes?: number | undefined
@@ -144,8 +147,8 @@ export interface OwnGod {
 }
 
 /**
- * All option names. `true` rejects near misspellings, for options whose absence would go unnoticed; `'rare'` only
- * warns.
+ * All option names. The value says how a likely misspelling is treated: `true` rejects it, for options whose absence
+ * would go unnoticed, and `'rare'` only warns.
  */
 export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   name: 'rare',
@@ -238,8 +241,8 @@ export function lawObjection(given: unknown): string | null {
 const claimed = new WeakSet<Law>()
 
 /**
- * Reserves the given law, or a new key-value law, for a single priest. A second priest, or a second run of the same
- * one, would replay its whole ledger on top of the existing state.
+ * Reserves the given law, or a new key-value law, for a single priest. If a law instance were reused, even by a restart
+ * of the same priest, the whole ledger would be replayed on top of its existing state.
  * @throws ParliamentError USAGE: `given` is not a law, or is already claimed
  */
 export function claimLaw(given: PriestOptions['law'], onThrown?: (name: string, error: Error) => void): Law {

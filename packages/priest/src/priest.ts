@@ -110,7 +110,10 @@ export class Priest {
   private readonly law: Law
   /** Random id by which peers distinguish this run of the priest from earlier ones. */
   private readonly life: string
-  /** Random id attached to forwarded requests. It is regenerated whenever their ids restart from 1. */
+  /**
+   * Random id attached to forwarded requests, so that late replies to earlier ones are recognised. It is regenerated
+   * whenever request ids restart from 1.
+   */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
   private readonly access: Access
@@ -129,12 +132,13 @@ export class Priest {
   private present = true
   private wasBroken = false
   /**
-   * The ledger's last decree when it was first opened. Reopening does not change this, since the law stays the same.
+   * The ledger's last decree when the law's code was loaded, which is when the ledger was first opened. Reopening it
+   * loads no new code.
    */
   private loadedAt: number | null = null
   /**
-   * Evidence of a ledger rollback that arrived during replay: a peer remembered more of this ledger than it holds.
-   * Saved because the core must see it before voting, and the peer may be gone by then.
+   * A handshake, received during replay, in which a peer remembered more of this ledger than it holds: the ledger is an
+   * old copy. The core must see this before it votes, and the peer may be gone by then.
    */
   private rollbackNoticed: PeerMet | null = null
   /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */
@@ -329,9 +333,9 @@ export class Priest {
   }
 
   /**
-   * Closes and reopens the ledger. After a snapshot was received, the ledger continues from it. A ledger marked as in
-   * doubt (its data may be lost or wrong) gets a new birth (storage id), which does not vote until a decree gives it
-   * the seat.
+   * Closes and reopens the ledger, for one of two reasons:
+   * - A snapshot was received, and the ledger continues from it.
+   * - The ledger's data may be lost or wrong. It gets a new storage id, and does not vote until a decree readmits it.
    */
   private reopenLedger(member: Member | null): void {
     if (this.state !== 'open' || this.parts === null) return
@@ -598,7 +602,8 @@ export class Priest {
 
   private received({ snapshots }: Parts, from: Identity, frame: PeerFrame): void {
     if (this.member !== null) return this.member.received(from, frame)
-    // A priest that lacks a snapshot has no member yet, but must still be able to receive one.
+    // A priest whose law cannot start without a snapshot has no `Member` yet, but must still be able to receive that
+    // snapshot.
     for (const part of frame.forwarded) if (part[0] === SNAPSHOTS) snapshots.received(from, part)
   }
 

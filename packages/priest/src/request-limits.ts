@@ -22,8 +22,8 @@ export interface RequestLimits {
 export const REQUEST_LIMITS: RequestLimits = { waitingMax: 20_000, waitingBytesMax: 64 * 1024 * 1024 }
 
 /**
- * Fraction by which lease renewals and connectivity checks may exceed the limits. Each citizen's first open request may
- * use half of it, so that a few citizens cannot lock out the others.
+ * Fraction by which lease renewals and connectivity checks may exceed the limits. A citizen with no other open request
+ * may exceed them by half as much, so that a few busy citizens cannot lock out the others.
  */
 export const RESERVED_PART = 1 / 4
 
@@ -40,14 +40,15 @@ export const OPEN_REQUESTS_MAX = 16_384
 export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * Maximum bytes of forwarded requests in the send buffer. Votes and heartbeat answers queue behind them, so with more,
- * a president on a slow network would miss its majority and resign.
+ * Maximum bytes of forwarded requests in the send buffer to the president. Votes and heartbeat answers queue behind
+ * them. With more, on a slow network, the president would hear no majority in time and resign.
  */
 export const FORWARDED_BYTES_MAX = 256 * 1024
 
 /**
- * A citizen's reads are not forwarded while its expected and unread answers exceed this. Even one more maximum-size
- * answer leaves space below REPLIES_BYTES_MAX for renewals, checks and answers to writes.
+ * A citizen's reads are not forwarded while the answers that it awaits or has not read exceed this many bytes. Even
+ * after one more maximum-size answer, REPLIES_BYTES_MAX then leaves room for replies to lease renewals, connectivity
+ * checks and writes.
  */
 export const READS_BYTES_MAX = 2 * 1024 * 1024
 /** Above this many bytes of unread replies, a requester gets errors instead of answers. */
@@ -56,7 +57,10 @@ export const REPLIES_BYTES_MAX = 4 * 1024 * 1024
 export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** If all citizens' unread replies total more than this, those with the most are disconnected. */
 export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
-/** Memory limit for the changes that one turn sends to watches, and for replies deferred to the next turn. */
+/**
+ * Memory limit for the changes sent to watches in one iteration of the priest's loop, and for replies deferred to the
+ * next.
+ */
 export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 
 /** A request queued behind others for this many ms counts as delayed by load. */

@@ -8,13 +8,14 @@ const USUAL = {
   /** A citizen that has not sent its hello by then is disconnected (LATE), so that others can connect. */
   helloMs: 3_000,
   /**
-   * The president must answer forwarded requests this long before their deadline (at most a tenth of the remaining
-   * time), so that the reply arrives in time. Otherwise nobody would know whether they were proposed.
+   * A forwarded request's deadline is shortened by this much, but by at most a tenth of its remaining time. The
+   * president's reply then arrives before the real deadline. Otherwise nobody would know whether the request was
+   * proposed.
    */
   replyMarginMs: 100,
   /** How long a priest tries to catch up before refusing a secret or an account's request. */
   catchUpMs: 1_000,
-  /** How long a leaving priest with a user-defined law waits for the digests of a majority. */
+  /** How long a priest with a user-defined law waits at shutdown for a majority to confirm its last answers. */
   lastDigestMs: 250,
   /** Timeout for a snapshot chunk, excluding time during which large frames are arriving. */
   pieceMsMin: 1_000,

@@ -7,7 +7,7 @@ import type { PriestOptions } from './priest-options.js'
 
 /** The network of the environment, with the priest's certificates. @throws ParliamentError if they cannot be used */
 export function tlsNetworkOf({ network, clock }: Environment, options: PriestOptions, log: Log): TlsNetwork {
-  // An address that cannot be read is refused when the priest enters.
+  // Skip invalid addresses here; `enter` reports them later.
   const urls = Object.values(advertised(options, 1)).filter((url) => URL.canParse(url))
   return new TlsNetwork(network, options.tls, { clock, urls, warn: (fields, text) => log.warn(fields, text) })
 }

@@ -89,8 +89,8 @@ const notMemberReason = (who: string, openingText: string | null): string =>
   `${who} ${openingText ?? 'belongs to no parliament yet'}`
 
 /**
- * Returns why this priest cannot vote. Without a president it adds a hint, since regaining a seat takes a decree and
- * thus a majority.
+ * Returns why this priest cannot vote. If it hears no president, adds a hint: only a decree can give its vote back, and
+ * that needs a majority.
  */
 function learnerReason(core: LegislatorCore): string | null {
   const why = core.learnerReason
@@ -141,8 +141,8 @@ interface ReadyFacts {
 }
 
 /**
- * Returns why this priest is not ready to stand in for another, as in a rolling upgrade; null once it votes and has
- * caught up. An intended learner needs no vote, unless it has a seat anyway, since majorities then count on it.
+ * Returns why this priest is not ready; null once it votes and has caught up, so that a rolling upgrade may stop the
+ * next one. A priest with `noSeat` need not vote. If it is on the roll anyway, it must, since majorities count on it.
  */
 export function notReadyReason({ name, isOpen, openingText, present, member, noSeat }: ReadyFacts): string | null {
   if (!isOpen) return `${name} is not open`

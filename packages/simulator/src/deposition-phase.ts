@@ -6,7 +6,10 @@ import type { PriestHost, World } from './world/hosts.js'
 const KEY = 'deposed'
 /** The deadline of each call, and the longest wait for each step. */
 const STEP_MS = 5_000
-/** After this many slow reads, a president lets the heartbeat rounds that confirm reads overlap. */
+/**
+ * The number of warm-up reads. After this many slow ones, a president starts a heartbeat round for new reads without
+ * waiting for the previous round.
+ */
 const FIRST_READS = 4
 /** The pause between the steps of a network partition. */
 const GAP_MS = [20, 400] as const
@@ -20,9 +23,10 @@ export interface DepositionSite {
 }
 
 /**
- * Tries to provoke stale reads. It makes the "patient" priest (which has long timeouts) president, and partitions it
- * until a successor has passed a write, while clients still read from it. With equal timeouts it would resign before
- * the successor is ready. The usual checkers verify the calls. No progress is required, so failed steps are ignored.
+ * Tries to provoke stale reads. It makes the "patient" priest (which has long timeouts) president and partitions it
+ * from the majority. A successor passes a write while clients still read from the old president. With equal timeouts,
+ * the old president would resign before the successor is ready. The usual checkers verify the calls. No progress is
+ * required, so failed steps are ignored.
  */
 export async function runDepositionPhase(world: World, site: DepositionSite): Promise<void> {
   const { scheduler, links, verdict, trace, monitor, reached } = world
@@ -81,7 +85,8 @@ export async function runDepositionPhase(world: World, site: DepositionSite): Pr
     for (const repair of repairs) repair()
   }
 
-  // Read right after each promise: random reads would miss the short window before the new ballot's first heartbeat.
+  // Read at a priest right after it promises a new ballot. Until that ballot's first heartbeat it may still trust the
+  // old president, and random reads would miss this short window.
   monitor.onPromise = (name) => isIdle(name) && read(name)
   for (const followers of [Math.ceil(legislators.length / 2) - 2, 0]) {
     for (const { name } of legislators) read(name)

@@ -14,8 +14,8 @@ const FAILOVER_MS = 3_000
 /** The traffic allowed per peer for heartbeats and small writes, in both directions together. */
 const SMALL_BYTES_PER_MS = 17
 /**
- * Digest (checksum) lists are sent between all pairs of priests, so they have their own bound. A list has up to 385
- * bytes, and is sent once a second and after each pause of 100 ms between decrees.
+ * The traffic allowed from each priest to each other for the checksum lists that detect divergence. A list has up to
+ * 385 bytes, and is sent once a second and after each pause of 100 ms between decrees.
  */
 const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
 
@@ -28,9 +28,8 @@ export interface GraySite {
 }
 
 /**
- * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if the
- * longest write pause, the number of ballots or the traffic between priests exceeds the bounds that follow from the
- * plan.
+ * Injects lasting faults that leave a working majority, while clients write. The run fails with "no progress" if writes
+ * pause too long, too many ballots are tried, or the priests send too many bytes. `allowanceOf` computes these bounds.
  */
 export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite): Promise<void> {
   const { scheduler, links, monitor, verdict, trace } = world
@@ -57,8 +56,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   }
   const write = (writer: SimulatedCitizen, key: string) => {
     if (isOver) return
-    // A write sent before the faults needs a deadline that covers the allowed pause, or its success would go
-    // unobserved.
+    // The allowed pause is counted from the start of the faults. Extend an earlier write's deadline to match, or the
+    // write could time out before its success is seen.
     const deadlineMs = allowed.pauseMs + Math.ceil(Math.max(0, faultsAt - scheduler.now))
     if (writer.openCalls === 0) writer.putSized(key, 0, deadlineMs, answered)
     scheduler.after(WRITE_EVERY_MS, () => write(writer, key))
@@ -113,7 +112,8 @@ function allowanceOf({ plan: { links, priests, rollChanges } }: World, plan: Gra
   const ways = hasFaults ? 5 : 2.25
   const pauseMs = Math.ceil(FAILOVER_MS + 10 * roundTripMs + 6 * syncMs + (ways * plan.valueBytes) / plan.bytesPerMs)
   const phaseMs = plan.valueAfterMs + pauseMs + FAILOVER_MS
-  // A `lastResort` priest that becomes president hands over, and its successors may fail to stay president.
+  // Extra ballots allowed if a priest is `lastResort` (presides only when no other can). Once elected it hands over to
+  // a successor, and again whenever a faulty successor fails.
   const handovers = all.some(({ lastResort }) => lastResort) ? 1 + 2 * plan.faults.length : 0
   return {
     pauseMs,

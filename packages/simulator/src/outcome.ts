@@ -23,7 +23,7 @@ export interface Outcome {
   readonly calls: { readonly answered: number; readonly none: number; readonly unknown: number }
   readonly faults: Readonly<Partial<Record<Fault, number>>>
   readonly reached: readonly RareCase[]
-  /** The virtual time from the end of all faults until a decree passed that was proposed after it; null if none did. */
+  /** The virtual time from the end of all faults until a newly proposed decree passed; null if none did. */
   readonly recoveryMs: number | null
   /** The number of keys for which the linearizability search hit its work limit. */
   readonly undecided: number

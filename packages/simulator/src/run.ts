@@ -55,7 +55,7 @@ export interface RunOptions {
 const FOUNDING_MS = 10_000
 /** The virtual time allowed after the faults for each test write to pass, and then for the ledgers to become equal. */
 const PROGRESS_MS = 10_000
-/** The virtual time within which priests that lost their ledgers must have seats again. */
+/** The virtual time within which priests that lost their ledgers must be voting members again. */
 const READMISSION_MS = 10_000
 /** The virtual time allowed to complete a pending roll change and then another one. */
 const ROLL_CHANGES_MS = 30_000
@@ -68,13 +68,19 @@ const WATCHERS = 2
  * its priest is behind, and the next priest 5 s to report that nothing has changed.
  */
 const WATCHERS_MS = 40_000
-/** How often a value may cross a link: forwarded, proposed, in a LastVote, and proposed again. */
+/**
+ * How often a value may cross a link: forwarded to the president, proposed, reported in a LastVote after a failover,
+ * and proposed again.
+ */
 const WAYS_MAX = 4
 /** How many decrees must pass after the end of all faults. */
 const LAST_PUTS = 3
 /** How long a run continues after the faults if half of the ledgers or more may be lost. */
 const AFTERMATH_MS = 4_000
-/** A backstop. Each step of the programs has its own timeout, so only a simulator bug reaches this one. */
+/**
+ * The virtual time allowed for simulated applications to finish. Each of their steps has its own timeout, so only a
+ * simulator bug reaches this one.
+ */
 const PROGRAMS_MS = 3_600_000
 const STEADY_BYTES_PER_MS = 100_000
 /** The interval at which expensive conditions are checked. */
@@ -85,7 +91,8 @@ export async function simulate(options: RunOptions): Promise<Outcome> {
   const outcome = await outcomeOf(new SeedRun(options), 'run')
   const { seed, changePlan } = options
   if (outcome.ending !== 'clean' || changePlan !== undefined) return outcome
-  // Some seeds have extra runs. They are silent, and are repeated with logging if they fail.
+  // Some seeds have extra runs, which test law deploys, the client library and accounts. Each runs without logging, and
+  // is repeated with logging if it fails.
   const deploys = drawsDeploys(seed) ? await simulateDeploys({ seed }) : null
   if (deploys !== null && deploys.ending !== 'clean') return await simulateDeploys(options)
   const programs = drawsPrograms(seed) ? await simulatePrograms({ seed }) : null
@@ -114,7 +121,8 @@ export const simulateAccounts = (options: RunOptions): Promise<Outcome> =>
 async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys' | 'Programs'}`): Promise<Outcome> {
   const crash = (error: unknown) =>
     run.world.verdict.crash(error instanceof Error ? (error.stack ?? error.message) : String(error))
-  // The client library reports a failed assertion only as a warning, so count that as a crash.
+  // When an internal assertion of the client library fails, the library recovers and only emits this warning. Count
+  // that as a crash.
   const warned = (warning: NodeJS.ErrnoException) => warning.code === 'PAXON_LINK_RESET' && crash(warning)
   process.on('unhandledRejection', crash).on('warning', warned)
   const allowRealTime = forbidRealTime()
@@ -125,7 +133,8 @@ async function outcomeOf(run: SeedRun, kind: 'run' | `run${'Accounts' | 'Deploys
   } finally {
     allowRealTime()
   }
-  // Yield to the event loop so that Node reports unhandled rejections. The whole run is a single iteration.
+  // Yield to the event loop so that Node reports unhandled rejections. The run uses virtual time, and has not yielded
+  // once.
   await new Promise((resolve) => setImmediate(resolve))
   process.off('unhandledRejection', crash).off('warning', warned)
   return run.outcome()
@@ -191,7 +200,8 @@ class SeedRun {
     this.operator = plan.rollChanges && new SimulatedOperator(this.world, plan.rollChanges, site, chance.split('roll'))
     const lastRead: LastRead = new Map()
     const urls = new Map(this.machines.map(({ name, url }) => [name, url]))
-    // Where priests get destroyed, a client that cannot follow roll changes needs all addresses, as DNS would provide.
+    // Roll changes may destroy every priest that a client knows. So a client that does not discover new priests gets
+    // all addresses, as DNS would provide.
     const urlsOf = (at: readonly string[], follows: boolean) =>
       [...new Set(follows || plan.rollChanges === null ? at : [...at, ...urls.keys()])].flatMap(
         (name) => urls.get(name) ?? [],
@@ -351,10 +361,11 @@ class SeedRun {
   }
 
   /**
-   * Waits for the result of a founding race between two gods (supervisors), after the rival has left. If priests voted
-   * for the rival's different roll, the first god must give up or join that parliament, and the run ends here.
+   * Waits for the result of a race between two gods (supervisors) to found the parliament, after the rival god has
+   * left. Priests may have voted for a different roll that the rival proposed. Then the first god must give up or join
+   * that parliament, and the run ends here.
    *
-   * @returns whether all priests have seats
+   * @returns whether all priests are on the roll
    */
   private async decidesRace(): Promise<boolean> {
     const { god, hosts } = this
@@ -478,7 +489,7 @@ class SeedRun {
     return world.verdict.isClean
   }
 
-  /** Waits until decrees pass and all priests have seats and are caught up. Returns false on failure. */
+  /** Waits until decrees pass and all priests on the roll can vote and are caught up. Returns false on failure. */
   private async becomesWhole(): Promise<boolean> {
     if (!(await this.until(this.putAnswered(), PROGRESS_MS, 'no decree passed'))) return false
     const isWhole = this.checkedRarely(() => this.areSeated() && this.hosts.every(({ status }) => status?.lag === 0))
@@ -486,8 +497,8 @@ class SeedRun {
   }
 
   /**
-   * Scales a progress deadline to this run. Any step may need the patient (long-timeout) priest, so the deadline grows
-   * with its timeouts.
+   * Scales a progress deadline to this run. One priest may have longer timeouts, and any step may have to wait for that
+   * priest, so the deadline grows with its timeouts.
    */
   private boundOf(usualMs: number): number {
     return stretch(usualMs, this.plan.patient?.roundTripMs) + this.carryingMs
@@ -503,7 +514,8 @@ class SeedRun {
   }
 
   /**
-   * Checks that after the faults decrees pass, pending calls end, all priests have seats and all ledgers become equal.
+   * Checks that after the faults decrees pass, pending calls end, all priests on the roll can vote, and all ledgers
+   * become equal.
    */
   private async makesProgress(): Promise<boolean> {
     const began = this.world.scheduler.now
@@ -524,7 +536,8 @@ class SeedRun {
     if (!(await this.until(areSeated, READMISSION_MS, 'not all priests have seats again'))) return false
     const areEqual = this.checkedRarely(() => this.areEqual())
     if (!(await this.until(areEqual, PROGRESS_MS, 'the ledgers did not become equal'))) return false
-    // A law's wrong answer is detected once the parliament is idle, and then that law is rebuilt.
+    // If the plan made one priest's law answer wrongly, wait until that law is rebuilt. The priests detect the error
+    // once the parliament is idle.
     if (this.plan.lawError === null) return true
     // Compare the ledgers again, since another decree may pass meanwhile.
     return this.until(() => lawsAgree(this.hosts) && areEqual(), PROGRESS_MS, 'the laws did not come to agree')
@@ -626,7 +639,8 @@ class SeedRun {
         verdict,
       )
       checkToldRolls(rolls, this.operator?.told ?? [], verdict)
-      // Skip the snapshot check if a sole priest's law gave a wrong answer, which then counts as the majority's.
+      // Skip the snapshot check if the only priest's law gave a wrong answer. No other priest outvotes it, so its
+      // snapshots may differ from a correct replay.
       const law = this.plan.leases === null ? new SimulatedLaw(() => {}) : new KeyValueLaw()
       if (this.plan.lawError === null || this.hosts.length > 1) monitor.snapshots.check(monitor.founding, decrees, law)
     }
@@ -655,8 +669,8 @@ class SeedRun {
   }
 
   /**
-   * Returns all decrees from number 1 on; truncated ones were recorded earlier. Also checks that every ledger holds the
-   * rest without a gap, since all ledgers are equal by now.
+   * Returns all decrees from number 1 on, including those that the monitor recorded before the ledgers were truncated.
+   * The ledgers are equal by now, so this also checks that each holds all untruncated decrees.
    */
   private passedDecrees(): readonly Decree[] {
     const { monitor, verdict } = this.world

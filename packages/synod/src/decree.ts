@@ -24,8 +24,8 @@ export interface Run {
 }
 
 /**
- * Calls `call` for each decree of a run in order, but only once for consecutive olive-days (no-ops). Thousands of them
- * follow a roll change, and should cost no more than one decree.
+ * Calls `call` for each of these decrees in order, but only once for consecutive olive-days (no-ops). Thousands of
+ * no-ops follow a roll change, and they should cost no more than one decree.
  */
 export function forEachDecree({ from, decrees }: Run, call: (decree: Decree, from: number, to: number) => void): void {
   for (let i = 0; i < decrees.length; ) {

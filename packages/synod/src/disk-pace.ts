@@ -2,7 +2,10 @@
 const SYNCS_JUDGED = 4
 /** An fsync measurement expires after this many base election timeouts. */
 export const JUDGED_ELECTIONS = 8
-/** A vote waits for the fsync in flight and then its own. A third allows for network delay and clock error. */
+/**
+ * Fsyncs that a timeout allows for one vote: the one already in flight, the vote's own, and one as margin for network
+ * delay and clock error.
+ */
 const SYNCS_PER_VOTE = 3
 /**
  * The longest wait for a disk, in election timeouts. The disk may be hung while another priest could reach a majority
@@ -10,8 +13,8 @@ const SYNCS_PER_VOTE = 3
  */
 export const DISK_ELECTIONS_MAX = 16
 /**
- * Cooldown after a handover caused by a slow disk, during which the priest joins no other such handover. Doubles each
- * time.
+ * Cooldown after a president hands over because its disk is slow. Meanwhile it neither hands over nor takes over for
+ * that reason. Doubles each time.
  */
 const REST_MS_FIRST = 60_000
 const REST_MS_MAX = 3_600_000
@@ -22,7 +25,10 @@ export const patienceMs = (electionMs: number, paceMs: number): number =>
 
 /** Tracks this priest's fsync latency. */
 export class DiskPace {
-  /** How long every fsync has taken at least a sixth of the election timeout. Faster ones are not worth an election. */
+  /**
+   * For how long the disk has been slow, meaning that every fsync took at least a sixth of the election timeout.
+   * Smaller delays are not worth changing the president.
+   */
   slowForMs = 0
   private readonly electionMs: number
   private readonly last = Array.from({ length: SYNCS_JUDGED }, () => ({ ms: 0, at: 0 }))
@@ -63,7 +69,10 @@ export class DiskPace {
     return Math.ceil(this.last.reduce((longest, { ms }) => Math.max(longest, ms), this.stalledMs))
   }
 
-  /** Typical fsync latency: the second longest recent one, since a disk often has one slow fsync before it hangs. */
+  /**
+   * Typical fsync latency: the second longest recent one. The longest is ignored, or one slow fsync just before a hang
+   * would count as normal.
+   */
   get usualMs(): number {
     return this.last.map(({ ms }) => ms).sort((a, b) => b - a)[1] ?? 0
   }

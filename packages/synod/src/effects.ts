@@ -20,12 +20,15 @@ export type Notice =
   | { readonly event: 'refused'; readonly ballot: Ballot; readonly promised: Ballot; readonly by: Name }
   | { readonly event: 'caught up'; readonly heldTo: number }
   | { readonly event: 'in doubt'; readonly why: string }
-  /** The president proposes, as decree `number`, to give priest `name`'s seat to its new ledger `birth`. */
+  /**
+   * The president proposes, as decree `number`, to let priest `name` vote again with its new ledger, whose id is
+   * `birth`.
+   */
   | { readonly event: 'readmits'; readonly name: Name; readonly birth: Birth; readonly number: number }
   /** The president proposes to raise the feature level of the parliament, as decree `number`. */
   | { readonly event: 'raises'; readonly level: number; readonly number: number }
   | { readonly event: 'cannot readmit'; readonly name: Name; readonly why: string }
-  /** A decree has given this new ledger the seat of the priest's earlier ledger. */
+  /** This priest lost its earlier ledger, and a decree has put its new ledger on the roll. */
   | { readonly event: 'readmitted'; readonly incarnation: number; readonly from: number }
   | { readonly event: 'left' }
 
@@ -48,8 +51,8 @@ export interface Effects {
    */
   readonly pages: { readonly to: Name; readonly after: number }[]
   /**
-   * Petitions (writes) that were assigned a decree number and have not passed yet. This precedes any other effect for
-   * the tag.
+   * Petitions (writes) that were assigned a decree number and have not passed yet. A petition appears here before any
+   * other effect mentions it.
    */
   readonly proposed: { readonly tag: Tag; readonly number: number }[]
   /**

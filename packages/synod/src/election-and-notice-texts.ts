@@ -19,8 +19,8 @@ export function whyText(why: string): string {
 }
 
 /**
- * Whether a ledger was given up because its removed priest was added again, the only reason that is not a fault. Also
- * matches the next ledger's copy, which is prefixed with the old ledger's id.
+ * Whether `why` says that a priest gave up its ledger because it was removed and then added again. This is the only
+ * reason that is not a fault. Only the end is compared, because the next ledger stores the reason with a prefix.
  */
 export const isWantedAgain = (why: string): boolean => why.endsWith(IS_WANTED_AGAIN)
 

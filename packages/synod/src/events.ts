@@ -11,11 +11,13 @@ export type Tag = number
 export interface PeerMet {
   readonly type: 'PeerMet'
   readonly peer: Identity
-  /** The last batch (group commit) of our ledger that the peer has heard of since we opened it; 0 for none. */
+  /** The highest batch (group commit) number that we have reported to the peer since opening our ledger; 0 for none. */
   readonly remembers: number
-  /** The last batch that the peer had heard of before the ledger was opened; 0 for none. */
+  /** The highest batch number that the peer remembers from before we opened our ledger; 0 for none. */
   readonly remembersBefore: number
-  /** Whether the peer remembers a later opening of our ledger than the ledger itself records. */
+  /**
+   * Whether the peer remembers our ledger being opened more often than the ledger records, which exposes an old copy.
+   */
   readonly remembersLater: boolean
   /**
    * The highest feature level that the peer supports. Set only for a connection that the peer opened, since all its
@@ -55,8 +57,8 @@ export type Event =
       /** Whether to wait for the next regular heartbeat instead of sending one; default false. */
       readonly canWait?: boolean
       /**
-       * Forwarded reads, which need a heartbeat only if their {@link Vouch} is not enough. `canWait` does not apply to
-       * them.
+       * Reads forwarded by a follower that attests it promised no higher ballot. They need a heartbeat only if that
+       * {@link Vouch} is not enough. `canWait` does not apply.
        */
       readonly vouched?: readonly { readonly tag: Tag; readonly vouch: Vouch }[]
     }
@@ -81,7 +83,8 @@ export type Event =
   /** A citizen asks the president to hand over to this priest. */
   | { readonly type: 'Preside'; readonly name: Name }
   /**
-   * Makes the president try a ballot above `ballot`, which an earlier roll promised and the current roll does not know.
+   * Makes the president try a ballot above `ballot`. After a roll change, the new members may never have promised the
+   * old roll's higher ballots.
    */
   | { readonly type: 'GoAbove'; readonly ballot: Ballot }
   /**

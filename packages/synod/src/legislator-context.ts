@@ -191,9 +191,11 @@ export class LegislatorContext {
   }
 
   /**
-   * Whether the fsync in flight has taken so long that most messages needing a write are dropped; peers resend them.
-   * Otherwise queued records could exhaust memory. The threshold ignores election backoff, so that a president learns
-   * of other slow disks before judging its own too slow.
+   * Whether the fsync in flight has taken too long. Most messages that need a write are then dropped, or queued records
+   * could exhaust memory; peers resend them.
+   *
+   * The threshold does not grow with election backoff. Followers thus report their slow disks before a president
+   * concludes that only its own is slow.
    */
   get isStalled(): boolean {
     return this.stalledMs >= this.stallMs
@@ -204,7 +206,7 @@ export class LegislatorContext {
   }
 
   /**
-   * Whether votes may be written. A few may queue behind a stalled fsync, so that a write waits for at most two fsyncs.
+   * Whether votes may be written. Even during a stalled fsync a few may queue, so that the very next fsync covers them.
    */
   get hasRoomForVotes(): boolean {
     return !this.isStalled || this.position - this.synced < STALLED_RECORDS_MAX
@@ -218,13 +220,13 @@ export class LegislatorContext {
 }
 
 /**
- * Tracks where the last `lagBytes` bytes of passed decrees begin. A priest missing more than that counts as lagging,
- * even if it is only a few large decrees.
+ * Converts a lag limit in bytes into a decree number, by tracking where the last `lagBytes` bytes of passed decrees
+ * begin. A priest further behind counts as lagging, even if it lacks only a few large decrees.
  */
 class RecentDecrees {
   /**
-   * The decrees after this number total at least `bytes` bytes, and less than twice that without the last one. 0 until
-   * that many bytes have passed.
+   * A priest that lacks this decree is at least `bytes` bytes behind. The value moves in steps, so it may trail by
+   * about twice that. 0 until enough bytes have passed.
    */
   startAfter = 0
   private mark = 0

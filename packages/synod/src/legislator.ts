@@ -29,7 +29,10 @@ import { Voter } from './voter.js'
 
 /** From this feature level on, heartbeat answers report fsync latency. */
 const DISK_PACE_LEVEL = 6
-/** From this feature level on, a follower immediately notifies the president when a citizen is waiting for its law. */
+/**
+ * From this feature level on, a follower tells the president at once when a citizen starts waiting there for newly
+ * passed decrees.
+ */
 const AWAITED_LEVEL = 7
 
 export interface LegislatorOptions {
@@ -44,7 +47,7 @@ export interface LegislatorOptions {
   readonly lawAt: number
   /** The current and upcoming rolls, as of `lawAt`. */
   readonly rolls: readonly RollChange[]
-  /** Whether a decree up to `lawAt` gave this ledger a seat, even if it has since lost it; default false. */
+  /** Whether a decree up to `lawAt` put this ledger on the roll, even if it was removed later; default false. */
   readonly wasSeatedByLaw?: boolean
   readonly encodeReadmission: EncodeReadmission
   /** The membership change state as of `lawAt`, and the encoder for its decrees. Default: no membership changes. */
@@ -161,8 +164,8 @@ export class LegislatorCore {
   // State that callers may read.
 
   /**
-   * When the core needs its next tick, unless an event comes first, monotonic ms. Already due while there is no
-   * president, decrees are missing or something is overdue; the caller should then tick a few times per heartbeat
+   * When the core needs its next tick, unless an event comes first, monotonic ms. This is the current time while there
+   * is no president, decrees are missing or something is overdue. The caller should then tick a few times per heartbeat
    * interval. Extra ticks are harmless.
    */
   get dueAt(): number {
@@ -171,7 +174,8 @@ export class LegislatorCore {
     if (context.isLeaving || this.isBehind) return context.now
     if (inHand === null) return Math.min(this.presidentWatch.silentAt, log.writeDueAt)
     const dueAt = this.office.dueAt(inHand, this.mayAwaitSuccess)
-    // While Success is held back for the next proposal or heartbeat, the PassedTo record waits too.
+    // If the new commit index is not announced yet, writing it to the ledger can wait too, until the next proposal or
+    // heartbeat.
     return log.passedTo > inHand.announcedTo ? dueAt : Math.min(dueAt, log.writeDueAt)
   }
 
@@ -239,19 +243,19 @@ export class LegislatorCore {
     return this.context.me
   }
 
-  /** Whether this priest votes, has a seat that is not in effect yet, or only learns. */
+  /** Whether this priest votes, is on a roll that is not in effect yet, or only learns. */
   get state(): SeatState {
     return this.seat.state(this.log.knownTo > this.log.heldTo)
   }
 
-  /** Whether this ledger has no seat and is eligible for one. */
+  /** Whether this ledger is not on the roll and may be added to it. */
   get wantsSeat(): boolean {
     return this.seat.isWanted
   }
 
   /**
-   * Returns the seat that a known roll gives `who`. Use the seat's incarnation, since the handshake may predate the
-   * seat.
+   * Returns the entry for `who` on a known roll. Prefer its incarnation number to that of `who`, whose handshake may
+   * predate joining the roll.
    */
   seatOf(who: Identity): Seat | undefined {
     return this.context.rolls.seatOf(who)
@@ -310,8 +314,9 @@ export class LegislatorCore {
   }
 
   /**
-   * The ballot to attach to a forwarded read, stating that this priest has promised nothing higher; null for none. This
-   * stands in for a heartbeat answer, so the same conditions apply. Must be read after the read request arrived.
+   * The president's ballot, if this priest can attest that it has promised nothing higher; otherwise null. It is
+   * attached to a forwarded read in place of a heartbeat answer, so it needs the same conditions as such an answer. Get
+   * it only after that read has arrived.
    */
   get vouchedBallot(): Ballot | null {
     const ballot = this.presidentWatch.presidingBallot()
@@ -359,8 +364,8 @@ export class LegislatorCore {
   }
 
   /**
-   * Yields the buffered decrees, voted for or learnt, above `number` and up to `to` if given. The parliament's clock
-   * must not fall behind their timestamps.
+   * Yields the buffered decrees, voted for or learnt, above `number` and up to `to` if given. A new president reads
+   * their timestamps, so that it stamps no decree with an earlier time.
    */
   *decreesAbove(number: number, to?: number): Generator<Uint8Array> {
     for (const { value } of this.log.entriesWithin(number + 1, to)) yield value.decree
@@ -495,8 +500,8 @@ export class LegislatorCore {
       context.send(from.name, { type: 'SeatWanted', heldTo: log.heldTo, ...forNewRoll })
     }
     if (compareBallots(message.ballot, context.nextBal) < 0) {
-      // A removed priest refuses too: it keeps its last promise, and would ignore the president until that one tries a
-      // higher ballot.
+      // A removed priest sends the refusal too. Its old promise makes it ignore this president, and only the refusal
+      // prompts the president to try a higher ballot.
       if (participation.mayVote() || seat.isRemoved) this.voter.refuse(from, message.ballot, 'Beat')
       return
     }
@@ -515,7 +520,7 @@ export class LegislatorCore {
   }
 
   /**
-   * Asks the president for its commit index if citizens are waiting here, since it may be holding Success back for its
+   * If citizens are waiting at this follower, asks the president to send its commit index now, rather than with its
    * next message.
    */
   private askForSuccess(): void {

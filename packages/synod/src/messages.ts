@@ -24,8 +24,8 @@ export type MessageAtOnce =
   | SeatWanted
 
 /**
- * Prepare (the paper's step 1), for all decrees above `after` (section 3.1). `after` starts at the sender's `heldTo`,
- * and is higher when it requests further pages of a LastVote.
+ * Prepare (the paper's step 1), for all decrees above `after` (section 3.1). At first, `after` is the sender's durable
+ * commit index. A long reply comes in parts, and a higher `after` requests the next ones.
  */
 export interface NextBallot {
   readonly type: 'NextBallot'
@@ -34,10 +34,11 @@ export interface NextBallot {
 }
 
 /**
- * One page of a promise (the paper's step 2). It covers the decree numbers `from` to `to`, or all from `from` on if
- * `to` is null. For those above `passedTo`, `votes` lists the sender's latest votes in ballots below `ballot`; an
- * unlisted number has no such vote. `passed` lists decrees above `passedTo` that the sender knows to have passed and
- * has in its synced ledger.
+ * A promise (the paper's step 2), or one page (part) of a long one.
+ * - `from`, `to`: the decree numbers covered; a null `to` means no upper limit.
+ * - `passedTo`: the sender's commit index. The lists have only numbers above it.
+ * - `votes`: the sender's latest votes in ballots below `ballot`. An unlisted number has no such vote.
+ * - `passed`: decrees that the sender knows to have passed and has in its synced ledger.
  */
 export interface LastVote {
   readonly type: 'LastVote'
@@ -70,8 +71,8 @@ export interface Voted {
 }
 
 /**
- * Announces that all decrees up to `upTo` have passed (the paper's step 5). The receiver may mark as passed only those
- * for which its latest vote was in this ballot.
+ * Announces that all decrees up to `upTo` have passed (the paper's step 5). The receiver marks as passed only those
+ * that it last voted for in this ballot, since another ballot's decree may have lost.
  */
 export interface Success {
   readonly type: 'Success'
@@ -87,8 +88,8 @@ export interface Refused {
   readonly type: 'Refused'
   readonly ballot: Ballot
   /**
-   * The type of the rejected message. Heartbeats are rejected too: a priest may return with a higher promise while
-   * nothing is being proposed, and the president must move to a higher ballot before it needs that priest's vote.
+   * The type of the rejected message. Heartbeats are rejected too, so that an idle president learns of the higher
+   * promise. It can then move to a higher ballot before it needs this priest's vote.
    */
   readonly of: 'NextBallot' | 'BeginBallot' | 'Beat'
   readonly promised: Ballot
@@ -111,7 +112,10 @@ export interface Beat {
   readonly majority: boolean
   /** The commit index, as in Success. */
   readonly upTo: number
-  /** The number of the last batch synced to the sender's ledger. */
+  /**
+   * The number of the sender's last synced batch (group commit). Peers remember it, to detect a ledger restored from an
+   * old copy.
+   */
   readonly batch: number
 }
 
@@ -123,7 +127,9 @@ export interface BeatAnswer {
   /** Whether an fsync of the sender has been running for more than half an election timeout. */
   readonly stalled: boolean
   readonly heldTo: number
-  /** Fill level (per mille) of the sender's buffer for decrees above `heldTo`. At 1,000 it withholds votes. */
+  /**
+   * Fill level (per mille) of the sender's buffer for decrees that it cannot apply yet. At 1,000 it withholds votes.
+   */
   readonly full: number
   /** Whether the sender's law can serve citizens. */
   readonly answers: boolean
@@ -135,7 +141,10 @@ export interface BeatAnswer {
    */
   readonly lawBehind: number
   readonly batch: number
-  /** The `heldTo` that the sender would have after a crash. Sent while a roll change is not yet settled. */
+  /**
+   * The `heldTo` (durable commit index) that the sender would recover after a crash. Sent only while a roll change is
+   * not yet settled.
+   */
   readonly durableTo?: number
   /**
    * Whether citizens have watches on the sender. If so, the president sends it Success immediately instead of

@@ -9,9 +9,9 @@ const FREE = -1
  * requests. Under such churn a `Map` keeps allocating new tables. Once an old table reaches the heap's old generation,
  * it delays garbage collection of the next table and all its values. This map reuses one table.
  *
- * A key's slot is the key modulo the capacity, so nearby keys never collide. On a collision the table grows, unless it
- * is at its maximum size or mostly empty; then the new key goes into an overflow `Map`. Otherwise just two keys 4,096
- * apart would grow the table to 8,192 slots.
+ * A key's slot is the key modulo the capacity, so nearby keys never collide. On a collision the table grows. If it is
+ * at its maximum size or mostly empty, the new key goes into an overflow `Map` instead. Without that, just two keys
+ * 4,096 apart would grow the table to 8,192 slots.
  */
 export class NumberMap<T> implements Iterable<[number, T]> {
   #numbers: number[] = new Array<number>(CAPACITY_MIN).fill(FREE)

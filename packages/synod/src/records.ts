@@ -15,10 +15,13 @@ export interface Address {
 /** The last known position of a peer's ledger, used to detect that it was restored from an older copy. */
 export interface PeerLedger {
   readonly birth: Birth
-  /** The id of the peer's last known process run, and how many times its ledger had been opened by then. */
+  /** `life` is the id of the peer's last known process. `start` counts how often its ledger had been opened by then. */
   readonly life: string
   readonly start: number
-  /** The highest batch number reported during that run, and the highest reported in earlier runs. */
+  /**
+   * The highest batch (group commit) number reported by that process. `before` is the highest from the peer's earlier
+   * processes.
+   */
   readonly batch: number
   readonly before: number
 }
@@ -31,8 +34,8 @@ export interface BindingDigest {
 }
 
 /**
- * A decree at which the law's code may have been changed, and the digest of a majority-agreed snapshot that includes
- * that decree.
+ * Marks a decree at which the law's code may have been changed. `snapshot` is the checksum of a snapshot that includes
+ * this decree, on which a majority agreed.
  */
 export interface Boundary {
   readonly number: number
@@ -40,7 +43,8 @@ export interface Boundary {
 }
 
 /**
- * The agreed history that a user-defined law must be consistent with (docs/internals/LAWS.md). The core only stores it.
+ * Majority-agreed checksums of past results, which a user-defined law must still match after its code is edited
+ * (docs/internals/LAWS.md). The core only stores them.
  */
 export interface Agreed {
   readonly digest: BindingDigest | null

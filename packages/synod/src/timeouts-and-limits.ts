@@ -9,7 +9,9 @@ export interface Timing {
   readonly electionMs: number
   /** The longest that a priest waits for its peers' handshakes after startup before it promises and votes. */
   readonly enterMs: number
-  /** The longest delay before `passedTo` is written on its own. Normally it is written along with other records. */
+  /**
+   * The longest that a new commit index waits to be written along with other ledger records. It is then written alone.
+   */
   readonly passedToMs: number
   /** How long a president that is shutting down may take to finish the decrees in flight. */
   readonly leaveMs: number
@@ -43,8 +45,8 @@ export interface Bounds {
    */
   readonly chosenBytes: number
   /**
-   * The size of the buffer for decrees above `heldTo`, in multiples of α (the pipeline depth) and in bytes. While it is
-   * full, a priest votes for nothing above `heldTo` + α.
+   * The size of the buffer for decrees that cannot be applied yet, in multiples of α (the pipeline depth) and in bytes.
+   * While it is full, a priest votes only for the α decrees after its durable commit index.
    */
   readonly aheadWindows: number
   readonly aheadBytes: number

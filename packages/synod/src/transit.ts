@@ -82,8 +82,8 @@ export class Wait {
   }
 
   /**
-   * Extends the timer while data arrives from the peer. Data that follows an election timeout of silence does not
-   * count, since it does not explain that silence.
+   * Extends the timer while data arrives from the peer, since the awaited message may be behind that data. Not after a
+   * whole election timeout of silence, when no transfer was delaying the message.
    */
   followIncoming({ arrivedAt }: Transit, timing: Timing): void {
     if (arrivedAt - this.aliveAt < timing.electionMs) this.extend(arrivedAt)

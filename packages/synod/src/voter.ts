@@ -7,8 +7,8 @@ import type { Identity, Name } from './names.js'
 import { isOnItsWay } from './transit.js'
 
 /**
- * How many requests from one priest are answered per heartbeat interval. Counts NextBallots, and BeginBallots above the
- * promised ballot, since each costs a disk write or resends all votes.
+ * Rate limit: how many costly requests from one priest are answered per heartbeat interval. These are NextBallots, and
+ * BeginBallots above the promised ballot. Each costs a disk write or resends all votes.
  */
 const REQUESTS_PER_BEAT_MAX = 8
 
@@ -91,10 +91,9 @@ export class Voter {
   }
 
   /**
-   * Builds the pages of the LastVote that answers `message`: this priest's votes in lower ballots, and the decrees that
-   * it holds as passed. Each page states the range that it covers, since `passedTo` may advance before the next page is
-   * built. Only the first pages are returned, so as not to saturate a slow network; the candidate requests the rest
-   * when these arrive.
+   * Builds the LastVote that answers `message`: this priest's votes in lower ballots, and the decrees that it holds as
+   * passed. It is split into pages. Only the first few are returned, so as not to saturate a slow network; the
+   * candidate requests the rest. The commit index may advance between requests, so each page states its own range.
    */
   private lastVote(message: NextBallot): LastVote[] {
     const { bounds } = this.context
@@ -153,8 +152,8 @@ export class Voter {
     const order = compareBallots(ballot, this.context.nextBal)
     if (order < 0) return this.refuse(from, ballot, 'BeginBallot')
     if (order > 0 && this.exceedsRequestRate(from.name)) return
-    // The ballot's author has LastVotes from a majority. Give it more time, since it may have to re-propose large
-    // decrees before it presides.
+    // The ballot's author is proposing, so it has won a majority of promises. Restart our election timer, since it may
+    // have to re-propose large decrees before it sends heartbeats.
     this.onPromised(ballot, true)
     for (const run of this.vote(ballot, this.withinBuffer(message))) {
       this.context.sendAfterSync(from.name, { type: 'Voted', ballot, from: run.from, to: run.to })
@@ -164,9 +163,11 @@ export class Voter {
   }
 
   /**
-   * Returns the part of `run` that this priest may vote for. While its buffer for decrees above a gap is full, it
-   * withholds votes until the gap is closed, and the president retransmits. It always votes for the alpha decrees after
-   * `heldTo`: the missing decrees may be known only to their voters, and then need this priest's votes to pass again.
+   * Returns the part of `run` that this priest may vote for. Decrees after a gap in its ledger are buffered. While that
+   * buffer is full it withholds votes, and the president retransmits later.
+   *
+   * It always votes for the alpha (pipeline depth) decrees after `heldTo`. If nobody knows that those passed, a new
+   * ballot must pass them again, and may need this priest's votes.
    */
   private withinBuffer(run: Run): Run {
     if (!this.log.isBufferFull) return run

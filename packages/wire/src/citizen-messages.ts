@@ -26,10 +26,14 @@ import {
 import { object, withoutEval } from './without-eval.js'
 
 /**
- * The client protocol, between citizens and priests. A citizen numbers its requests from 1 (`id`), and each reply
- * carries its request's id. Petitions (writes), inquiries (reads) and answers have a body after the JSON header, which
- * gives its length (`bytes`). `left` is the ms until the request's deadline. Frequent messages are batched by column:
- * the header has one list for each field that varies (`ids`, `seqs`, ...), and states shared fields once.
+ * The client protocol, between citizens and priests.
+ *
+ * - A citizen numbers its requests from 1 (`id`), and each reply carries its request's id.
+ * - Petitions (writes), inquiries (reads) and answers have a body after the JSON header, which gives its length
+ *   (`bytes`).
+ * - `left` is the ms until the request's deadline.
+ * - Frequent messages are batched by column: the header has one list for each field that varies (`ids`, `seqs`, ...),
+ *   and states shared fields once.
  */
 const digestSchema = z.string().regex(/^[0-9a-f]{16}$/)
 const bytesSchema = z.number().int().min(0)
@@ -42,8 +46,8 @@ const LEFT_MS_MAX = 3_600_000
 const leftSchema = z.number().int().min(0).max(LEFT_MS_MAX)
 
 /**
- * The subject of a watch: one key, all keys with a prefix, or one lock. `lease` narrows it to the lock's grant to that
- * lease. Older priests ignore `lease`, and report all holders.
+ * What a watch observes: one key, all keys with a prefix, or one lock. With `lease`, a lock's watch reports only that
+ * lease's hold on the lock. Older priests ignore `lease`, and report all holders.
  */
 const topicSchema = () =>
   z.union([
@@ -137,17 +141,20 @@ const requestSchema = () =>
       id: numberSchema,
       level: z.enum(LEVELS),
       seen: numberSchema,
-      /** Set if the citizen observed decree `seen` itself. A number supplied by its caller may not have passed yet. */
+      /**
+       * Set if the citizen got `seen` from a priest, so that this decree has certainly passed. A number given by the
+       * application might not have.
+       */
       hasSeen: z.literal(true).optional(),
       left: leftSchema,
       /**
-       * If the answer has further pages, the answering priest keeps a copy of the state for them. Since protocol
-       * version 2.
+       * If the answer needs several pages, asks the priest to keep a copy of the store as it is now, from which to
+       * serve the later pages. Since protocol version 2.
        */
       keep: z.literal(true).optional(),
       /**
-       * Reads from the copy that priest `by` kept at `decree` (see `keep`). `room` caps the bytes of a page of keys,
-       * and is ignored by priests before 0.6.
+       * Requests a later page, from the copy of the store that priest `by` kept at `decree` (see `keep`). `room` caps
+       * the page's bytes; priests before 0.6 ignore it.
        */
       copy: object({ decree: numberSchema, by: nameSchema, room: numberSchema.optional() }).optional(),
       /**
@@ -155,8 +162,8 @@ const requestSchema = () =>
        */
       client: numberSchema.optional(),
       /**
-       * Set by a forwarding priest: it has promised no ballot above this one. Citizens cannot set it, and priests
-       * before 0.8 ignore it.
+       * Set by a priest that forwards the read: it has promised no ballot above this one. This can spare the president
+       * a heartbeat round to confirm its leadership. Citizens cannot set it, and priests before 0.8 ignore it.
        */
       vouch: z.tuple([numberSchema, z.string()]).readonly().optional(),
       bytes: bytesSchema,
@@ -175,7 +182,8 @@ const requestSchema = () =>
       /** Requests the priest's metric samples as the body instead. Needs the main secret and protocol version 5. */
       samples: z.literal(true).optional(),
       /**
-       * Requests the caller's `rights`, or `oldSecretClients` if it has the main secret. Priests up to 0.8 ignore it.
+       * Requests the status field `rights`, or, for a caller with the main (all-rights) secret, `oldSecretClients`.
+       * Priests up to 0.8 ignore it.
        */
       rights: z.literal(true).optional(),
     }),
@@ -191,37 +199,44 @@ const requestSchema = () =>
       after: numberSchema.nullable(),
       seen: numberSchema,
       /**
-       * Flow-control credit in bytes; if set, every change is delivered. Otherwise the priest sends at network speed,
-       * and substitutes the state where that is cheaper. Since protocol version 4.
+       * Flow-control credit in bytes. If it is set, every change is delivered. If not, the priest sends at network
+       * speed, and may send the current state instead of a backlog of changes. Since protocol version 4.
        */
       room: numberSchema.optional(),
       /**
-       * Turns the watch into a history read that ends at this decree. Its events include their causes, and without
-       * `after` it starts at the oldest. Priests before 0.7 ignore this, and reply without `reach`.
+       * Turns the watch into a read of past changes that ends at this decree. Each event then says what caused it.
+       * Without `after`, the read starts at the oldest change kept. Priests before 0.7 ignore this, and their reply
+       * lacks `reach`.
        */
       upTo: numberSchema.optional(),
       /**
-       * Requests the past state as of decree `upTo`. The priest sends the changes since a snapshot as `[key, value,
-       * effect]`, then the snapshot's keys in events with the snapshot's decree. Priests before 0.8 ignore this, and
-       * reply without `past`.
+       * Requests the keys as they were at decree `upTo`, which the citizen assembles from two parts:
+       *
+       * 1. The changes since a snapshot, as `[key, value, effect]`.
+       * 2. The snapshot's keys, in events that carry the snapshot's decree number.
+       *
+       * Priests before 0.8 ignore this, and their reply lacks `past`.
        */
       past: z.literal(true).optional(),
       /**
-       * Announces a freshness check (a linearizable read). Before answering it, a priest since 0.7 reports this watch's
-       * position in `watching`.
+       * Announces that the citizen will check that it is up to date, with a linearizable read. Just before answering
+       * that read, the priest sends `watching` with the decree that this watch has reached. Since 0.7.
        */
       checks: z.literal(true).optional(),
       /**
-       * No majority has confirmed `seen`, so a non-voting priest, whose state may be incomplete, refuses. Priests
-       * before 0.7 ignore it.
+       * Set if the citizen could not confirm with a majority that `seen` is recent. A learner then refuses the watch,
+       * since its store may be incomplete. Priests before 0.7 ignore it.
        */
       unconfirmed: z.literal(true).optional(),
-      /** Lets states and events carry values as raw bytes attached to their JSON. Priests before 0.7 ignore it. */
+      /**
+       * Allows the priest to send values as raw bytes after a reply's JSON, rather than inside it. Priests before 0.7
+       * ignore it.
+       */
       attached: z.literal(true).optional(),
     }),
     /**
-     * Grants a watch `room` more bytes of flow-control credit, with no reply. Once the id `ALL_WATCHES` has been used,
-     * events and states also need connection-wide credit. Since protocol version 4.
+     * Grants watch `id` another `room` bytes of flow-control credit. There is no reply. The id `ALL_WATCHES` grants
+     * credit to the whole connection, and turns on that second limit for all its watches. Since protocol version 4.
      */
     object({ type: z.literal('more'), id: numberSchema, room: numberSchema }),
     /** Cancels a watch. There is no reply, and events in flight still arrive. */
@@ -234,7 +249,7 @@ const requestSchema = () =>
       type: z.literal('save'),
       id: numberSchema,
       left: leftSchema,
-      /** Switches a user-defined law to this mode, which the answer echoes. Since feature level 6. */
+      /** Also pauses or resumes a user-defined law. The answer repeats this mode. Since feature level 6. */
       law: z.enum(['running', 'paused', 'paused briefly']).optional(),
     }),
     /**
@@ -254,13 +269,15 @@ const requestSchema = () =>
      */
     object({ type: z.literal('roll'), id: numberSchema, left: leftSchema, preside: nameSchema.optional() }),
     /**
-     * Proposes changing the roll to `names`, and returns a `RollAnswer`. If its `changedAt` is not this decree's
-     * number, the decree had no effect: `after` was not the latest change, or that change is not settled.
+     * Proposes changing the roll to `names`, and returns a `RollAnswer`. `after` must be the decree number of the
+     * latest roll change, and that change must be complete. Otherwise the decree has no effect, and the answer's
+     * `changedAt` differs from the decree's number.
      */
     object({ type: z.literal('want'), id: numberSchema, left: leftSchema, after: numberSchema, names: wantedSchema }),
     /**
-     * Reads all accounts linearizably at the president. With `change`, the JSON of an `account` decree, it proposes
-     * that decree, and the answer is empty if it had no effect. Needs protocol version 5 and feature level 9.
+     * Reads all accounts linearizably at the president. With `change` (the JSON of an `account` decree), the president
+     * proposes that decree. An empty answer then means that the decree had no effect. Needs protocol version 5 and
+     * feature level 9.
      */
     object({ type: z.literal('accounts'), id: numberSchema, left: leftSchema, change: z.string().optional() }),
   ])
@@ -291,7 +308,10 @@ const makeStatusSchema = () =>
     url: z.string(),
     present: z.boolean(),
     role: z.enum(['legislator', 'learner']),
-    /** A learner first catches up, then is readmitted, and votes again once its readmission is in force. */
+    /**
+     * A priest with a new ledger goes from `catching up` to `readmitted` (a decree has put it back on the roll), and to
+     * `legislator` once that decree takes effect.
+     */
     state: z.enum(STATES),
     /** Why the priest is a learner or not founded; null for a legislator. */
     why: z.string().nullable(),
@@ -315,12 +335,15 @@ const makeStatusSchema = () =>
      * same decree have diverged. Null while the priest has no law.
      */
     law: object({ state: z.enum(LAW_STATES), decrees: digestSchema, answers: digestSchema }).nullable(),
-    /** Present only with a user-defined law. The last three fields are for laws made with `defineLaw`. */
+    /** Present only with a user-defined law. `commands`, `inForce` and `memory` need a law made with `defineLaw`. */
     ownLaw: object({
       isPaused: z.boolean(),
       /** Why this priest has halted its law, and what to do; null if it has not. A pause is not a halt. */
       halted: z.string().nullable(),
-      /** At startup, the priest verifies the law's answers up to this decree. */
+      /**
+       * The priest has recorded a checksum of the law's answers up to this decree. After a restart, the law must
+       * reproduce that checksum.
+       */
       boundTo: numberSchema,
       /** The priest missed the last change of the law, so it withholds answers until a majority has confirmed them. */
       isUnproven: z.boolean().optional(),
@@ -328,7 +351,10 @@ const makeStatusSchema = () =>
        * The priest's answers differ from another priest's, so it withholds them until a majority has confirmed them.
        */
       isDisputed: z.boolean().optional(),
-      /** The revision of this priest's law code, and (`revisionInForce`) of the state. Omitted while both are 1. */
+      /**
+       * `revision` is that of the law's code at this priest, and `revisionInForce` that of the replicated state.
+       * Omitted while both are 1.
+       */
       revision: numberSchema.optional(),
       revisionInForce: numberSchema.optional(),
       /** Why this priest, as president, would not resume the law or migrate its state now. */
@@ -396,25 +422,27 @@ const makeStatusSchema = () =>
     /** The roll as of `applied`. Omitted by older releases, and by a priest without a law. */
     roll: makeRollStateSchema().optional(),
     /**
-     * How many connections use a main secret other than this priest's own, directly or through an account. While there
-     * are any, the old secret is still needed. Omitted by older priests and those without a secret.
+     * How many connections use a main (all-rights) secret other than this priest's own, or an account secret derived
+     * from one. During a rotation, the old secret is needed until this is 0. Omitted by older priests and those without
+     * a secret.
      */
     onOtherSecrets: numberSchema.optional(),
     /**
-     * During rotation of the main secret, how many other programs are connected with the one in `accepted-old`,
-     * directly or through an account. Only commands and the console request it, and priests up to 0.9 omit it.
+     * During rotation of the main (all-rights) secret: how many other programs still use the old one (the file
+     * `accepted-old`), or an account secret derived from it. Only commands and the console request this count. Priests
+     * up to 0.9 omit it.
      */
     oldSecretClients: numberSchema.optional(),
     /** True while a file of secrets, rights or certificates is unusable, so that the priest's next start would fail. */
     unusableFiles: z.boolean().optional(),
     /**
-     * The access-rights entry that the caller authenticated as. `law` is null for such callers, since checksums can
-     * reveal values.
+     * Set if the caller has limited rights: the name under which it authenticated. Such callers get null for `law`,
+     * since its checksums could reveal stored values.
      */
     entry: z.string().optional(),
     /**
-     * The rights of the caller's entry or account, if requested. `read` includes `write`, and only accounts have
-     * limits.
+     * The caller's rights, if requested. `read` and `write` list key prefixes, and `read` includes those of `write`.
+     * Only accounts have `rate` and `bandwidth` limits.
      */
     rights: object({
       isAccount: z.boolean(),
@@ -489,7 +517,9 @@ const replySchema = () =>
       name: nameSchema,
       president: nameSchema.nullable(),
       priests: recordSchema(z.string()),
-      /** The priest runs the built-in law, and accepts values attached as raw bytes at any feature level. */
+      /**
+       * The priest runs the built-in law, and accepts values as raw bytes after a request's JSON, at any feature level.
+       */
       attached: z.literal(true).optional(),
       /** The feature level that the priest's law has reached, if 9 or higher. The welcome is resent when it rises. */
       level: numberSchema.optional(),
@@ -522,16 +552,17 @@ const replySchema = () =>
       /** In the first reply to a history read: the status fields `historyFrom` and `historySince`. */
       reach: object({ from: numberSchema, since: z.string().nullable() }).optional(),
       /**
-       * In the first reply to a read of a past state: `base` is the snapshot's decree (0 for the empty state), and
-       * `oldest` the oldest decree whose preceding state this priest can reconstruct.
+       * In the first reply to a read of a past state. `base` is the decree of the snapshot that the read builds on; 0
+       * for the empty store. The priest can reconstruct states back to just before decree `oldest`.
        */
       past: object({ base: numberSchema, oldest: numberSchema.nullable() }).optional(),
       /** Marks the end of a read of a past state. */
       isLast: z.literal(true).optional(),
     }),
     /**
-     * The state of a watch's topic as of `decree`. It is the first reply to a watch without `after`. Later, it means
-     * that changes were skipped; with `lacks`, another priest may have them.
+     * The full state of what a watch observes, as of `decree`. It is the first reply to a watch without `after`. At any
+     * other time it replaces changes that were skipped. `lacks` means that this priest does not have those changes, but
+     * another may.
      */
     object({
       type: z.literal('state'),
@@ -539,7 +570,8 @@ const replySchema = () =>
       decree: numberSchema,
       lacks: z.literal(true).optional(),
       /**
-       * For a history read: the changes are missing because they are unreadable on disk, not truncated. 0.7 omits this.
+       * For a read of past changes: they are missing because the disk is unreadable, not because they were discarded as
+       * old. 0.7 omits this.
        */
       isDamaged: z.literal(true).optional(),
       /**
@@ -551,8 +583,8 @@ const replySchema = () =>
     }),
     eventsSchema,
     /**
-     * All events up to `decree` have been sent, for each started watch of this connection that is not in `behind`. A
-     * priest that has lost contact with the president does not send this.
+     * Progress report: this connection's started watches have been sent all events up to `decree`, except the watches
+     * listed in `behind`. A priest that has lost contact with the president does not send this.
      */
     object({ type: z.literal('seen'), decree: numberSchema, behind: z.array(numberSchema).optional() }),
   ])

@@ -2,7 +2,10 @@
 export interface Place {
   /** The parliament's id; null for a bare decree number, which is valid in any parliament. */
   readonly parliament: string | null
-  /** All changes up to this decree were handled. Null partway through a full state, which must then be read again. */
+  /**
+   * All changes up to this decree were handled. Null if the consumer was partway through a full listing of the watched
+   * keys, which must then be read again.
+   */
   readonly decree: number | null
 }
 
@@ -18,7 +21,11 @@ export const cursorOf = (parliament: string | null, decree: number | null): stri
  */
 const CURSOR = /^"?p([0-9a-f]{32})\.(?:(\d{1,16})|state)"?$/
 
-/** Reads the option `after` of a watch. @returns null if it is neither a cursor nor the number of a decree */
+/**
+ * Reads the option `after` of a watch.
+ *
+ * @returns null if it is neither a cursor nor the number of a decree
+ */
 export function placeOf(after: unknown): Place | null {
   if (typeof after === 'number')
     return Number.isSafeInteger(after) && after >= 0 ? { parliament: null, decree: after } : null
@@ -39,8 +46,9 @@ export interface CountedPlace extends Place {
 const COUNT = /[+ ](\d{1,9})(?="?$)/
 
 /**
- * Parses the `after` option of a history read.
- * @returns null if it is invalid, or a cursor from partway through a state
+ * Parses the `after` option of a read of past changes.
+ *
+ * @returns null if it is invalid, or a cursor that names no decree
  */
 export function countedPlaceOf(after: unknown): CountedPlace | null {
   const [cursor, count = 0] = typeof after === 'string' ? after.trim().split(COUNT) : [after]

@@ -18,8 +18,8 @@ export const ERROR_CODES = {
   /** A president received the write, but did not answer before the deadline. */
   OUTCOME_UNKNOWN: 'unknown',
   /**
-   * The session was evicted, because 10,000 others were used since or their answers needed the memory. The write may
-   * have passed.
+   * The client's session, which deduplicates retried writes, was evicted: 10,000 others were used since, or their
+   * stored answers needed the memory. The write may have passed.
    */
   SESSION_ENDED: 'unknown',
   /** More than 1,024 answers of the session, or 16 MiB of them, have not been acknowledged. */
@@ -162,8 +162,10 @@ export const hideCredentials = (given: string): string => showInvisible(withoutC
 export const withoutUrls = (text: string): string => text.replace(/paxon:[/\\]{1,2}\w[^\s"']*/gi, 'paxon://********')
 
 /**
- * @param isAddress if false, `text` may be a key like `users/ada@example.org`, so `@` marks credentials only after `//`
- * or `NAME:`
+ * Masks the credentials in `text`.
+ *
+ * @param isAddress false if `text` may be a key like `users/ada@example.org`. An `@` then counts as ending credentials
+ * only after `//` or `NAME:`.
  */
 function withoutCredentials(text: string, isAddress = true): string {
   const given = withoutUrls(text)
@@ -188,8 +190,8 @@ const SHOWN_CHARS_MAX = 60
 
 /** Quotes the start of a string for an error message, with credentials masked. */
 export function quoted(text: string): string {
-  // Mask before truncating, since the `@` that marks a password comes after it. Escape after truncating, which is
-  // cheaper; the extra character keeps a surrogate pair whole.
+  // Mask before truncating, which could cut off the `@` by which a password is recognized. Escape after truncating,
+  // which is cheaper. The `+ 1` avoids escaping half of a surrogate pair.
   const beginning = showInvisible(withoutCredentials(text, false).slice(0, SHOWN_CHARS_MAX + 1))
   return `"${beginning.slice(0, SHOWN_CHARS_MAX)}${text.length > SHOWN_CHARS_MAX ? '…' : ''}"`
 }

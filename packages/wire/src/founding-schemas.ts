@@ -44,8 +44,8 @@ export const addressSchema = object({
 const URL_FORM = /^wss?:\/\/(?:[\w.-]+|\[[\da-fA-F:.]+\])(?::\d{1,5})?(?:\/[\w.~:@!$&'()*+,;=%/?-]*)?$/
 
 /**
- * Whether both URLs are valid. Invalid addresses are neither stored nor forwarded, because a priest's hello lists all
- * addresses that it knows, and must stay below {@link HELLO_BYTES_MAX} whatever others have sent it.
+ * Whether both URLs are valid. Priests neither store nor forward invalid addresses. A priest's handshake lists all
+ * addresses that it knows, so an oversized one from a peer could push that handshake beyond {@link HELLO_BYTES_MAX}.
  */
 export const isAddress = ({ peer, citizens }: Address): boolean =>
   [peer, citizens].every((url) => url.length <= URL_CHARS_MAX && URL_FORM.test(url))

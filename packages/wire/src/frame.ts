@@ -27,8 +27,8 @@ export const CHANGES_VERSION = 4
 export const ACCOUNTS_VERSION = 5
 
 /**
- * The supported versions of the protocol between priests. They are the feature levels: once its parliament has reached
- * a level, a priest accepts no lower version.
+ * The supported versions of the protocol between priests. Each version is a feature level (the cluster-wide format
+ * version). Once its parliament has reached a level, a priest rejects peers that support only lower ones.
  */
 export const PEER_VERSIONS: readonly [lowest: number, highest: number] = [FIRST_LEVEL, LATEST_LEVEL]
 
@@ -72,7 +72,11 @@ export function tryDecode<T>(decode: (frame: Uint8Array) => T, frame: Uint8Array
 export const encodeFrame = (head: unknown, bytes: readonly Uint8Array[]): FrameParts =>
   encodeFrameOf(JSON.stringify(head), bytes)
 
-/** Encodes a frame into one buffer. @param json the serialized header */
+/**
+ * Encodes a frame into one buffer.
+ *
+ * @param json the serialized header
+ */
 export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): FrameParts {
   // Nearly all headers are ASCII, so their byte length is known in advance and they can be encoded in place.
   let frame = shortLivedBytes(HEAD_AT + json.length + bytesOf(bytes))
@@ -92,13 +96,18 @@ export function encodeFrameOf(json: string, bytes: readonly Uint8Array[]): Frame
 const LONG_PART_BYTES = 16 * 1024
 
 /**
- * Like {@link encodeFrameOf}, but does not copy long parts. They must not be modified, and their underlying buffers
- * stay in memory until sent. Do not use it for replies, since a client may read slowly on purpose.
+ * Like {@link encodeFrameOf}, but refers to long parts instead of copying them. The parts must not be modified, and
+ * their whole buffers stay in memory until sent. Do not use it for replies: a client could pin that memory by reading
+ * slowly.
  */
 export const encodeFrameAround = (json: string, bytes: readonly Uint8Array[]): FrameParts =>
   bytesOf(bytes) > LONG_PART_BYTES * bytes.length ? [...encodeFrameOf(json, []), ...bytes] : encodeFrameOf(json, bytes)
 
-/** Returns the offset at which the frame's JSON header ends. @throws BadFrame */
+/**
+ * Returns the offset at which the frame's JSON header ends.
+ *
+ * @throws BadFrame
+ */
 export function headEnd(frame: Uint8Array): number {
   if (frame.length < HEAD_AT) throw new BadFrame('the frame has fewer than 4 bytes')
   const byte = (at: number) => frame[at] ?? 0
@@ -108,7 +117,11 @@ export function headEnd(frame: Uint8Array): number {
   return HEAD_AT + length
 }
 
-/** @param end see {@link headEnd} @throws BadFrame */
+/**
+ * Parses a frame's JSON header, which ends at offset `end`.
+ *
+ * @throws BadFrame
+ */
 export function parseHead(frame: Uint8Array, end: number): unknown {
   const head = frame.subarray(HEAD_AT, end)
   if (isCostlyJson(head)) throw new BadFrame('the head is nested too deeply')

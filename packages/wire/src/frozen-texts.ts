@@ -1,20 +1,28 @@
 import { type ErrorCode, type ErrorReason, type Outcome, ParliamentError } from './error-codes.js'
 
-// Some facts reach programs only as English text, since the law's answers are checksummed and messages have no field
-// for them. Released programs match these strings, so their wording must never change. Send any other fact as data.
+// Programs learn some facts only by matching English error text. There is no field for these facts in messages, and
+// adding one to the law's answers would change their checksums. Released programs match these strings, so their wording
+// must never change. Send any other fact as data.
 //
-// The synod package cannot import this file, so it matches the two strings that ledgers store in
-// `election-and-notice-texts.ts`.
+// Two of the strings are stored in ledgers. The synod package cannot import this file, so it matches those two itself,
+// in `election-and-notice-texts.ts`.
 
 /** The suffix of a status's `why` field until the priest has read its ledger. */
 export const OPENING_LEDGER = 'is still opening its ledger'
 /** The HTTP status text for a request without TLS. */
 export const REQUIRES_TLS = 'this port requires TLS, so write wss:// or https:// in the address'
-/** The OVERLOADED message for a write beyond its account's rate limit. @param limit such as `100 writes` */
+/**
+ * The OVERLOADED message for a write beyond its account's rate limit.
+ *
+ * @param limit such as `100 writes`
+ */
 export const accountLimitText = (account: string, limit: string): string =>
   `the account ${account} is limited to ${limit} a second; write less, or have the limit raised`
 
-/** Patterns for messages whose wording is frozen. Where a message can quote user keys, its pattern is anchored. */
+/**
+ * Patterns for messages whose wording must never change. If a message can quote a user's key, its pattern is anchored,
+ * so that text in a key cannot match.
+ */
 export const FROZEN_TEXTS = {
   // Refusals by the key-value law.
   'lease-ended': /^lease \d+ has ended$/,
@@ -23,17 +31,21 @@ export const FROZEN_TEXTS = {
   'prefix-full': /^the keys with the prefix ("(?:[^"\\]|\\.)*") may take (\d+) bytes of memory,/s,
   'lock-queue-full': /^\d+ leases wait for the lock already/,
   'not-a-counter': /"increment" cannot add to it$/,
-  /** The law's refusal of an unknown call, which an older priest passes through to it. */
+  /** The law's refusal of a call that it does not know, as when a newer client uses an older priest. */
   'unknown-call':
     /^not (?:an operation of|a question to) this law: (?:"op" is |it has neither |.* more than 16 values$)/,
   /** A refusal by a law made with `defineLaw`, which may come from a different release than its priest. */
   'state-full': /the state is full, since its memory limit is \d+ bytes/,
   // The patterns from here on match a priest's errors, status, and reasons for closing or rejecting a connection.
   'account-limit': /^the account \S+ is limited to \d+ \w+ a second/,
-  /** `refound` must not mistake a priest that is still opening its ledger for one that has lost its vote. */
+  /**
+   * Until it has read its ledger, a priest looks like a learner. `refound` (disaster recovery) matches this text to
+   * count it as a voter.
+   */
   'opening-ledger': /is still opening its ledger$/,
   /**
-   * Only one side has a secret. Matches the advice about a command-line flag, which does not apply to library users.
+   * Matches the advice to pass `--secret-file`, given when only one side has a secret. That advice does not apply to
+   * library users.
    */
   'secret-flag': /pass [^:]{0,40}--secret-file.*/,
   /** The priest cannot verify the secret, since it has no law yet or lags. */

@@ -37,7 +37,7 @@ export const godMessageSchema = z.discriminatedUnion('type', [
     name: nameSchema,
     incarnation: z.number().int().min(1),
     birth: birthSchema,
-    /** The ledger has no segment file and no STOPPED.json, so this priest may take part in a founding. */
+    /** The priest's ledger is unused, so it may take part in founding a parliament. */
     empty: z.boolean(),
     founding: foundingSchema.nullable(),
     /** Whether this `birth` (storage id) was made a voting member, at the founding or later. */
@@ -55,15 +55,15 @@ export const godMessageSchema = z.discriminatedUnion('type', [
     pid: z.number().int().min(1),
   }),
   /**
-   * God's reply to a hello. `id` is the one in its founding ballots, and reveals when two addresses lead to the same
-   * god.
+   * God's reply to a hello. `id` lets a priest notice that two addresses lead to the same god. `hearsAgain` means that
+   * god accepts repeated hellos.
    */
   object({ type: z.literal('god'), id: godIdSchema, hearsAgain: z.literal(true).optional() }),
   /** The addresses of all priests, sent after the hello and whenever they change. */
   object({ type: z.literal('addresses'), addresses: recordSchema(addressSchema) }),
   /**
-   * God orders a priest to shut down, be absent or be present. With `all`, every priest shuts down, so no successor is
-   * named.
+   * God orders a priest to shut down (`leave`), disconnect (`absent`) or reconnect (`present`). `all` means that every
+   * priest shuts down, so the president need not transfer leadership.
    */
   object({ type: z.literal('leave'), all: z.boolean() }),
   object({ type: z.literal('absent') }),

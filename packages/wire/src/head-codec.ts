@@ -9,10 +9,12 @@ import { onFirstUse, parseHeadAs } from './schemas.js'
 type Heads = z.ZodDiscriminatedUnion<readonly z.ZodObject[]>
 
 /**
- * Encodes and decodes the JSON header of a client-protocol frame, which is a list of `heads`. Most frames have only
- * columnar batches, and for a single message `JSON` and schema validation cost more than all other work on the frame. A
- * fast path therefore concatenates these heads as strings and scans them byte by byte, in the exact form that
- * `JSON.stringify` produces. Any other form falls back to the schema. A test compares the two paths.
+ * Encodes and decodes the JSON header of a client-protocol frame. The header is a list of `heads`, one per message or
+ * batch.
+ *
+ * In a frame with one message, `JSON.parse` and schema validation would cost more than all other work. The frequent
+ * message types therefore have a fast path, which writes by concatenating strings and reads byte by byte. It accepts
+ * only the exact output of `JSON.stringify`, and anything else falls back to the schema. A test compares the two paths.
  */
 export class HeadCodec<Schema extends Heads> {
   private readonly schema: () => z.ZodType<z.output<Schema>[]>
@@ -36,7 +38,11 @@ export class HeadCodec<Schema extends Heads> {
     return `[${text}]`
   }
 
-  /** @param end the offset at which the frame's header ends @throws BadFrame */
+  /**
+   * Decodes a frame's header, which ends at offset `end`.
+   *
+   * @throws BadFrame
+   */
   read(frame: Uint8Array, end: number): z.output<Schema>[] {
     const scanned = this.scan(new Scanner(frame, HEAD_AT), end)
     if (scanned !== null) return scanned as z.output<Schema>[]

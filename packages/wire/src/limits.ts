@@ -19,15 +19,18 @@ export const DECREE_BYTES_MAX = 1_200_000
 /** The flow-control credit that a watch event uses in addition to its body. */
 export const EVENT_ROOM_BYTES = 100
 /**
- * A priest keeps a paged read's state for 60 s after the last page. A slow reader keeps it alive by reading one key
- * after this time.
+ * A priest keeps a copy of the store for a paged read until 60 s after the last page. After this long without a page, a
+ * slow reader reads one key to keep that copy alive.
  */
 export const KEEP_STATE_MS = 20_000
 /** A client's name, host and release are each truncated to this many characters. */
 export const CLIENT_WORD_CHARS_MAX = 80
 /** The maximum number of leases in a hello, or in a query for clients. */
 export const LEASES_NAMED_MAX = 10_000
-/** The id with which `more` grants flow-control credit to a whole connection. `WINDOW_BYTES` is its minimum window. */
+/**
+ * A `more` request with this id grants flow-control credit to the whole connection rather than one watch. The
+ * connection's window is at least `WINDOW_BYTES`.
+ */
 export const ALL_WATCHES = 0
 export const WINDOW_BYTES = 128 * 1024
 

@@ -36,8 +36,12 @@ export interface Field<T> {
    */
   readonly read: (json: JsonObject, name: string, place: string, bytes: BodySplitter) => T
   /**
-   * How the fast path scans the field without a JSON parser: as an integer in a range, as one of a few cached values
-   * (`word`), or as decree lengths. A `list` has no fast path.
+   * How the fast decoder, which avoids `JSON.parse`, reads this field:
+   *
+   * - `[min, max]`: as an integer in that range.
+   * - `word`: by matching it against recently seen values.
+   * - `decrees`: as decree lengths.
+   * - `list`: not at all; the frame goes to `JSON.parse`.
    */
   readonly form: readonly [min: number, max: number] | 'word' | 'decrees' | 'list'
   readonly isOptional?: true
@@ -110,9 +114,10 @@ function quorumIn(json: unknown): Legislator[] | undefined {
 }
 
 /**
- * Returns the header fields that delimit a run's decrees in the body: their `lengths`, and the number of trailing no-op
- * decrees (`olive`). A membership change is followed by thousands of no-ops, which would take two bytes each in
- * `lengths`.
+ * Returns the header fields that say how to split the frame's body into `decrees`. `lengths` lists their sizes.
+ * Trailing no-op decrees are only counted, in `olive`: thousands follow a membership change, and each would take two
+ * bytes in `lengths`.
+ *
  * @param bytes collects the decrees
  */
 function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
@@ -130,10 +135,11 @@ function sizesText(decrees: readonly Decree[], bytes: Uint8Array[]): string {
 }
 
 /**
- * Reads a run's decrees from the frame's body.
+ * Reads a range of consecutive decrees from the frame's body.
+ *
  * @param from the number of the first decree
- * @returns undefined if `lengths` or `olive` is invalid
- * @throws BadFrame if the frame's runs together exceed RUN_MAX, or the decree numbers would overflow
+ * @returns undefined if `lengths` or `olive` (the count of trailing no-ops) is invalid
+ * @throws BadFrame if the frame has more than RUN_MAX decrees, or their numbers would overflow
  */
 export function decreesIn(
   { lengths = [], olive = 0 }: JsonObject,
@@ -150,7 +156,11 @@ export function decreesIn(
   return decrees
 }
 
-/** Creates a field that is one JSON value. @param parse returns undefined for an invalid value */
+/**
+ * Creates a field that is one JSON value.
+ *
+ * @param parse returns undefined for an invalid value
+ */
 const valueField = <T>(
   expected: string,
   textOf: (value: T) => string,
@@ -200,7 +210,11 @@ function listOf<T>(fields: Fields<T>): Field<readonly T[]> {
   }
 }
 
-/** Creates a string enum field. @param texts all values of the type; omitting one does not compile */
+/**
+ * Creates a string enum field.
+ *
+ * @param texts all values of the type; omitting one does not compile
+ */
 function oneOf<T extends string>(texts: Readonly<Record<T, true>>): Field<T> {
   const isOne = (json: unknown): json is T => typeof json === 'string' && Object.hasOwn(texts, json)
   const expected = `one of ${Object.keys(texts).join(', ')}`

@@ -1,7 +1,7 @@
 /**
- * A priest with many watchers asks their mirrors (client-side caches) to poll less often, in the body of its answer to
- * a poll. Older clients ignore it. This first byte marks such a body: the key-value law's answers are JSON, and never
- * start with it.
+ * Mirrors (client-side caches) poll their priest. A priest with many of them answers with a special body, which asks
+ * them to poll less often; older clients ignore it. That body starts with this byte, which no JSON answer of the
+ * key-value law does.
  */
 const MARK = 0
 

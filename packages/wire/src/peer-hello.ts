@@ -10,8 +10,8 @@ const lifeSchema = z.string().regex(/^[0-9a-f]{16}$/)
 const digestSchema = lifeSchema
 
 /**
- * The maximum number of command checksums in a hello. A priest whose law has more sends none, and is assumed to have
- * all commands.
+ * The maximum number of command-name checksums (`seals`) in a handshake. A priest whose law has more commands sends
+ * none, and its peers assume that it has every command.
  */
 export const SEALS_MAX = 500
 
@@ -21,8 +21,8 @@ export const peerHelloSchema = object({
   /** The feature level that the sender has reached, and the highest one to which it lets the parliament rise. */
   versions: versionsSchema,
   /**
-   * The sender's highest supported level, if it holds the level lower. It still follows a parliament that is already
-   * higher.
+   * The highest feature level that the sender's release supports, if `--hold-level` caps `versions` below it. The
+   * sender can still join a parliament that is already above the cap.
    */
   supports: numberSchema.optional(),
   name: nameSchema,
@@ -53,9 +53,14 @@ export const peerHelloSchema = object({
   /** The number of the last write batch that the sender has synced. */
   batch: numberSchema,
   /**
-   * For each ledger (birth) that the sender has met: its latest `life` and `start`, the highest batch seen in that
-   * life, and the highest before it. A priest remembered with a higher batch than its ledger holds knows that the
-   * ledger was restored from an older copy.
+   * What the sender remembers of other priests' ledgers, so that a priest can detect that its ledger was replaced by an
+   * older copy. Each tuple has:
+   *
+   * 1. The ledger's storage id.
+   * 2. The id of the latest process that used the ledger.
+   * 3. How many times the ledger had been opened.
+   * 4. The highest synced batch that this process reported.
+   * 5. The highest that earlier processes reported.
    */
   remembers: z.array(z.tuple([birthSchema, lifeSchema, numberSchema, numberSchema, numberSchema])).max(64),
   /**

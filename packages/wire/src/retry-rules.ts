@@ -1,13 +1,15 @@
 import type { ErrorCode, ErrorReason, ParliamentError } from './error-codes.js'
 
 /**
- * Which operations retry after an error.
+ * Which kinds of operation retry after an error code:
+ *
  * - `call`: a single request, until its deadline. `here` retries at the same priest, since all would answer alike.
  *   `elsewhere` tries another priest. `ends` does not retry.
  * - `release`: releasing a lock or lease, or recording the work of `runOnce`. These have no deadline.
  * - `lasting`: long-running operations: `lead`, `register`, `consume` and its batch commit, and commands that run until
  *   stopped.
- * - `isOutage`: the parliament did not answer, which a command may distinguish from a refusal.
+ *
+ * `isOutage` marks the codes which mean that the parliament did not answer, rather than refused.
  */
 interface Rule {
   readonly call: 'ends' | 'here' | 'elsewhere'
@@ -64,7 +66,11 @@ export const endsCall = (code: ErrorCode): boolean => whereToRetry(code) === 'en
 
 export const repeatsRelease = (error: ParliamentError): boolean => ruleOf(error.code).release
 
-/** Whether a long-running operation retries after `error`. @param followsRestore the citizen's option of that name */
+/**
+ * Whether a long-running operation retries after `error`.
+ *
+ * @param followsRestore whether the citizen accepts a parliament restored from a backup
+ */
 export function mayHeal(error: ParliamentError, followsRestore = false): boolean {
   if (error.code === 'REFUSED_BY_LAW' && NO_ROOM.includes(error.reason)) return true
   const { lasting } = ruleOf(error.code)

@@ -32,8 +32,8 @@ export const isChangeWaiting = ({ seats, wanted }: RollState): boolean =>
   seats.length !== wanted.length || seats.some(({ name }) => !wanted.includes(name))
 
 /**
- * Returns the priests that must keep running: members, wanted members, and those removed by a change that has not
- * settled.
+ * Returns the priests that must keep running: current members, members to be added, and those whose removal is not
+ * complete yet.
  */
 export function neededNames({ seats, wanted, isSettled, changedAt, former }: RollState): Set<Name> {
   const leaving = isSettled ? [] : former.filter(({ until }) => until >= changedAt)

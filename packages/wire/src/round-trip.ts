@@ -14,8 +14,8 @@ export const ROUND_TRIP_MS_MAX = 2_000
  */
 export const HANDSHAKE_ROUND_TRIPS = 6
 
-// The time for a final fsync at shutdown. The three shutdown deadlines below escalate, each leaving time for the
-// previous one.
+// The time allowed for a final fsync at shutdown. Shutdown has three increasingly forceful stages, whose deadlines
+// follow.
 
 const LAST_SYNC_MS = 300
 /** Shutdown stage 1: the priest abandons work in flight, and closes. */
@@ -25,14 +25,19 @@ export const EXIT_AFTER_MS = GIVE_UP_AFTER_MS + 200
 /** Stage 3: god (the supervisor) kills the process, so that `parliament up` exits within 3 s. */
 export const KILL_AFTER_MS = EXIT_AFTER_MS + 500
 
-/** Validates the option `roundTripMs`, and returns at least the default. @throws ParliamentError BAD_REQUEST */
+/**
+ * Validates the option `roundTripMs`, and returns at least the default.
+ *
+ * @throws ParliamentError BAD_REQUEST
+ */
 export const roundTripFrom = (given: unknown = ROUND_TRIP_MS): number =>
   Math.max(ROUND_TRIP_MS, checkMs('roundTripMs', given, ROUND_TRIP_MS_MAX))
 
 /**
  * Scales a network timeout in proportion to the round-trip time. A short round trip never shortens it.
- * @param roundTrips how many round trips must fit. Some defaults assume a network much faster than ROUND_TRIP_MS, and
- * would stay too short if only scaled
+ *
+ * @param roundTrips a scaled timeout lasts at least this many round trips. Use it for defaults that assume a very fast
+ * network, which scaling alone would leave too short.
  */
 export function stretch(usualMs: number, roundTripMs = ROUND_TRIP_MS, roundTrips = 0): number {
   if (roundTripMs <= ROUND_TRIP_MS) return usualMs

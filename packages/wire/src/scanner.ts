@@ -28,7 +28,11 @@ export class Scanner {
     return true
   }
 
-  /** Scans a JSON integer between `min` and `max`; undefined for anything else. @param max must be a safe integer */
+  /**
+   * Scans a JSON integer between `min` and `max`; undefined for anything else.
+   *
+   * @param max must be a safe integer
+   */
   number(min: number, max: number): number | undefined {
     const { at, bytes } = this
     let end = at
@@ -57,7 +61,8 @@ export class Scanner {
 }
 
 /**
- * Values cached per field. One process may talk to several priests, and a president alternates between a few quorums.
+ * How many recent values are cached per message field. One is too few: a process may talk to several priests, and a
+ * president alternates between a few quorums.
  */
 const WORDS_MAX = 8
 
@@ -73,7 +78,11 @@ export class RecentValues {
     return undefined
   }
 
-  /** Caches `value`, which must not be modified afterwards. @param text the field's JSON with this value */
+  /**
+   * Caches `value`, which must not be modified afterwards.
+   *
+   * @param text the field's JSON with this value
+   */
   learn(value: unknown, text: string): void {
     if (this.known.some((word) => word.text === text)) return
     if (this.known.unshift({ value, text, bytes: utf8(text) }) > WORDS_MAX) this.known.pop()

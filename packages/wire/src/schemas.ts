@@ -2,7 +2,12 @@ import { isName } from '@paxon/synod'
 import * as z from 'zod'
 import { BadFrame } from './frame.js'
 
-/** Validates a header. @param what describes it in the error message @throws BadFrame with the first issue */
+/**
+ * Validates a header.
+ *
+ * @param what describes the header in the error message
+ * @throws BadFrame with the first issue
+ */
 export function parseHeadAs<T>(schema: z.ZodType<T>, head: unknown, what: string): T {
   const parsed = schema.safeParse(head)
   if (parsed.success) return parsed.data

@@ -48,8 +48,8 @@ export interface AuditOptions {
  */
 export function audit(disk: Disk, dir: string, { trace = false }: AuditOptions = {}): AuditReport | null {
   const findings = new Findings()
-  // Open the messagebooks (message logs) first. What they record as sent was already durable, so the ledgers, read
-  // later, contain it.
+  // Open the messagebooks (message logs) before the ledgers. A promise or vote is synced before it is sent, so the
+  // ledgers then contain every one that the messagebooks record.
   const books = openBooks(disk, dir)
   let replayed: Replayed | null = null
   const names = ledgersIn(disk, dir)
@@ -224,7 +224,8 @@ function checkAll({
         checkLost(number, held, evidence)
         if (number <= knownTo) unknownHolders += 1
       }
-      // Skip to the next number that a ledger holds: a restored parliament starts far too high to count up to.
+      // Skip to the next number that a ledger holds. A parliament restored from a backup starts at a huge decree
+      // number, so counting up would take too long.
       else number = Math.min(from, ...columns.map((column) => column.nextAfter(number))) - 1
       continue
     }
@@ -240,7 +241,7 @@ function checkAll({
       if (!numbers.has(number)) return
       const hadPassedBefore = number <= knownTo
       for (const { invariant, text } of checkInvariant({ ...of, held, believed, books, law, hadPassedBefore })) {
-        // A breach of invariant I1 would only repeat a violation found above.
+        // If this number already has a violation, a breach of the paper's invariant I1 would only repeat it.
         const isKnown = invariant === 'I1' && findings.count > before
         if (!isKnown) findings.add('invariant', number, `${invariant}: ${text}`, evidence)
       }

@@ -29,8 +29,12 @@ export interface Problem {
 }
 
 /**
- * Checks B1, B2 and B3 (section 2.1 of the paper) over all recorded ballots for one decree number, and their
- * consequence (theorem 1): once a majority has voted in a ballot, every later ballot has the same decree.
+ * Checks the paper's safety conditions (section 2.1) over all recorded ballots for one decree number:
+ *
+ * - B1: ballot numbers are unique.
+ * - B2: any two quorums intersect.
+ * - B3: a ballot proposes the decree of its quorum's latest earlier vote.
+ * - Theorem 1: once a majority has voted in a ballot, every later ballot has the same decree.
  */
 export function checkBallots(of: NumberOnRecord): Problem[] {
   const { ballots, roll } = of
@@ -57,8 +61,9 @@ export function checkBallots(of: NumberOnRecord): Problem[] {
 }
 
 /**
- * Reports whether the available ledgers prove a breach. B2 and B3 need the recorded quorums. B3 also needs every ledger
- * of the later quorum, since a missing one may hold the latest vote.
+ * Reports whether the available ledgers prove a breach. B2 (quorums intersect) needs both quorums on record. B3
+ * (propose the quorum's latest vote) needs the later quorum and all its members' ledgers, since a missing one may hold
+ * that vote.
  */
 function isCertain(
   { condition }: Breach,
@@ -84,8 +89,8 @@ const isIn = (quorum: VotedBallot['quorum'], seat: RollSeat): boolean =>
   quorum?.some(({ name, incarnation }) => seat.name === name && seat.incarnation === incarnation) === true
 
 /**
- * Reports whether this seat's ledger is available and has all its votes for the number. A replacement ledger does not
- * count, since it only learnt the decrees.
+ * Reports whether this roll member's ledger is available and has all its votes for the number. A ledger that replaced a
+ * lost one does not count, since it lacks the old votes.
  */
 const isHere = ({ name, birth }: RollSeat, { priests, number }: NumberOnRecord): boolean =>
   priests.some((priest) => priest.name === name && priest.birth === birth && tellsOf(priest, number))
@@ -156,8 +161,9 @@ export const seatText = ({ name, incarnation }: RollSeat): string =>
   incarnation === 1 ? name : `${name}.${incarnation}`
 
 /**
- * Checks that a majority voted for a passed decree in one ballot, and that a majority holds it. Seats with a missing or
- * damaged ledger get the benefit of the doubt.
+ * Checks that a majority voted for a passed decree in one ballot, and that a majority holds it. Members with a missing
+ * or damaged ledger are assumed to have done both.
+ *
  * @param decree the `decreeKey`
  * @param held what each ledger holds for the number, in the order of the priests
  */

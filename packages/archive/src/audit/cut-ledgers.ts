@@ -17,8 +17,10 @@ interface FoundSnapshot extends SnapshotInfo {
 }
 
 /**
- * Finds where the audit of truncated ledgers can begin. The roll and the sessions at a decree depend on all earlier
- * decrees, so it begins after the oldest agreed snapshot from which the ledgers together hold every passed decree.
+ * Finds where the audit can begin if ledgers were truncated. Checking a decree needs the roll and the client sessions
+ * at that point, which only a snapshot can then supply. So the audit begins after the oldest majority-agreed snapshot
+ * whose later decrees are all still in some ledger.
+ *
  * @param knownTo the last decree that is known to have passed
  */
 export function startOf(
@@ -45,8 +47,9 @@ export function startOf(
 }
 
 /**
- * Replays one ledger's passed decrees up to `upTo`, to determine the roll. Starts from the last snapshot up to that
- * number. A truncated ledger that has none starts from the first snapshot after it.
+ * Replays one ledger's passed decrees up to `upTo`, to determine the roll. Starts from the last snapshot at or before
+ * `upTo`. If the ledger was truncated and has no such snapshot, uses the first snapshot after `upTo`.
+ *
  * @returns null if the ledger has no founding, or was truncated and has no readable snapshot
  */
 export function decreesInLedger(
@@ -102,8 +105,10 @@ function firstHeldByAny(priests: readonly AuditedPriest[], knownTo: number): num
 }
 
 /**
- * Verifies the snapshots that replace truncated decrees. A priest without one cannot start by itself, and a parliament
- * without any is lost. That loss is reported only if no ledger is missing, since a missing one may have a snapshot.
+ * Verifies the snapshots that replace truncated decrees. A priest without an intact one cannot start by itself. If no
+ * priest has one, the parliament's state is lost. That is reported only if every member's ledger is here, since a
+ * missing one may have a snapshot.
+ *
  * @param knownTo the last decree that is known to have passed
  * @returns the snapshot problems by priest name
  */
@@ -116,7 +121,8 @@ export function damagedSnapshots(
   findings: Findings,
 ): ReadonlyMap<string, readonly string[]> {
   const cutTo = firstHeldByAny(priests, knownTo) - 1
-  // Without a snapshot only the founding roll is known, so any peer that a ledger records may be a member.
+  // Decide whether all members' ledgers are here. Without a snapshot the current roll is unknown, so count every
+  // founder, and every peer that a ledger mentions, as a member.
   const founders = founding?.roll ?? []
   const births = new Set([...founders, ...priests].map(({ birth }) => birth))
   const areAllHere =

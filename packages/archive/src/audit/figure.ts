@@ -122,7 +122,7 @@ class BallotReader implements RecordReader {
     this.begun = null
   }
 
-  /** The missing records may have changed the quorum. */
+  /** Called at a gap in the ledger. Forgets the last quorum read, since a lost record may have replaced it. */
   missing(): void {
     this.begun = null
   }

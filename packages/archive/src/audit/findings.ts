@@ -38,7 +38,7 @@ export class Findings {
   add(check: Check, decree: number | null, text: string, evidence: () => readonly string[] = () => []): void {
     this.count += 1
     if (this.listed.length >= LISTED_MAX && this.listed.some((one) => one.check === check)) return
-    // All violations of one decree have the same evidence.
+    // Gather evidence only for a decree's first violation, since it would be the same for the others.
     const isNew = decree === null || !this.listed.some((one) => one.decree === decree)
     const isTold = isNew && this.listed.length < WITH_EVIDENCE_MAX
     this.listed.push({ check, decree, text, evidence: isTold ? evidence() : [] })

@@ -32,8 +32,8 @@ import { type ContestedNumbers, decreeKey, isWholeKey, keyBytes, type VotedBallo
 const CHECKED_MAX = 500
 
 /**
- * Picks the decree numbers for the invariant check: all, if there are few. Otherwise those with several ballots, up to
- * half of the limit, plus an evenly spaced sample.
+ * Picks the decree numbers to check against the paper's invariant: all, if there are few. Otherwise it picks numbers
+ * that had several ballots, up to half of `CHECKED_MAX`, and fills up with an evenly spaced sample.
  */
 export function numbersToCheck(contested: ContestedNumbers, from = 1): ReadonlySet<number> {
   const { last } = contested
@@ -75,9 +75,9 @@ export interface InvariantOnRecord extends NumberOnRecord {
 }
 
 /**
- * Checks I1 to I5 and I7 of the paper's appendix for one decree number, as far as ledgers and messagebooks allow. I6
- * follows from B1 to B3, which `checkBallots` covers. Seats with a missing or untrustworthy ledger may have voted, and
- * their messages are not checked.
+ * Checks the invariants I1 to I5 and I7 of the paper's appendix for one decree number, as far as ledgers and message
+ * logs allow. I6 follows from the conditions that `checkBallots` checks. A member whose ledger is missing or
+ * untrustworthy is assumed to have voted, and its messages are not checked.
  */
 export function checkInvariant(of: InvariantOnRecord): BrokenInvariant[] {
   const form = of.books?.form ?? null
@@ -85,10 +85,11 @@ export function checkInvariant(of: InvariantOnRecord): BrokenInvariant[] {
   const comparable = comparableDecrees(of, books === null ? null : form)
   if (comparable === null) return []
   const synod = synodOf(of, books?.asOf(of.number) ?? null, comparable)
-  // Skip I1 if the missing ledgers alone form a majority, which could have passed anything.
+  // I1 says that a decree held as passed had a majority's votes. Skip it if the missing ledgers alone form a majority,
+  // which could have passed anything.
   const i1 = of.hadPassedBefore && !synod.isMajority(new Set()) ? breachesOfI1(synod) : []
-  // A running priest may start a ballot after its ledger was read, while ledgers read later have votes in it. Exclude
-  // such ballots from I2.
+  // I2 requires each ballot to be recorded as tried in its president's ledger. A running president may have begun a
+  // ballot after its ledger was read, so exclude ballots without a vote from before the audit.
   const late = of.ballots.filter(({ wasVotedBefore }) => !wasVotedBefore)
   const old = synod.ballots.filter(({ ballot }) => !late.some((one) => sameBallot(one.ballot, ballot)))
   const i2 = breachesOfI2({ ...synod, ballots: old })
@@ -118,14 +119,14 @@ function synodOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparable:
 }
 
 /**
- * Returns the recorded messages, except those from priests whose ledgers have since lost records or were truncated past
- * this number, which cannot be checked.
+ * Returns the logged messages that can be checked against their sender's ledger. Omits those of a priest whose ledger
+ * lost records during the audit, or was truncated past this number.
  */
 function messagesIn(books: SynodOnRecord | null, of: InvariantOnRecord): readonly MessageOnRecord[] {
   const lost = of.priests.filter((priest) => of.believed.has(priest.name) && !tellsOf(priest, of.number)).map(keyOf)
   if (books === null || lost.length === 0) return books?.messages ?? []
   return books.messages.filter((message) => {
-    // A Success does not record its sender, so it may be from such a priest.
+    // A Success message does not name its sender, which might be one of the priests in `lost`.
     if (message.type === 'Success') return false
     return !lost.includes('by' in message ? message.by : legislatorText(message.ballot.by))
   })
@@ -180,15 +181,18 @@ function ballotsOf(of: InvariantOnRecord, books: SynodOnRecord | null, comparabl
 const mayBeSameQuorum = (a: ReadonlySet<string> | null, b: ReadonlySet<string> | null): boolean =>
   a === null || b === null || (a.size === b.size && [...a].every((one) => b.has(one)))
 
-/** Returns a ballot's voters: seats of the roll, plus other ledgers, which do not count towards a majority. */
+/**
+ * Returns the names of a ballot's voters. This includes voters that are not on the roll, although they do not count
+ * towards a majority.
+ */
 function votersIn({ voters }: VotedBallot, of: InvariantOnRecord): Set<string> {
   const others = of.priests.filter((_, place) => voters.includes(place)).map(keyOf)
   return new Set([...votersOf(voters, of).map(seatText), ...others])
 }
 
 /**
- * Returns a unique name for a ledger. One that never had a seat is named by its birth (storage id), since its
- * incarnation may equal another ledger's.
+ * Returns a unique name for a ledger, usually the priest's name and incarnation (ledger count). A ledger that was never
+ * on the roll may share those with another, so it is named by its storage id (`birth`).
  */
 function keyOf(priest: AuditedPriest): string {
   const { name, birth, reading } = priest
@@ -224,14 +228,14 @@ const UTF8 = new TextEncoder()
 const bookBytes = (decree: BookDecree): Decree => UTF8.encode(JSON.stringify(decree))
 
 /**
- * Collects the messages about the checked decree numbers from the messagebooks. Lines written while a priest had an
- * earlier ledger are skipped, since that ledger's contents are unknown.
+ * Collects the messages about the checked decree numbers from the messagebooks (message logs). If a priest's ledger was
+ * replaced, its lines from before that are skipped, since they cannot be checked without the old ledger.
  */
 export class BookRecord {
   private readonly chronicle: Chronicle
   private readonly numbers: ReadonlySet<number>
   private readonly believed: ReadonlyMap<Name, BelievedPriest>
-  /** The priests whose messagebook lines currently being read belong to the audited ledger. */
+  /** The priests whose lines are being collected: those whose latest logged start was with the ledger under audit. */
   private readonly current = new Map<Name, BelievedPriest>()
   private readonly seen = { whole: false, digest: false }
 

@@ -29,8 +29,8 @@ export interface AuditedPriest {
   /** Promises below this ballot may have been truncated. Null if none was. */
   readonly promisedFrom: Ballot | null
   /**
-   * Whether the ledger is undamaged and has lost nothing since it was first read. An absent record was then never
-   * written, or was truncated.
+   * Whether the ledger is undamaged and has lost nothing since it was first read. If so, a record that is missing was
+   * either never written, or removed by normal truncation.
    */
   readonly isWhole: boolean
 }
@@ -39,7 +39,7 @@ export interface AuditedPriest {
 export const tellsOf = ({ isWhole, reading }: AuditedPriest, number: number): boolean =>
   isWhole && number >= reading.votesFrom
 
-/** Whether the founding or a later decree ever gave this ledger a seat. */
+/** Whether this ledger was ever on the roll, from the founding or through a later decree. */
 export const hadSeat = ({ birth, reading: { durableState } }: AuditedPriest): boolean =>
   durableState.incarnation !== null || durableState.founding?.roll.some((seat) => seat.birth === birth) === true
 
@@ -62,11 +62,11 @@ interface ReadPriest extends AuditedPriest {
 }
 
 /**
- * All ledgers of an island, each read twice. The first pass checks a ledger by itself. The second reads all ledgers in
- * lockstep, one segment file at a time, because the votes of a long history do not fit in memory.
+ * All ledgers of a parliament, each read twice. The first pass checks a ledger by itself. The second reads all ledgers
+ * in lockstep, one segment file at a time, because the votes of a long history do not fit in memory.
  *
- * A priest never votes for a number that its ledger marks as passed, so that mark means that all its votes for the
- * number have been read. Votes that break this rule are collected in the first pass.
+ * The second pass reads a ledger until it marks the current decree number as passed. No vote for that number should
+ * follow the mark. Any that does was already collected in the first pass.
  */
 export class AuditedLedgers {
   readonly votes = new VoteTable()
@@ -143,8 +143,7 @@ export class AuditedLedgers {
       priest.pages = null
     }
     again.addVotesTo(this.votes, place)
-    // A truncated ledger always lacks its first records. If more are missing than in the first pass, it was truncated
-    // again.
+    // Detect a truncation during the audit: the ledger now starts later than it did in the first pass.
     const isCutAgain = again.startsLate && (reading.keptFrom === 1 || again.firstBatch !== firstBatch)
     if (isCutAgain || again.hasGap || (priest.pages === null && again.batch < lastBatch)) priest.isLost = true
   }

@@ -94,8 +94,8 @@ export class PassedDecrees {
   }
 
   /**
-   * Returns the roll that votes on `number`. Null if that roll was replaced before the snapshot, or if a decree not
-   * replayed yet may have changed it.
+   * Returns the roll that votes on decree `number`. Null if it is unknown: either it predates the snapshot that replay
+   * started from, or replay has not come far enough to rule out a change.
    */
   rollFor(number: number): RollInForce | null {
     return number > this.last + this.alpha ? null : (this.known.findLast(({ from }) => from <= number) ?? null)
@@ -115,7 +115,8 @@ export class PassedDecrees {
 
   private useSession(id: number, session: Session): void {
     this.sessions.set(id, session)
-    // The law evicts the least recently used sessions beyond SESSIONS_MAX, so this forgets none that the law still has.
+    // Drop old sessions, but keep at least the SESSIONS_MAX most recently used. The law keeps no more than those, so no
+    // live session is forgotten.
     if (this.sessions.size >= SESSIONS_MAX) this.sessions.beginGeneration()
   }
 

@@ -9,7 +9,10 @@ export interface AuditReport {
   readonly priests: readonly PriestReport[]
   /** Folders that hold a copy of another priest's ledger, and were skipped. */
   readonly copies: readonly LedgerCopy[]
-  /** The seats of the latest roll whose ledger is missing, even if another ledger has the same name. */
+  /**
+   * The members of the latest roll whose ledger is missing. A different ledger under the same priest name does not
+   * count.
+   */
   readonly missing: readonly RollSeat[]
   /** The roll for the first decree that was checked, and all later ones. Empty where no roll is known. */
   readonly rolls: readonly RollReport[]

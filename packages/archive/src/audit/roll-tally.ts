@@ -50,7 +50,11 @@ export function seatOf(priest: AuditedPriest, decrees: PassedDecrees | null): 'p
   return priest.birth !== null && decrees.hadSeat(priest.birth) ? 'former' : 'none'
 }
 
-/** Describes a roll in the report. @param replaced the seats whose priest is present with a newer ledger */
+/**
+ * Describes a roll in the report.
+ *
+ * @param replaced the members whose ledger has since been replaced by a newer one
+ */
 export function rollProse(report: RollReport, replaced: readonly RollSeat[]): string {
   const { from, to, seats, missing, decrees, withMajority } = report
   const roll = `${to === null ? `From decree ${from} on` : `Decrees ${from} to ${to}`}: ${seats.map(seatText).join(', ')}`

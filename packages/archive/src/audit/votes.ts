@@ -12,7 +12,8 @@ export interface VotedBallot {
   /** The indexes of the ledgers with a vote in this ballot. Removed priests count too, so there is no size limit. */
   readonly voters: number[]
   /**
-   * Whether the president recorded the quorum before the audit began, so that its promises must be in the ledgers read.
+   * Whether the president recorded the quorum before the audit began. If so, the quorum's promises must appear in the
+   * ledgers as read.
    */
   wasBegunBefore: boolean
   /**
@@ -81,8 +82,8 @@ const CHUNK_NUMBERS = 65_536
 const CONTESTED = 1
 
 /**
- * Finds the decree numbers with more than one ballot across all ledgers, using four off-heap bytes per number. Ballot
- * and decree are reduced to a 32-bit hash, which collides once in a few billion cases.
+ * Finds the decree numbers that had more than one ballot, across all ledgers. To save memory, each number keeps only a
+ * 32-bit hash of its ballot and decree, off the heap. Two hashes collide once in a few billion cases.
  */
 export class ContestedNumbers {
   /** The largest number that anybody has voted for. */
@@ -120,8 +121,8 @@ export function decreeKey(decree: Decree): string {
 }
 
 /**
- * Reports whether a `decreeKey` holds the decree's bytes rather than a hash. A decree that looks like a hash counts as
- * one.
+ * Reports whether a `decreeKey` holds the decree's bytes rather than a hash. Also false for a short decree whose bytes
+ * happen to look like a hash.
  */
 export const isWholeKey = (key: string): boolean => !/^#[\w+/]{43}=$/.test(key)
 

@@ -81,7 +81,8 @@ export class PastStore {
     if (writtenTo === 0 && !founding.roll.some(({ birth }) => birth === reading.me?.birth))
       throw unusable(folder, 'has no decrees, since its priest has not caught up yet')
     const saved = reading.snapshots.at(-1)?.number ?? 0
-    // A running priest may have saved that snapshot just after its ledger was read.
+    // A snapshot beyond the ledger's end suggests missing decrees. But a running priest may have saved it just after
+    // the ledger was read, so reread the ledger before failing.
     if (!isArchive && saved > lastIn(reading) && saved > lastIn(openArchive(disk, folder)))
       throw unusable(
         folder,
@@ -93,7 +94,11 @@ export class PastStore {
     return store.beginningHere()
   }
 
-  /** Loads the single state in a backup. @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws */
+  /**
+   * Loads the single state in a backup.
+   *
+   * @throws ParliamentError USAGE or LEDGER_FAILED, and what `snapshot` throws
+   */
   static async ofBackup(file: string, head: BackupHead, snapshot: AsyncIterable<Uint8Array>): Promise<PastStore> {
     requireKeys(file, head.law)
     const store = new PastStore(file, { roll: [], alpha: head.alpha, format: head.level }, null)
@@ -212,8 +217,9 @@ export class PastStore {
   }
 
   /**
-   * Returns the first `deletePrefix` overlapping `prefix` that is only partly applied in the current state. Advances
-   * the store to confirm that the deletion continues, since its client may have given up.
+   * Returns the first `deletePrefix` that overlaps `prefix` and is half done in the current state. A large deletion
+   * takes several decrees, and its client may give up midway. To check that the deletion continues, this method replays
+   * further, which changes the current state.
    */
   splitDeletion(prefix: string): Deletion | undefined {
     const { decree } = this
@@ -236,8 +242,8 @@ export class PastStore {
   }
 
   /**
-   * Detects a custom law that extends the built-in one under the same name. Below feature level 6, only its snapshots
-   * reveal it.
+   * Throws if the ledger's snapshot at this decree differs from the replayed state. That reveals a custom law that
+   * extends the built-in one under the same name. Below feature level 6, nothing else does.
    */
   private compareWithSnapshot(): void {
     const saved = this.reading?.snapshots.find(({ number, agreed }) => agreed && number === this.decree)
@@ -262,7 +268,8 @@ const lastIn = ({ durableState: { passedTo, entries } }: LedgerReading): number 
   [...entries.within()].reduce((last, { to }) => Math.max(last, to), passedTo)
 
 function oldestSnapshot(disk: Disk, folder: string, { me, keptFrom }: LedgerReading): Uint8Array {
-  // List the snapshots again: a `LedgerReading` omits those it may not read, and that must not be reported as damage.
+  // List the snapshots again, so that a permission error is thrown as such. `LedgerReading` silently omits unreadable
+  // snapshots, which would look like damage.
   const snapshots = look(folder, [], () => snapshotsIn(disk, resolve(folder), me))
   for (const info of snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)) {
     const bytes = readSnapshot(disk, resolve(folder), info)

@@ -122,8 +122,8 @@ function readableText(reading: LedgerReading, held: HeldDecree): string {
 }
 
 /**
- * Extracts a custom law's payload. Null for the built-in law, where `b64` marks an unreadable body that must not look
- * valid.
+ * Extracts a custom law's payload from its base64 form. Null for the built-in law: there, base64 marks a malformed
+ * body, which might look valid if shown decoded.
  */
 function ownBytesIn(reading: LedgerReading, decree: DecreeJson) {
   if (lawName(reading) === KeyValueLaw.NAME || decree === null || !('body' in decree)) return null

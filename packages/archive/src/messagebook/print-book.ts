@@ -116,8 +116,10 @@ const NONE = '-1'
 type FirstRow = readonly [code: number, ballot: Ballot | null, decree: string]
 
 /**
- * Converts a message to CSV rows. The codes of messages to a president are 1 LastVote, 2 Voted, 3 refused; from a
- * president, 1 NextBallot, 2 BeginBallot, 3 Success, 4 Failed.
+ * Converts a message to CSV rows, each with a numeric code for its type:
+ *
+ * - To a president: 1 LastVote, 2 Voted, 3 Refused.
+ * - From a president: 1 NextBallot, 2 BeginBallot, 3 Success, 4 Failed.
  */
 function firstRows(line: MessageLine, begun: BegunDecrees): FirstRow[] {
   switch (line.type) {
@@ -145,8 +147,8 @@ function firstRows(line: MessageLine, begun: BegunDecrees): FirstRow[] {
 }
 
 /**
- * Maps ballots to integers, preserving order: round × N + the author's rank among the N names on the messagebook's
- * rolls.
+ * Maps ballots to integers, preserving order: round × N + rank. N counts all priests on any roll in the messagebook,
+ * and rank is the alphabetical position of the ballot's owner among them.
  */
 class Ranks {
   private readonly names: readonly string[]
@@ -192,19 +194,22 @@ function bytesOf(b64: string): Uint8Array {
 
 /** The default α (pipeline depth), for a messagebook whose first line is lost. */
 const ALPHA = 4_096
-/** A president has at most α decrees in flight, so votes rarely lag by more than this many times α decrees. */
+/**
+ * `BegunDecrees` keeps at most this many times `alpha` (the pipeline depth) proposals. Votes rarely arrive for older
+ * ones.
+ */
 const WINDOWS = 4
 const CHARACTERS_MAX = 64 * 1024 * 1024
 
 /**
- * Remembers the text of each decree that a president proposed, by ballot and number, because a Voted carries only
- * numbers and may arrive after a later ballot has begun. Keeps the last 2 α to 4 α decrees, and at most 64 Mi
- * characters.
+ * Remembers the text of each proposed decree, by ballot and number, for printing Voted messages. These carry only
+ * numbers, and may arrive after a later ballot has begun. Keeps the latest decrees: 2 to 4 times the pipeline depth
+ * (`alpha`), and at most 64 Mi characters.
  */
 export class BegunDecrees {
   private readonly texts = new RecentMap<string, string>()
   private readonly charactersMax: number
-  /** The length of the texts in the newer generation. */
+  /** The total length of the texts added since `texts` last dropped old entries. */
   private characters = 0
   private alpha = ALPHA
 

@@ -35,7 +35,7 @@ function* linesOf(texts: Iterable<string>, onUnread: (place: number) => void): G
   }
 }
 
-/** A decree in a messagebook: its envelope as JSON, or the SHA-256 of its bytes in hex. */
+/** A decree in a messagebook: either the whole decree as JSON, or the SHA-256 of its bytes in hex. */
 export type BookDecree = DecreeJson | string
 export type NumberedDecree = readonly [number: number, decree: BookDecree]
 

@@ -33,8 +33,8 @@ export class PresidentSteps {
   /** The most recent proposals of this ballot, by decree number. */
   private begun = new Map<number, Begun>()
   /**
-   * Decrees that got a majority in an abandoned ballot while earlier numbers still lacked votes. The ledger marks them
-   * as passed only later.
+   * Decrees that got a majority in one of this president's earlier ballots. The ledger marks decrees as passed in
+   * order, so it may mark these only during a later ballot.
    */
   private readonly passedEarlier = new Map<number, { readonly ballot: Ballot; readonly decree: number }>()
   private begunTo = 0
@@ -151,7 +151,11 @@ export class PresidentSteps {
     return begun !== undefined && begun.decree === decree && hasMajority(begun)
   }
 
-  /** Checks a sent Success (step 5). @param isKnown whether the priest already knows that a decree passed */
+  /**
+   * Checks a sent Success (step 5).
+   *
+   * @param isKnown whether the priest already knows that a decree passed
+   */
   success(ballot: Ballot, upTo: number, isKnown: (number: number, decree: number) => boolean): string | null {
     const error = this.checkBallot(ballot)
     if (error !== null) return error

@@ -16,8 +16,8 @@ const CONTEXT_LINES = 8
 export interface OpenBooks {
   readonly books: readonly NamedBook[]
   /**
-   * The same messagebooks, opened again after all of `books`. Even while priests run, these record the sending of every
-   * message that `books` record as received.
+   * The same messagebooks, opened again after all of `books`, to look up what was sent. With running priests, a message
+   * received in one of `books` may have been sent after its sender's book was first opened.
    */
   readonly senders: readonly NamedBook[]
   /** The messagebooks that could not be read. */
@@ -136,9 +136,10 @@ const isSameStart = (a: PriestStart | undefined, b: PriestStart | null): boolean
   a !== undefined && b !== null && a.birth === b.birth && a.start === b.start
 
 /**
- * Returns the `votes` that their ballot's president never requested. A voter killed between writing its ledger and its
- * messagebook has no line for the request. But the president logs each BeginBallot before sending it, so its
- * messagebook decides.
+ * Returns the `votes` that their ballot's president never requested. The voter's own message log cannot prove that: the
+ * voter may have been killed after voting, but before logging the request. The president logs each BeginBallot before
+ * sending it, so the president's log is searched.
+ *
  * @param author the president's whole messagebook
  */
 function neverAsked(votes: readonly UnaskedVote[], author: BookReading): UnaskedVote[] {

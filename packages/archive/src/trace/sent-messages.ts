@@ -20,14 +20,18 @@ export class SentMessages {
     if (this.isCut) this.goOn()
   }
 
-  /** Records that the messagebook resumes after a gap, whose lines had no ballot above `last`. */
+  /** Records that the message log resumes after a gap. The missing lines cannot concern a ballot above `last`. */
   private goOn(): void {
     this.isCut = false
     this.hasGap = true
     this.gapTo = this.last
   }
 
-  /** Records a start of the priest. @param mayLackLines whether lines may be missing before it */
+  /**
+   * Records a start of the priest.
+   *
+   * @param mayLackLines whether lines may be missing before the start
+   */
   enter({ nextBal, lastTried }: EnteredLine, mayLackLines: boolean): void {
     const reached = isBelow(nextBal, lastTried) ? lastTried : nextBal
     if (isBelow(this.last, reached)) this.last = reached
@@ -43,8 +47,8 @@ export class SentMessages {
   denies(line: MessageLine): boolean {
     if (mayLackSentLine(line) || this.sent.has(messageFingerprint(line))) return false
     if (!this.hasGap && !this.isCut) return true
-    // With gaps, only messages sent after an fsync can be ruled out. Others may belong to a ballot that the ledger lost
-    // too.
+    // The log has gaps, so this message's line may be lost. Only messages sent after an fsync can be placed outside a
+    // gap by their ballot. The ballot of any other may have been lost from the ledger too.
     return isSynced(line) && this.hasAllOf(line.ballot)
   }
 
@@ -61,8 +65,8 @@ const isSynced = (line: MessageLine): line is SyncedLine =>
   ['NextBallot', 'LastVote', 'BeginBallot', 'Voted'].includes(line.type)
 
 /**
- * Reports whether the sender may not have logged this message. A sender logs a commit index only when it increases, so
- * if that message is lost, only the receiver logs the repeat.
+ * Reports whether a received message may be missing from its sender's log. A sender logs each commit index only once.
+ * If that message is lost and sent again, only the receiver logs the repeat.
  */
 const mayLackSentLine = (line: MessageLine): boolean => line.type === 'Success' || line.type === 'Page'
 
@@ -104,7 +108,8 @@ export function sentMessagesIn(
     } else if (mayLackLines) sent.cut()
     const isSent = 'dir' in line && line.dir === 'sent'
     if (isSent) sent.add(line)
-    // A new priest does not know its incarnation until it has a seat, and may name one that another ledger had.
+    // Register these messages under the sender's name and incarnation (ledger count). A learner may still use an
+    // incarnation that belongs to an earlier ledger, so wait until it sends a message that only voters send.
     if (entered?.learner !== true || (isSent && isSynced(line))) bySender.set(legislatorText(line.me), sent)
   }
   const isOfOtherBoot = boot !== null && typeof entered?.boot === 'string' && entered.boot !== boot
@@ -128,9 +133,13 @@ export class GapFinder {
   }
 
   /**
-   * Processes the next line, and reports whether lines may be missing before it. That happens if the priest ran without
-   * a messagebook or with another ledger, the machine rebooted, a full disk cut the file short (a `seq` is missing), or
-   * a line was unreadable. At a start, `seq` shows whether an unreadable line before it was ever complete.
+   * Processes the next line, and reports whether lines may be missing before it. The possible causes:
+   *
+   * - The priest ran without a messagebook, or with another ledger.
+   * - The machine rebooted.
+   * - A full disk cut the file short, so a line number (`seq`) is missing.
+   * - A line was unreadable. Just before a restart that is no gap if `seq` is continuous, since the line was then never
+   *   completed.
    */
   isBefore(line: BookLine): boolean {
     const { last, entered, hasSkipped } = this

@@ -49,9 +49,15 @@ export class PriestSteps {
   private nextBallots = new Set<string>()
   /** BeginBallot lines may be missing for ballots up to this one. */
   private gapTo: Ballot | null = null
-  /** The ballots of other priests that were this priest's current promise at one of its starts. */
+  /**
+   * The ballots of other priests that this priest had last promised whenever it started. It may have crashed during
+   * these ballots, and lost log lines.
+   */
   private promisedAtStart = new Set<string>()
-  /** Votes in `promisedAtStart` ballots that no line requested, for `replay` to verify. */
+  /**
+   * Reported votes whose BeginBallot is not in this log, perhaps due to a crash. `replay` looks for it in the
+   * president's log.
+   */
   readonly unasked: UnaskedVote[] = []
 
   constructor(passed: PassedTable) {
@@ -235,8 +241,9 @@ export class PriestSteps {
   }
 
   /**
-   * Checks decrees that the priest marks as passed (step 6). @param ballot that of its vote; null if it learnt them
-   * without voting
+   * Checks decrees that the priest marks as passed (step 6).
+   *
+   * @param ballot the ballot in which the priest voted for them; null if it learnt them without voting
    */
   private holdsAsPassed(me: Name, ballot: Ballot | null, decrees: readonly NumberedDecree[]): string | null {
     for (const [number, content] of decrees) {
@@ -257,7 +264,8 @@ export class PriestSteps {
   }
 
   private mayHold(number: number, decree: number, ballot: Ballot | null): boolean {
-    // `knows` also covers a decree that the priest marked as passed before, since a power failure can lose that mark.
+    // The priest was told that this decree passed, or has marked it as passed before. Marking it twice is allowed,
+    // since a power failure can lose the first mark.
     if (this.knows(number, decree)) return true
     if (ballot === null) return false
     const asked = this.asked.of(number, ballot)
@@ -267,8 +275,8 @@ export class PriestSteps {
   }
 
   /**
-   * Reports whether a BeginBallot line may be missing, because the priest may have been killed in this ballot between
-   * writing its ledger and its messagebook.
+   * Reports whether a received BeginBallot of `ballot` may be missing from the message log. The priest restarted during
+   * that ballot, and may have been killed after voting but before logging the request.
    */
   private mayLackLine(ballot: Ballot): boolean {
     return this.promisedAtStart.has(ballotText(ballot))

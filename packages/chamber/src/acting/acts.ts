@@ -1,4 +1,4 @@
-/** A user's intervention in a play, applied after `at` steps have been shown. */
+/** A user's intervention in a simulation, applied after `at` steps have been shown. `letter` is a message's id. */
 export type Act = { readonly at: number } & (
   | { readonly do: 'hold' | 'release' | 'lose' | 'repeat'; readonly letter: number }
   | { readonly do: 'stand' | 'leave' | 'enter'; readonly priest: string }

@@ -13,17 +13,17 @@ export type Play =
   /** The random run of `parliament synod` with these options. */
   | ({ readonly kind: 'story' } & Omit<StoryOptions, 'tell' | 'watch'>)
   | { readonly kind: 'tour'; readonly tour: TourName }
-  /** A manual run, driven only by the user's acts. */
+  /** A manual run, in which only the user's interventions make anything happen. */
   | { readonly kind: 'stage'; readonly priests: number; readonly quorum: number | null }
 
 const NONE: readonly BrokenInvariant[] = []
 
-/** Longer plays are truncated. */
+/** The most steps that are recorded. A longer simulation is cut off. */
 const FRAMES_MAX = 5_000
 
 /**
- * Simulates a play to its end and returns the recording. The same play and acts always give the same result, so to
- * intervene at an earlier step, perform the play again with the new act.
+ * Simulates a scenario to its end and returns the recording. The same `play` and `acts` (user interventions) always
+ * give the same result. So to intervene at an earlier step, call this again with one more act.
  */
 export function perform(play: Play, acts: readonly Act[] = []): Recording {
   return new Performance(play, acts).record()
@@ -79,8 +79,8 @@ class Performance {
         this.acts.shift()
         this.act(act)
         this.ideas = IDEAS
-        // A user's intervention ends a guided tour's script, so clear the caption. A story (random run) continues
-        // afterwards.
+        // If the user's intervention had an effect, clear the caption: a guided tour's script does not continue after
+        // one. Only a random run does.
         if (this.events.length > 0) this.caption = ''
         this.closeFrame()
         if (this.stage !== null || isOver) this.steps = this.stage?.deliverAll() ?? this.chamber.deliverAll()
@@ -104,8 +104,8 @@ class Performance {
   }
 
   /**
-   * Returns the violations of invariants I1 to I7. Rechecks only the decree numbers that this step touched, and the
-   * last two, which every new promise affects.
+   * Returns the violations of the paper's invariants I1 to I7. Only the decree numbers that this step touched are
+   * rechecked, plus the last two, since every new promise affects those.
    */
   private brokenInvariants(): readonly BrokenInvariant[] {
     const { numbers } = this.chronicle

@@ -69,7 +69,7 @@ export class Stage {
       if (this.side.includes(from) !== this.side.includes(to)) this.chamber.lose(id)
   }
 
-  /** Delivers letters until `isSo` returns true, without yielding after that last delivery. */
+  /** Delivers messages until `isSo` returns true. Yields after each delivery except the one that made it true. */
   *deliverUntil(isSo: () => boolean): Generator<void> {
     for (const _ of this.deliver()) {
       if (isSo()) return
@@ -84,8 +84,8 @@ export class Stage {
   }
 
   /**
-   * Makes presidents send Success, and followers record the passed decrees. The presidents' clocks do not advance, so
-   * no heartbeat is due.
+   * Makes presidents send Success (the commit notice), and followers record the passed decrees. The presidents' clocks
+   * stay still, so that they send no heartbeats.
    */
   private *announce(): Generator<void> {
     const { chamber } = this

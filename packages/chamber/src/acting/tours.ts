@@ -2,7 +2,10 @@ import { nameOf } from '@paxon/synod'
 import type { Idea } from '../scene/ideas.js'
 import type { Stage } from './stage.js'
 
-/** Sets the caption from the next step on. `idea` reveals that entry of `IDEAS` and all earlier ones. */
+/**
+ * Sets the caption from the next step on. `idea` is the term or condition that the caption introduces. The page then
+ * shows it, and all that precede it in `IDEAS`.
+ */
 type Say = (caption: string, idea?: Idea) => void
 
 export interface Tour {
@@ -12,7 +15,10 @@ export interface Tour {
   readonly quorum: number | null
   /** The step at which the page opens the tour; default 0. */
   readonly opensAt?: number
-  /** The tour's script. Shared links refer to steps and messages by number, so none may be added or removed. */
+  /**
+   * The tour's script. Shared links refer to steps and messages by number, so adding or removing any would break those
+   * links.
+   */
   readonly play: (stage: Stage, say: Say) => Generator<void>
 }
 
@@ -26,7 +32,7 @@ const EPSILON = nameOf('epsilon')
 const OLIVES = 'olive tax: 3 drachmas'
 const GOATS = 'no goats in the temple'
 
-/** The number of steps in {@link alphaPresides}, which only repeats the first tour. */
+/** The number of steps in {@link alphaPresides}. Later tours skip them, since they repeat the first tour's election. */
 const ELECTION_STEPS = 16
 
 /** The guided tours. They script only actions and faults: the real protocol code produces every message. */

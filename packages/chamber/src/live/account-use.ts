@@ -28,7 +28,10 @@ export function limitsText({ rate, bandwidth }: Limits, lead = ''): string {
   return limits.length === 0 ? 'no rate limit' : `${lead}${limits.join(' and ')} a second`
 }
 
-/** Excludes clients of a same-named entry in the rights file, since the account's limits do not apply to them. */
+/**
+ * Returns an account's clients. An entry in the rights file may have the same name, but its clients are excluded, since
+ * the account's limits do not apply to them.
+ */
 const clientsOf = (account: string, clients: readonly RatedClient[]): RatedClient[] =>
   clients.filter(({ entry, isAccount }) => entry === account && isAccount)
 
@@ -42,9 +45,9 @@ export const idOf = (client: ClientIdentity): string =>
   `${programOf(client)} ${client.entry} ${client.via === 'http' ? '' : (client.pid ?? client.address)}`
 
 /**
- * Returns each client's rates since the `earlier` list, busiest first. A client's `recent` counts span up to a minute
- * and would be slow to show that a limit works, so they are only a fallback for lists that cannot be compared, as after
- * a priest restarts.
+ * Returns each client's rates since the `earlier` list, busiest first. If the lists cannot be compared, as after a
+ * priest restarts, the client's `recent` counts are used. Those are only a fallback: they span up to a minute, and
+ * would be slow to show that a new limit works.
  */
 export function ratesOf(
   list: ClientList,
@@ -66,7 +69,9 @@ export function ratesOf(
 const sumOfRates = (clients: readonly RatedClient[]): ClientCounts =>
   clients.reduce<ClientCounts>((sum, { rates }) => sumOfCounts(sum, rates), NO_COUNTS)
 
-/** A client counts as flooding from this load per second, if it also exceeds all other clients together. */
+/**
+ * A client counts as flooding if its load per second is at least this, and exceeds that of all other clients together.
+ */
 const FLOOD_LOAD_MIN = 100
 
 /** @param clients sorted busiest first */
@@ -74,7 +79,8 @@ export function flooderOf(clients: readonly RatedClient[]): { client: RatedClien
   const [client] = clients
   if (client === undefined || loadOf(client.rates) < FLOOD_LOAD_MIN) return null
   const percent = Math.floor((100 * loadOf(client.rates)) / loadOf(sumOfRates(clients)))
-  // The tables show only accepted bytes, so mention refused bytes, which are load too.
+  // Refused writes are load too, but the page's tables show only accepted bytes. So mention refused bytes if they are
+  // the majority.
   const { refusals, writtenBytes, passedBytes = writtenBytes } = client.rates
   const isInVain = refusals > 0 && writtenBytes > 2 * passedBytes
   const refused = isInVain ? `, with ${sizeText(writtenBytes - passedBytes)} of refused writes a second` : ''
@@ -102,8 +108,8 @@ export function useOf(account: Account, all: readonly RatedClient[], store: Prie
 }
 
 /**
- * A proposed limit is `SHARE` of what the account currently writes, but at least `RATE_MIN` and `KIB_MIN`, so that the
- * account can still take its locks.
+ * A proposed limit is `SHARE` of what the account currently writes. It is at least `RATE_MIN` writes and `KIB_MIN` KiB
+ * per second, so that the account can still take its locks.
  */
 const SHARE = 0.1
 const RATE_MIN = 10
@@ -123,7 +129,7 @@ export function proposedLimits(account: Account, list: ClientList): Limits {
 }
 
 export interface Circumstances {
-  /** Whether the page uses a team's secret instead of the main secret. */
+  /** Whether the page uses the secret of an account or a rights-file entry, instead of the main secret. */
   readonly isTeam: boolean
   readonly hasSecret: boolean
   readonly hasMajority: boolean
@@ -132,7 +138,7 @@ export interface Circumstances {
 
 /**
  * If writes make up no more than this share of a client's load, a write limit would not slow it. For comparison, a
- * client that loops over `update` has a share of 0.5.
+ * client that alternates reads and writes, as `update` does, has 0.5.
  */
 const WRITES_SHARE_MIN = 0.1
 const STOP = 'Stop the program instead'

@@ -71,8 +71,8 @@ function hasNoSpare(priests: readonly LivePriest[], { code, present, seats }: He
 }
 
 /**
- * The same threshold as the slow-disk alert. Requiring three consecutive samples filters out snapshots and brief
- * spikes.
+ * A disk counts as slow if its fsyncs reach `SLOW_SYNC_MS` (the threshold of the slow-disk alert) in `SLOW_SAMPLES`
+ * consecutive samples. Requiring several filters out snapshots and brief spikes.
  */
 const SLOW_SYNC_MS = 100
 const SLOW_SAMPLES = 3

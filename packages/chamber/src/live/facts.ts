@@ -18,8 +18,11 @@ export interface Facts {
 }
 
 /**
- * Whether the page must reload, which loses everything it has observed. A new address requires a reload, because the
- * page may connect only to the addresses known at load time. So does a priest that has left.
+ * Whether the page must reload, which loses everything it has observed. Compares the facts from load time (`loaded`)
+ * with the current ones (`told`). A reload is needed if:
+ * - the parliament's id has changed, or whether it has a secret
+ * - there is a new address, since the page may connect only to those known at load time
+ * - a priest has left
  *
  * A freshly started god (supervisor) omits priests that have not connected yet. So a priest missing from `told` has
  * left only if it is also silent and not on the roll.

@@ -1,7 +1,7 @@
 import { type Citizen, type Page, ParliamentError } from '@paxon/citizen'
 import { ENTRY_BYTES, memoryOf } from '@paxon/law'
 
-/** How many of a folder's largest parts are listed. */
+/** How many of a folder's largest keys and subfolders are listed. */
 export const PARTS_MAX = 12
 
 export interface Size {
@@ -24,8 +24,8 @@ export interface FolderSize extends Size {
 }
 
 /**
- * Reads all keys under `prefix`, and yields the running total after each page. The keys of a part are consecutive, so
- * only one page and the largest parts are kept in memory.
+ * Reads all keys under `prefix`, and yields the running total after each page. Keys arrive sorted, so each subfolder
+ * ends before the next begins. Only one page and the largest subfolders or keys are therefore kept in memory.
  */
 export async function* measureFolder(
   citizen: Citizen,

@@ -24,14 +24,20 @@ const ANSWER_MS = 1_000
 const FIRST_ANSWER_MS = 3_000
 /** The timeout for listing clients or samples, which is slow under load. */
 const LISTS_MS_MAX = 4_000
-/** Answers that arrive within this time are displayed together, so that the figures are consistent. */
+/**
+ * The longest wait for all priests' statuses before the page updates. Showing them together keeps the figures
+ * consistent.
+ */
 const ROUND_MS = 150
 /** A priest counts as lagging if it misses a passed decree for this long. */
 const LAG_MS = 4_000
 const ROLL_MS = 1_000
 /** The delay before retrying a failed watch or a refused secret. */
 const RETRY_MS = 1_000
-/** How many decrees are buffered until the priests report having them. */
+/**
+ * How many decrees from the watch are buffered. A priest's ledger is drawn from this buffer, up to the last decree that
+ * the priest reports.
+ */
 const DECREES_MAX = 2_048
 /** The watch starts this many decrees back. Priests retain recent changes for watchers. */
 const EARLIER = 40
@@ -119,7 +125,10 @@ export class Follower {
     return this.options.parliament ?? this.priests.find(({ status }) => status?.parliament)?.status?.parliament ?? null
   }
 
-  /** The team whose secret the page uses. Null for the main secret, or until a priest answers. */
+  /**
+   * The team (account or rights-file entry) whose secret the page uses. Null for the main secret, or until a priest
+   * answers.
+   */
   get team(): Team | null {
     return teamOf(this.priests)
   }
@@ -215,14 +224,14 @@ export class Follower {
     const known = [...this.known.values()]
     const asked = known.map((priest) => {
       const trouble = this.troubles[priest.name]
-      // A status request fails only at its deadline. Mark the priest as silent earlier if there is other evidence,
-      // since a killed president would otherwise be shown beside its successor.
+      // A status request fails only at its deadline, so a killed president would be shown beside its successor until
+      // then. Mark a priest as silent earlier if god or other priests report it gone.
       const askedAt = open.get(priest.name)?.askedAt
       if (askedAt === undefined || priest.silence !== null) return { ...priest, trouble }
       if (trouble !== undefined) return { ...priest, trouble, askedAt, silence: `Its process is ${trouble}.` }
-      // A priest that has never answered has a longer deadline, but counts as silent after `ANSWER_MS` if all others
-      // report it absent. Any other priest counts as silent as soon as the president reports it absent, unless it has
-      // answered since then (`cutOff`).
+      // Decide from the other priests' reports whether this one is silent:
+      // - If it has never answered, all others must report it absent, and `ANSWER_MS` must have elapsed.
+      // - Otherwise the president's report suffices, unless the priest has answered despite such a report (`cutOff`).
       const isMissed =
         priest.status === null
           ? systemClock.now() - askedAt > ANSWER_MS && isMissedByAll(priest.name, this.priests)
@@ -238,7 +247,10 @@ export class Follower {
     this.options.onChange()
   }
 
-  /** Updates `verdict`. The page makes no trial write, so it measures lag with other clients' decrees. */
+  /**
+   * Updates the health `verdict`. The page makes no trial write to measure lag. Instead, each priest must have the
+   * decrees that a majority had `LAG_MS` ago.
+   */
   private judge(now: number): void {
     const { founders } = this.options
     this.marks = [...this.marks.filter(({ at }) => now - at < 2 * LAG_MS), { at: now, passed: passedOf(this.priests) }]
@@ -255,7 +267,10 @@ export class Follower {
     this.nextRollAt = begin + ROLL_MS
   }
 
-  /** Returns the last ledger lines up to decree `passed`. A priest behind all buffered decrees keeps `before`. */
+  /**
+   * Returns the last buffered decrees up to `passed`, as a priest's ledger lines. If the buffer has none that old,
+   * returns the previous lines, `before`.
+   */
   private ledgerTo(passed: number, before: readonly Line[]): readonly Line[] {
     const { decrees } = this
     let end = decrees.length
@@ -281,7 +296,8 @@ export class Follower {
           after = event.decree
           this.unread = null
           if (event.kind === 'change') this.heardOf(event.decree, event.changes)
-          // The changes since `after` were discarded, so the priest sends its whole state. Skip the rest of it.
+          // The priest no longer has the changes since `after`, so it sends all keys instead. The page does not need
+          // them, so restart the watch from here.
           if (event.kind === 'state' && event.more) break
         }
       } catch (error) {

@@ -39,7 +39,7 @@ export class PageHistory {
   /** The first and the latest observed value of each setting. */
   private first: Settings = {}
   private last: Settings = {}
-  /** The prefixes that the team could read at the last poll, as JSON. */
+  /** The prefixes that the page's secret could read at the last poll, as JSON. */
   private readable = ''
 
   add(at: number, priests: readonly LivePriest[]): void {
@@ -56,8 +56,8 @@ export class PageHistory {
       if (absence === 'no answer' || absence === 'out of sight') continue
       const back = `${priest.name} is back.`
       const text = absence === null ? back : `${priest.name} is absent${absence === 'absent' ? '' : `: ${absence}`}.`
-      // Date an absence by `askedAt`. It is noticed only when the request times out, possibly after a successor was
-      // elected.
+      // Date an absence by when the unanswered request was sent. Its timeout comes later, possibly after a successor's
+      // election, which would list the events out of order.
       const kind = absence === null ? 'return' : 'absence'
       this.note(`priest ${priest.name}`, { at: priest.askedAt ?? at, kind, text }, back)
     }
@@ -65,7 +65,8 @@ export class PageHistory {
     const lost = 'Too few priests reach each other to form a majority.'
     const back = 'A majority is there again.'
     const isLost = pause === 'no majority'
-    // Returning priests disagree on who reaches whom, so only an elected president proves that the majority is back.
+    // Do not report during an election that the majority is back. Returning priests disagree on who reaches whom, so
+    // only an elected president proves it.
     if (pause !== 'election')
       this.note('majority', { at, kind: isLost ? 'lost' : 'return', text: isLost ? lost : back }, back)
     const president = presidentOf(priests)
@@ -76,7 +77,8 @@ export class PageHistory {
     const { roll, store, entry, rights } = furthestOf(priests) ?? {}
     const own = entry !== undefined &&
       rights?.isAccount && { accounts: [{ ...rights, name: entry, isRotating: false }] }
-    // A team sees only the quotas that it may read. Do not report a change of rights as a change of quotas.
+    // An account sees only the quotas of prefixes that it may read. When its rights change, quotas seem to appear or
+    // vanish, so accept the new list without reporting changes.
     const readable = JSON.stringify(rights?.read ?? null)
     if (readable !== this.readable) this.last = { ...this.last, ...(store && { store }) }
     this.readable = readable
@@ -94,7 +96,11 @@ export class PageHistory {
     this.happenings = latestOf([happening, ...this.happenings])
   }
 
-  /** @param usual the subject's normal text, which is not recorded when the page opens */
+  /**
+   * Records an event, unless its text is the same as the last one for this subject.
+   *
+   * @param usual the text for the subject's normal state, which is not recorded as its first event
+   */
   private note(subject: string, happening: Omit<Happening, 'subject' | 'isInitial'>, usual: string): void {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
@@ -103,8 +109,9 @@ export class PageHistory {
   }
 
   /**
-   * Returns `happenings` merged with the events from before the page was opened. Those replace matching `isInitial`
-   * events, whose time the page does not know.
+   * Returns `happenings` merged with the events from before the page was opened. An `isInitial` event (a state found at
+   * page load) is dropped if an earlier event says the same with the real time.
+   *
    * @param told the events that the priests report, newest first
    * @param timeOf returns when a decree was applied, or null if unknown
    */

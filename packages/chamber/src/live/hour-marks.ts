@@ -4,7 +4,7 @@ import { asSentence } from '../scene/explain.js'
 import type { Happening } from './history.js'
 import { type Life, sampleWith } from './hour.js'
 
-// Combines all priests' recorded views into a timeline of presidents and absences.
+// Each priest records who it believes presides and who is absent. This file combines those records into one timeline.
 
 export interface Span {
   readonly from: number
@@ -51,8 +51,9 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
     extend(ballot === null ? vacant : terms, ballot?.by.name ?? '', sight)
     for (const name of absent) extend(missed, name, sight)
     if (ballot === null || compareBallots(ballot, highest) <= 0) continue
-    // The first ballot seen does not always mark an election, since a priest that has just started also sees a
-    // long-standing president for the first time.
+    // Decide whether this ballot marks an election. A rise in the ballot does. The first ballot seen may belong to a
+    // long-standing president that a newly started priest has just found. So it counts only if that president itself
+    // reports it, after a period without one.
     const isNew = highest !== null || (index > 0 && ballot.by.name === priest)
     if (isNew) elections.push({ at: from, ballot })
     highest = ballot
@@ -62,7 +63,8 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
   for (const [name, spans] of missed)
     for (const span of spans.filter(isLong)) extend(absences, name, span, PRESENCE_MS_MIN)
   const isSeen = (at: number) => sights.some(({ from, to }) => from < at && at < to)
-  // An absence also ends when the priest is removed from the roll. It is a return only if the priest kept its seat.
+  // Whether the priest was on the roll at time `at`. An absence also ends when the priest is removed, which must not be
+  // reported as a return.
   const hasKeptSeat = (name: string, at: number) => {
     const seat = roll?.seats.find((one) => one.name === name)
     const until = roll?.former.find((one) => one.name === name)?.until
@@ -79,7 +81,8 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
     ...elections.flatMap(({ at, ballot }) =>
       happening(at, 'election', 'president', `${ballot.by.name} presides in ballot ${ballotText(ballot)}.`),
     ),
-    // Report an absence's start or end only if a view covers the adjacent moment. Otherwise its time is unknown.
+    // Report an absence's start only if some priest was observing just before it, and its end only if one was just
+    // after. Otherwise the real time is unknown.
     ...[...absences].flatMap(([name, spans]) =>
       spans.flatMap(({ from, to }) => [
         ...(isSeen(from - 0.5) ? happening(from, 'absence', `priest ${name}`, `${name} is absent.`) : []),
@@ -89,8 +92,8 @@ export function marksOf(lives: readonly Life[], shown: Span, roll?: RollState): 
       ]),
     ),
   ].sort((a, b) => b.at - a.at)
-  // Ignore a short period without a president if no priest's view precedes it, since a priest that has just started
-  // needs a moment to find the president.
+  // A priest that has just started needs a moment to find the president. So ignore a short period without a president
+  // if no priest was observing just before it.
   const vacancies = (vacant.get('') ?? []).filter(
     (span) => isSeen(span.from - 0.5) || span.to - span.from > PRESENCE_MS_MIN,
   )
@@ -118,8 +121,9 @@ function sightsOf({ priest, samples, views }: Life): Sight[] {
 }
 
 /**
- * Picks the most reliable view for each moment. A partitioned priest reports all others absent, and only the president
- * notices a frozen follower. So prefer the highest ballot, then its president, then the fewest absences.
+ * Picks for each moment the most reliable priest's report of who presides and who is absent. A partitioned priest
+ * reports all others absent, and only the president notices a frozen follower. So prefer the report with the highest
+ * ballot, then that of the ballot's president, then the one with the fewest absences.
  */
 function bestSights(sights: readonly Sight[], shown: Span): Sight[] {
   const presides = ({ ballot, priest }: Sight) => Number(ballot?.by.name === priest)

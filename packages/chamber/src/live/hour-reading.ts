@@ -7,10 +7,13 @@ import { type Life, lifeOf, sampleWith } from './hour.js'
 import { type Marks, marksOf } from './hour-marks.js'
 import { areAllAsked, furthestOf, type LivePriest } from './live-scene.js'
 
-/** A priest keeps samples if its release supports this feature level, whatever the parliament's level is. */
+/**
+ * A priest keeps metric samples if its release supports this feature level (cluster version), even if the parliament
+ * still runs at a lower one.
+ */
 const SAMPLES_LEVEL = ACCOUNTS_LEVEL
 
-/** A priest's samples end at its last tick, which is at most this old. */
+/** The most that a priest's newest metric sample lags behind the present, since samples are updated on a timer. */
 const TICK_MS_MAX = 250
 
 /** Returns wall-clock time, which, unlike the monotonic clock, advances while a laptop sleeps. */
@@ -23,7 +26,10 @@ export function whyUnasked({ status, silence }: LivePriest): 'rights' | 'too old
   return (status.latestLevel ?? 0) < SAMPLES_LEVEL ? 'too old' : null
 }
 
-/** Fetches each priest's last hour of metrics, once per chart step. Retains samples from before a priest stopped. */
+/**
+ * Fetches each priest's last hour of metrics whenever the charts advance by one time step. Samples fetched before a
+ * priest stopped are kept.
+ */
 export class HourReading {
   /** The latest result, replaced on each fetch; null before the first. */
   told: { readonly lives: readonly Life[]; readonly marks: Marks; readonly end: number } | null = null

@@ -81,8 +81,8 @@ export function hourOf(lives: readonly Life[], end: number, spanMs = SAMPLED_MS)
 }
 
 /**
- * Returns the text for the main cause of refusals in chart step `step`. If that step has no refusals and the user is
- * not pointing at it, the text names the main cause over all steps.
+ * Returns the text for the main cause of refused requests in the chart's time step `step`. If that step had none, names
+ * the main cause over the whole chart, or returns null if the user is pointing at the step.
  */
 export function causeAt(
   { causes, cause }: Hour,
@@ -148,11 +148,13 @@ function writesOf(steps: readonly (readonly Part[][])[]): Curve {
   let reached = 0
   const earlier: number[] = []
   return steps.map((step, at) => {
-    // Initialize `reached` from the most advanced priest, since another may already lag at the start of the chart.
+    // `reached` is the highest decree already counted. Start from the most advanced priest, or a lagging priest's old
+    // decrees would count as new writes.
     if (at === 0) reached = Math.max(0, ...step.flatMap(([first]) => first?.decrees[0] ?? []))
     const added = ({ sample, decrees: [from, to] }: Part) =>
       (Math.max(0, to - Math.max(from, reached)) * sample.writes) / (sample.decrees || 1)
-    // A catching-up priest's sample mixes old writes with new decrees, so use it only if there is no other.
+    // Prefer priests that keep up. The sample of one that is catching up spans old decrees too, so its share of writes
+    // among decrees may not fit this step.
     const keepsUp = ({ sample }: Part) => sample.decree - sample.decrees >= (earlier.at(-2) ?? 0)
     const steady = step.filter((parts) => isKnown(parts) && parts.every(keepsUp))
     earlier.push(reached)

@@ -25,8 +25,8 @@ export interface Past<Change extends HistoryChange = HistoryChange> {
 
 export interface KeyPast extends Past {
   /**
-   * The key's current value and version. It is read before `changes`, so if a later write is missing from `changes`,
-   * this version is stale too and a conditional write based on it fails.
+   * The key's current value and version, read before `changes`. So if `changes` misses a later write, this version is
+   * stale too, and a conditional write cannot overwrite a value that the user has not seen.
    */
   readonly now: Got
   /** The value that the oldest change replaced; see {@link valueBefore}. */
@@ -89,11 +89,11 @@ export function burstAround({ changes }: Past, place: number): Span {
 }
 
 export interface DeletedPast extends Past {
-  /** The decrees that hit the limit on deleted keys, so a later decree may have continued the deletion. */
+  /** The decrees that deleted as many keys as one decree may. A later decree may have continued the same deletion. */
   readonly full: ReadonlySet<number>
 }
 
-/** Reads the deletions of keys under `prefix` that have not been written since. */
+/** Reads from the history the deletions under `prefix`, leaving out keys that were written again afterwards. */
 export async function readDeleted(citizen: Citizen, prefix: string, signal: AbortSignal): Promise<DeletedPast> {
   const history = citizen.history({ prefix }, { signal })
   const kept = new LatestChanges<string>()

@@ -38,7 +38,7 @@ export interface KeyQuestion {
   readonly prefix: string
   /** The previous page's `next`; null for the first page. */
   readonly from: string | null
-  /** Without a majority only `local` is answered. */
+  /** The read level. Without a majority, only `local` reads are answered. */
   readonly level: 'linearizable' | 'local'
   /** Previously read rows, whose values are reread only if they changed. */
   readonly known: readonly KeyRow[]
@@ -102,7 +102,8 @@ export async function changeKey(
     const { ok, decree } = await citizen.cas(key, { ifAbsent: true, to: value, ttlMs })
     return ok ? decree : null
   }
-  // Below feature level 4, reads omit the lease. `keepTtl` is refused there, so the write cannot silently drop a lease.
+  // Keep the key's lease and TTL. Below feature level (cluster version) 4, reads omit the lease, so a put could
+  // silently drop it. But priests at those levels refuse `keepTtl`, so the write fails instead.
   const step = value === null ? { delete: key } : { put: key, value, lease, keepTtl: true }
   const isSame = version === null ? { key, is: null } : { key, version }
   const { ok, decree } = await citizen.transact({ if: [isSame], then: [step] })

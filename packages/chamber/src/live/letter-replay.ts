@@ -23,7 +23,7 @@ export interface ReplayStep {
 /**
  * Reconstructs the messages of elections and writes from the president's status, for slow replay. It shows only
  * messages that the status proves: NextBallot and LastVote for each quorum member, BeginBallot and Voted for each
- * voter. Success is omitted, since priests also learn decrees from heartbeats, BeginBallots and catch-up pages.
+ * voter. The status does not prove that Success was sent, since other messages also tell priests what has passed.
  *
  * Decrees are not queued: each replay takes the latest one.
  */

@@ -1,7 +1,10 @@
 /** A line of a diff. `…` stands for omitted unchanged lines. */
 export type DiffLine = readonly [sign: ' ' | '-' | '+' | '…', text: string]
 
-/** Above this many line pairs, everything between the first and last difference is shown as replaced. */
+/**
+ * The diff compares every old line with every new one. Above this many pairs, it just shows everything between the
+ * first and last difference as replaced.
+ */
 const PAIRS_MAX = 1_000_000
 const CONTEXT_LINES = 2
 const INDENTS_MAX = 16
@@ -9,7 +12,8 @@ const ONE_LINE_JSON = /^[[{][^\n]*\n?$/
 
 /** Returns a full line diff of two values. Null has no lines. */
 export function lineDifference(before: string | null, after: string | null): DiffLine[] {
-  // Reformat JSON only if both values are one-liners. Reformatting just one could hide their difference.
+  // Pretty-print JSON only if both values are one-liners. If they differ only in formatting, reformatting one could
+  // make them look equal.
   const isJson = [before, after].every((value) => value === null || ONE_LINE_JSON.test(value))
   const linesOf = (value: string | null) => (value === null ? [] : (isJson ? broken(value) : value).split('\n'))
   const [old, now] = [linesOf(before), linesOf(after)]

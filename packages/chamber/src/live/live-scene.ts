@@ -27,8 +27,9 @@ export interface LivePriest {
 }
 
 /**
- * Adds the roll's members whose address is unknown, and what other priests report about each silent one. A browser may
- * fail to reach a healthy priest, mostly because of its certificate.
+ * Completes the list of polled priests. Adds members of the roll whose address is unknown, and sets `hearsay` (what the
+ * others report) for each silent priest. That matters because a browser may fail to reach a healthy priest, mostly over
+ * its certificate.
  */
 export function wholeParliament(asked: readonly LivePriest[]): LivePriest[] {
   const unasked = seatedOf(asked)
@@ -82,16 +83,16 @@ function holdersIn(priests: readonly LivePriest[]): Tally | null {
 
 /** Returns the last decree that a majority is known to have. Under load each priest reports a different one. */
 export function passedOf(priests: readonly LivePriest[]): number {
-  // An out-of-sight priest (reachable by its peers, but not by this browser) reports no number. Count it as having
-  // `furthest`, since a majority has voted for any decree known to have passed.
+  // A priest that its peers reach but this browser cannot reports no number. Count it as having the highest decree that
+  // any priest reports. That is safe, since a majority has voted for any decree known to have passed.
   const furthest = Math.max(0, ...priests.map(({ status }) => status?.passed ?? 0))
   const passed = seatedOf(priests).map((priest) => (isOutOfSight(priest) ? furthest : (priest.status?.passed ?? 0)))
   return passed.sort((a, b) => b - a)[Math.floor(passed.length / 2)] ?? 0
 }
 
 /**
- * Converts a priest to the input of `judgeHealth`. All get the same parliament id, since priests before 0.7 report
- * none.
+ * Converts a priest to the input of `judgeHealth`. Parliament ids are blanked, so that priests before 0.7, which report
+ * none, do not seem to belong to another parliament.
  */
 export function sightingOf(priest: LivePriest, url = ''): Sighting {
   const { name, status, silence } = priest
@@ -114,8 +115,9 @@ export const areAllAsked = (priests: readonly LivePriest[]): boolean =>
   priests.length > 0 && priests.every(({ status, silence }) => status !== null || silence !== null)
 
 /**
- * Whether the page cannot judge health: a majority refuses its secret, or no priest answers but too few are known to be
- * down to prove an outage.
+ * Whether the page cannot judge the parliament's health, for either reason:
+ * - A majority refuses the page's secret.
+ * - No priest answers, but too few are known to be down to prove an outage.
  */
 export function isBlind(priests: readonly LivePriest[]): boolean {
   const seated = seatedOf(priests)
@@ -176,8 +178,8 @@ export function presidentOf(priests: readonly LivePriest[]): LivePresident | nul
 }
 
 /**
- * Whether the parliament runs a custom law (state machine), without keys or locks. Older releases report neither `roll`
- * nor `store`.
+ * Whether the parliament runs a custom law (state machine), without keys or locks. Its priests report no `store`. Nor
+ * do older releases, but those also report no `roll`.
  */
 export const hasOwnLaw = (priests: readonly LivePriest[]): boolean =>
   priests.some(({ status }) => status?.roll !== undefined && status.store === undefined)

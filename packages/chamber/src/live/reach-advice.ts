@@ -1,7 +1,10 @@
 import type { Facts } from './facts.js'
 import { isOutOfSight, type LivePriest } from './live-scene.js'
 
-/** Delays the advice, since a priest is also briefly unreachable when it freezes or restarts, or the page opens. */
+/**
+ * How long a priest must be unreachable before advice is shown. It is also briefly unreachable when it freezes or
+ * restarts, or the page opens.
+ */
 const PATIENCE_MS = 6_000
 
 export interface Advice {

@@ -2,11 +2,17 @@ import type { Citizen, HistoryChange } from '@paxon/citizen'
 
 /** How many writes are shown. */
 export const WRITES_MAX = 12
-/** How many decrees back to search, tried in order. Under load, when reading costs most, a small window suffices. */
+/**
+ * How many decrees back to search for writes, tried in order until enough are found. Under load, when reading costs
+ * most, the smallest range suffices.
+ */
 const WINDOWS = [16, 256, 4_096, 65_536]
-/** If one hot key dominates, the search for other keys stops after about this many characters. */
+/**
+ * Repeated writes of one key show as one line, so a hot key could prolong the search. After reading about this many
+ * characters, repeats count towards `WRITES_MAX` too.
+ */
 const HOT_CHARS_MAX = 16_384
-/** The most writes to keep from one window. */
+/** The most writes to keep from one read of the history. */
 const COUNTED_MAX = 256
 /** The operations that the parliament performs on its own. */
 export const HOUSEKEEPING = ['ttl', 'leaseEnd']
@@ -28,7 +34,9 @@ export interface RecentWrites {
 }
 
 /**
- * Reads the latest writes from the history, which covers decrees `from` through at least `to`.
+ * Reads the latest writes from the priests' change history, which covers decrees `from` through at least `to`.
+ *
+ * @param before the previous result, which is extended
  * @param prefixes must not overlap
  */
 export async function readWrites(

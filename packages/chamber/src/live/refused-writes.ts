@@ -3,8 +3,8 @@ import { type ClientCounts, fullestPrefixes, type Note, runbookAt } from '@paxon
 import { isTight, type Quota, type RatedClient, type TeamUse } from './account-use.js'
 import { oneLine } from './value-texts.js'
 
-// A team whose writes are being refused. The only cause that priests report is the rate limit, so a quota is only ever
-// a probable cause.
+// A team (account or rights-file entry) whose writes are being refused. Priests report the cause only if it is the rate
+// limit, so `quota` is a guess.
 
 export interface RefusedTeam {
   /** The account or rights-file entry; null for clients with neither. */
@@ -15,8 +15,8 @@ export interface RefusedTeam {
 }
 
 /**
- * Whether writes are refused other than by the rate limit. Both counts must agree, since `refusals` includes reads, and
- * `writes - passed` includes writes in flight.
+ * Whether writes are refused other than by the rate limit (`limited`). `refusals` also counts reads, and `writes -
+ * passed` also counts writes in flight, so the smaller of the two is used.
  */
 const isRefused = ({ refusals, writes, passed = writes, limited = 0 }: ClientCounts): boolean =>
   // Rates are fractions, so equal counts can differ by a rounding error.

@@ -10,7 +10,7 @@ import { oneLine } from './value-texts.js'
 export interface Settings {
   readonly roll?: RollState
   readonly store?: NonNullable<PriestStatus['store']>
-  /** `changedAt` is the decree that last changed the account. Teams do not receive it. */
+  /** `changedAt` is the decree that last changed the account. It is missing unless the page uses the main secret. */
   readonly accounts?: readonly (Account & { readonly changedAt?: number })[]
 }
 
@@ -54,7 +54,8 @@ export function changesBetween(before: Settings, now: Settings): string[] {
 
 /** Returns the changes whose decree numbers the settings record. Quota changes and account removals have none. */
 export function lastChanges({ roll, accounts = [] }: Settings): { decree: number; text: string }[] {
-  // Use `since - 1`: a seat starts at the decree after the change, which an idle parliament may never reach.
+  // A priest votes from decree `since` on. Date its joining by the decree before, since an idle parliament may never
+  // reach `since`.
   const seats = roll?.changedAt ? roll.seats.map(({ name, since }) => ({ decree: since - 1, text: seated(name) })) : []
   return [
     ...seats,

@@ -43,7 +43,7 @@ export class UseReading {
     }, onChange)
   }
 
-  /** The usage of each account. A team sees only its own. */
+  /** The usage of each account. A page that uses an account's secret sees only that account. */
   get teams(): TeamUse[] {
     const { team, priests } = this.follower
     const accounts = team?.rights?.isAccount
@@ -60,7 +60,10 @@ export class UseReading {
     return verdict?.code === null ? refusedTeams(this.clients.answer?.clients ?? [], this.teams, storeOf(priests)) : []
   }
 
-  /** Polls when due. Accounts are read on every tab, so that their changes are dated correctly. */
+  /**
+   * Polls when due. Accounts are read whichever tab is open, because the event list dates an account's change by when
+   * the page first saw it.
+   */
   refresh(withClients: boolean): void {
     const { follower, clients, accounts } = this
     if (!areAllAsked(follower.priests)) return

@@ -51,7 +51,7 @@ export class ActedPage {
     this.player.pause()
     this.player.go(step)
   })
-  /** Whether the user has chosen to see more than the tour has introduced. */
+  /** Whether the user chose to see all terms and conditions, not only those that the tour has introduced. */
   private showsAll = false
   private readonly toggle = button('', () => {
     this.showsAll = !this.showsAll

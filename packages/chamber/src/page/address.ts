@@ -50,7 +50,10 @@ export function parseAddress(hash: string): Address {
   return { play, acts, step: number(fields, 'step', 0, 1e6, firstStep(play, acts)) }
 }
 
-/** Returns the step at which a play opens. A tour skips its opening steps, unless the user intervened in them. */
+/**
+ * Returns the step at which a simulation opens. A guided tour may skip its opening steps, unless the user intervened in
+ * them.
+ */
 export function firstStep(play: Play, acts: readonly Act[]): number {
   const opensAt = play.kind === 'tour' ? (TOURS[play.tour].opensAt ?? 0) : 0
   return acts.every(({ at }) => at > opensAt) ? opensAt : 0

@@ -40,7 +40,7 @@ const LIVE: Form = {
   ring: { ...WIDE.ring, x: 162 },
   ledger: { ...WIDE.ledger, width: 247, distance: 64 },
 }
-/** The phone layout: ledgers show strokes, and their text appears below the drawing. */
+/** The phone layout: each decree in a ledger is drawn as a plain line, and its text appears below the drawing. */
 const NARROW: Form = {
   width: 412,
   height: 460,
@@ -52,7 +52,9 @@ const TALL: Form = { ...NARROW, height: 640, ring: { ...NARROW.ring, y: 240 } }
 /** The margins above the top priest's centre, and below the bottom one's, including its name. */
 const ABOVE = 56
 const BELOW = 86
-/** With more than `ROOMY` priests, ledgers lose a line. With more than `FULL`, they lose their text. */
+/**
+ * With more than `ROOMY` priests, each drawn ledger shows one decree fewer. With more than `FULL`, it shows no text.
+ */
 const ROOMY = 5
 const FULL = 7
 
@@ -64,7 +66,10 @@ const DIGIT_WIDTH = 8
 const LETTER_HEIGHT = 23
 /** The grid spacing when searching for a free spot for a message. */
 const GRID = 12
-/** When placing a message, one square unit of overlap costs as much as moving this far from its path. */
+/**
+ * The weight of overlap when placing a message's label. Covering one square unit of something else is as bad as
+ * straying this far from the message's arrow.
+ */
 const DETOUR = 10
 /** How many colours the style sheet has for priests. */
 const COLOURS = 9
@@ -253,7 +258,7 @@ export class Drawing {
         'aria-description': priestText(priest),
       },
       svg('circle', { class: 'halo', r: MEDALLION + 6 }),
-      // The ring has the colour of the priest whose ballot was promised.
+      // Draw a ring around the priest, in the colour of the owner of the ballot that it has promised.
       svg('circle', {
         class: `promise ${promised === null ? 'colour-none' : this.colourOf(authorOf(promised))}`,
         r: MEDALLION + 3,
@@ -264,7 +269,8 @@ export class Drawing {
         : svg('path', { class: 'sign', d: sign }),
       ...(role === 'none' ? [] : [wreath(role)]),
       svg('text', { class: 'name', y: MEDALLION + 27 }, name),
-      // On a crowded phone screen the notes would overlap. Rings, wreaths and dashes convey the same.
+      // Omit the status note on a crowded phone screen, where notes would overlap. The priest's ring, wreath and
+      // outline show the same.
       ...(this.isCrowded ? [] : [svg('text', { class: 'note', y: MEDALLION + 42 }, noteOf(priest))]),
     )
     medallion.addEventListener('click', () => this.options.onPriest(name, medallion))
@@ -368,8 +374,8 @@ export class Drawing {
   }
 
   /**
-   * Places a message at the first free point. If none is free, it may move off its path, since its label names the
-   * recipient.
+   * Places a message's label at the first free one of `points`. If none is free, the label may go anywhere: it names
+   * sender and recipient, so it need not sit on its arrow.
    */
   private roomFor(points: readonly Point[], width: number, taken: readonly Box[]): Box {
     const boxAt = (middle: Point): Box => ({ middle, width: width + 3, height: LETTER_HEIGHT + 3 })

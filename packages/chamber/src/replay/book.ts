@@ -5,7 +5,7 @@ import { Recording } from '../scene/recording.js'
 
 /** Longer messagebooks (message traces) are truncated. */
 export const LINES_MAX = 20_000
-/** Only this many of a message's last decrees are replayed. A drawn ledger shows even fewer. */
+/** If a message carries more decrees than this, only the last ones are replayed. A drawn ledger shows even fewer. */
 const NUMBERS_MAX = 64
 
 /**
@@ -28,8 +28,8 @@ class BookReplay {
   /** Proposed decrees by ballot and number, since a Voted message has only numbers. */
   private readonly begun = new Map<string, string>()
   /**
-   * The ballots that already have a `stands` event. One is enough, although NextBallot is sent to each priest, and may
-   * be repeated by a president.
+   * The ballots whose candidacy (a `stands` event) is already recorded. The trace has many NextBallots per ballot, one
+   * to each priest plus repeats, and only the first should count.
    */
   private readonly stood = new Set<string>()
   /**

@@ -35,8 +35,9 @@ interface Decided {
 /**
  * Checks a scene against conditions B1 to B3 (the paper, section 2.1) with the predicates of `@paxon/synod`, and
  * against their consequence: no two ledgers disagree.
- * @param isComplete whether the source reports every vote, which B3 requires
- * @param ideas the conditions to include. Broken ones are always included.
+ *
+ * @param isComplete whether the scene was built from every vote, which checking B3 requires
+ * @param ideas the names of the conditions to include. Broken ones are always included.
  */
 export function verdicts(scene: Scene, isComplete = true, ideas: readonly string[] = IDEAS): Verdict[] {
   const all = [...scene.ballots].map(([number, ballots]): Decided => {

@@ -22,8 +22,8 @@ export function contents(letter: LetterInScene, { ballots, priests }: Scene): st
   const head = [`${kind}: ${from} → ${to}`, purpose(letter), ...(ballot ? [`Ballot ${ballotText(ballot)}`] : [])]
   if (numbers === undefined) return [...head, text]
   const decreeAt = (number: number) => {
-    // Skip this lookup for a LastVote: it reports votes from earlier ballots, and its own ballot has proposed nothing
-    // yet.
+    // Look up what the message's ballot proposed. Not for a LastVote, which reports votes from earlier ballots: take
+    // those from the sender's ledger.
     const begun = ballots.get(number)?.find((one) => kind !== 'LastVote' && ballot && sameBallot(one.ballot, ballot))
     if (begun !== undefined) return new TextDecoder().decode(begun.decree)
     return priests.find(({ name }) => name === from)?.ledger.find((line) => line.number === number)?.decree ?? '…'

@@ -29,7 +29,10 @@ export interface PriestInScene {
   readonly ballot: Ballot | null
   /** The highest ballot that it has promised. */
   readonly promised: Ballot | null
-  /** The president that the priest follows, or null. Set only for a running priest that does not report its promise. */
+  /**
+   * The president that the priest follows, or null. Set only in the live console, as a substitute if the priest's
+   * status lacks its promised ballot.
+   */
   readonly follows?: string | null
   /** The priest's decrees, sorted by number. */
   readonly ledger: readonly Line[]
@@ -159,7 +162,7 @@ function voted(scene: Scene, event: SceneEvent & { readonly type: 'voted' }): Sc
     let lines = ledger
     for (const [place, decree] of decrees.entries()) {
       const before = ledger.find(({ number }) => number === from + place)
-      // Voting again in a later ballot does not undo a decree's passing. That vote is for the same decree.
+      // A decree stays marked as passed if the priest votes for the same decree again in a later ballot.
       const hasPassed = before?.hasPassed === true && before.decree === decree
       lines = withLine(lines, { number: from + place, decree, ballot, hasPassed })
     }

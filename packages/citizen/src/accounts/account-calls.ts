@@ -61,13 +61,16 @@ export function accountsOf(parts: Parts): Accounts {
 type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
 /**
- * Account calls for the web console. They need no secret, because the console's server authenticates for the page, and
- * they skip the survey, because the page queries the priests itself.
+ * Account calls for the web console. They need no secret, because the console's server authenticates for the page. They
+ * do not ask each priest for its clients, because the page does that itself.
  */
 export const accountLimitsOf = (parts: Parts) => ({
   read: (): Promise<(Account & Pick<Stored, 'changedAt'>)[]> =>
     parts.end.admit(() => new AccountCall(parts, undefined).all()),
-  /** @throws ParliamentError BAD_REQUEST if the account's current limits differ from those in `shown` */
+  /**
+   * Replaces an account's limits. `shown` is the account as the user saw it.
+   * @throws ParliamentError BAD_REQUEST if the current limits differ from those in `shown`
+   */
   replace: (shown: Account, limits: Limits): Promise<{ readonly decree: number }> =>
     parts.end.admit(() => new AccountCall(parts, undefined).replaceLimits(shown, limits)),
 })
@@ -164,7 +167,8 @@ class AccountCall {
 
   async remove(name: string) {
     const { decree, before } = await this.#change(name, (table) => {
-      // Unlike `termsIn`, suggest no similar name: a user who repeats a removal might then remove the wrong account.
+      // `termsIn` would suggest a similar name. Avoid that here: a user who repeats a removal by mistake might follow
+      // the suggestion, and remove another account.
       if (table.named(name) !== undefined) return null
       throw badRequest(`There is no account ${name}, so none was removed: "parliament account list" shows them all.`)
     })
@@ -205,8 +209,11 @@ class AccountCall {
   }
 
   /**
-   * Read-modify-write of one account: proposes the terms that `choose` derives from the current table. Retries after a
-   * conflicting change, unless an earlier attempt may have passed, since the retry could then undo a later change.
+   * Changes one account: reads the table, lets `choose` compute the account's new settings, and proposes them. If
+   * somebody else has changed the accounts in between, it starts again.
+   *
+   * It does not start again if an answer was lost. Our change may then have passed, and repeating it could undo a later
+   * one.
    */
   async #change<T extends AccountTerms | null>(name: string, choose: (table: AccountTable) => T | Promise<T>) {
     for (;;) {
@@ -240,7 +247,8 @@ class AccountCall {
   }
 
   /**
-   * Surveys the priests. The time taken is added to the deadline, which a priest that is down could otherwise use up.
+   * Asks each priest for its clients. The deadline is extended by the time this takes, since waiting for a priest that
+   * is down could use it all up.
    */
   async #survey(clients: ClientsQuestion, atLeast = 0): Promise<Survey> {
     const { search } = this.#parts
@@ -292,8 +300,8 @@ function valid<T extends AccountRights>(rights: T): T {
 }
 
 /**
- * Returns an account's terms. @throws ParliamentError BAD_REQUEST for an unknown name, so that a typo cannot look like
- * success
+ * Returns an account's rights, its limits, and the salts of its secrets.
+ * @throws ParliamentError BAD_REQUEST for an unknown name, so that a typo cannot look like success
  */
 function termsIn(table: AccountTable, name: string): AccountTerms {
   const stored = table.named(name)

@@ -45,8 +45,8 @@ export interface AccountChanged {
   /** The account after the change; for `remove`, as it was before. */
   readonly account: Account
   /**
-   * The priests whose rights file has an entry with the account's name. Changing the account does not affect that
-   * entry's secrets.
+   * The priests whose local rights file also defines this name. The secrets in that file are independent of the
+   * account, and do not change with it.
    */
   readonly entryAt: readonly string[]
   /**
@@ -64,8 +64,8 @@ export interface AccountClient {
   /** Whether the program uses the older secret, which `finishRotation` revokes. */
   readonly olderSecret: boolean
   /**
-   * Whether the program's secret derives from a main secret that its priest accepts but does not use itself. It stops
-   * working when that main secret does.
+   * Whether the program's secret was derived from another main secret, which its priest accepts besides its own. The
+   * program loses access when that other main secret is no longer accepted.
    */
   readonly otherMainSecret: boolean
 }
@@ -114,20 +114,22 @@ export interface FinishRotationOptions extends CallOptions {
   /** Revokes the older secret even if clients use it. Default false. */
   readonly force?: boolean | undefined
   /**
-   * Revokes the older secret only if every priest answers and has seen no use of it for this many ms. A priest starts
-   * counting at the rotation, and again at each restart. Default: only connected clients count.
+   * Revokes the older secret only if no priest has seen it used for this many ms. Every priest must answer. A priest's
+   * record begins at the rotation, or at its last restart if that is later. By default, only clients that are connected
+   * now prevent the revocation.
    */
   readonly unusedForMs?: number | undefined
 }
 
 /**
  * Manages accounts, which grant, throttle and revoke the access of services (docs/operations/TEAMS.md). Each call needs
- * a majority. All but `access` also ask every priest for its clients and rights-file entries, which takes up to 2 s
- * while one is down.
+ * a majority. All methods but `access` also ask every priest for its clients and the names in its rights file. That
+ * takes up to 2 s while a priest is absent.
  *
- * Calls reject with `FORBIDDEN` without the main secret; `USAGE` without any secret, or on a priest embedded in the
- * same program; `BAD_REQUEST` below feature level 9, for an unknown name or for out-of-range settings; and otherwise
- * like `put`.
+ * Calls reject like `put`, and also with:
+ * - `FORBIDDEN` without the main secret.
+ * - `USAGE` without any secret, or on a priest embedded in the same program.
+ * - `BAD_REQUEST` below feature level 9, for an unknown name, or for out-of-range settings.
  */
 export interface Accounts {
   /**

@@ -21,15 +21,18 @@ export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
   }))
 }
 
-/** A reason why the older secret can be proved unused for at most `ms`; null if for no time at all. */
+/**
+ * A limit on what we know: the older secret has certainly been unused only for the last `ms`, for the reason `why`.
+ * `ms` is null if nothing is certain, as when a priest did not answer.
+ */
 export interface Doubt {
   readonly ms: number | null
   readonly why: string
 }
 
 /**
- * Returns all doubts, smallest `ms` first. Every priest contributes one, so the first tells how long the secret has
- * certainly been unused.
+ * Returns every limit on how long the older secret is known to have been unused, shortest first. All priests are taken
+ * into account, so the first entry holds for the whole parliament.
  */
 export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   const doubts: Doubt[] = usesOf(account, asked).map(({ label, agoMs }) => ({

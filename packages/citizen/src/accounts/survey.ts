@@ -20,7 +20,10 @@ export interface Survey {
   readonly clients: readonly ListedClient[]
   readonly answered: readonly string[]
   readonly unanswered: readonly string[]
-  /** The secret rotations reported by each priest that answered, by name. Undefined if its release reports none. */
+  /**
+   * For each priest that answered, by name, the secret rotations that it reports. Undefined if the priest is too old to
+   * report them.
+   */
   readonly rotations: ReadonlyMap<string, Rotations | undefined>
   /** Store statistics from the priest that has applied the most decrees. */
   readonly store: PriestStatus['store']

@@ -3,10 +3,11 @@ import { ParliamentError } from '@paxon/wire'
 import { BODY_BYTES_MAX } from '../defaults-and-limits.js'
 import type { Call } from './call.js'
 
-// Calls are encoded before their priest is known, in the "attached" form: JSON followed by its long strings as raw
-// bytes. For a priest that does not support this form, they are converted to plain JSON.
+// A call's body is encoded before we know which priest will get it. It uses the compact "attached" form: JSON, followed
+// by its long strings as raw bytes. If the priest turns out not to support that form, this file converts the body to
+// plain JSON.
 
-/** User-supplied bodies that merely look like the attached form. */
+/** Raw bodies from the user whose bytes happen to look like the attached form. They must be sent unchanged. */
 const given = new WeakSet<Uint8Array>()
 
 /** Marks user-supplied bytes, so that `detach` never converts them. */
@@ -32,6 +33,9 @@ export function detach(call: Call): ParliamentError | null {
   )
 }
 
-/** Whether a body would be too large as plain JSON, where escaping turns one byte into at most six. */
+/**
+ * Whether a body would exceed the size limit as plain JSON. Escaping turns one byte into at most six, so a small body
+ * need not be converted to find out.
+ */
 export const needsAttaching = (body: Uint8Array): boolean =>
   6 * body.length > BODY_BYTES_MAX && asPlainJson(body).length > BODY_BYTES_MAX

@@ -31,8 +31,8 @@ export interface Answer {
 }
 
 /**
- * `isRepeated` is true if an earlier attempt may have passed too. `priests` holds the addresses that the connected
- * priest advertises.
+ * The answer to a request about the roll or the accounts. `isRepeated` is true if the request was retried and an
+ * earlier attempt may have passed too. `priests` holds the addresses that the connected priest advertises.
  */
 export type RollReply = Answer & { readonly isRepeated: boolean; readonly priests: Welcome['priests'] }
 
@@ -46,8 +46,8 @@ export type RollRequest =
 export type StateCopy = NonNullable<Extract<CitizenRequest, { type: 'inquiry' }>['copy']>
 
 /**
- * What a call requests. `done` receives the answer; if it fails the call instead of resolving it, it returns that
- * error.
+ * What a call requests. `done` receives the answer. If `done` finds an error in the answer, it rejects the call and
+ * returns that error.
  */
 export type Operation =
   /** Resolves when the handshake with a priest completes; sends no request. */
@@ -60,7 +60,7 @@ export type Operation =
       readonly done: (answer: Answer) => unknown
       readonly numbered?: Numbered | undefined
     }
-  /** A read. An answer from a state older than decree `seen` is rejected. */
+  /** A read. Its answer must reflect at least decree `seen`; an older answer is rejected. */
   | {
       readonly kind: 'inquiry'
       readonly question: Uint8Array
@@ -68,7 +68,10 @@ export type Operation =
       readonly seen: number
       /** Whether `seen` came from an earlier answer to this citizen, and not just from the caller's `atLeast`. */
       readonly hasSeen: boolean
-      /** For lists: `keep` asks the priest to retain this state for later pages; `copy` reads from a retained state. */
+      /**
+       * For paged lists. On the first page, `keep` asks the priest to retain its snapshot. On later pages, `copy` names
+       * that snapshot.
+       */
       readonly pages?: { readonly keep: true } | { readonly copy: StateCopy } | undefined
       readonly done: (answer: Answer, from: PriestConnection) => unknown
     }
@@ -107,7 +110,10 @@ type State =
   | { readonly at: 'queue' }
   /** Waits to be sent again, not before `until`. */
   | { readonly at: 'pause'; readonly until: number }
-  /** In flight. If `extendsTimeouts` is set, other calls on this connection get more time while this one waits. */
+  /**
+   * In flight. `extendsTimeouts` is set if a large answer is expected: it would delay the other calls on this
+   * connection, so they get more time.
+   */
   | {
       readonly at: 'priest'
       readonly connection: PriestConnection
@@ -124,7 +130,7 @@ export interface PetitionId {
 
 /**
  * Called when a petition gets its sequence number, just before it is first sent in that session. Must not throw.
- * @returns a replacement body for that session, or null to keep the current one
+ * @returns a body to send instead of the petition's current one, or null to keep that one
  */
 export type Numbered = (id: PetitionId) => Uint8Array | null
 
@@ -152,33 +158,42 @@ export class Call {
   /** How many times the call was sent; for a petition, under its current sequence number. */
   attempts = 0
   /**
-   * Attempts that failed for a reason other than slowness, such as a missing president. These do not double the
-   * timeout.
+   * How many attempts failed for a reason other than slowness, such as a missing president. Only the other attempts
+   * double the timeout.
    */
   attemptsNotSlow = 0
   /** Null for anything but a petition, and for a petition that was not sent yet. */
   petitionId: PetitionId | null = null
   /**
-   * Whether the petition was moved to a new session. Allowed only once, or sessions that expire immediately would cause
-   * a loop.
+   * Whether the petition was moved to a new session after its own had ended. It may move only once, or it would loop if
+   * every new session expired immediately.
    */
   hasChangedSession = false
   /** Whether an earlier attempt has an unknown outcome: a priest may have forwarded it, and no reply will tell. */
   isDoubtful = false
-  /** Whether this is the empty petition sent on shutdown, which acknowledges itself and all earlier ones. */
+  /**
+   * Whether this is the empty petition sent on shutdown. It tells the law to discard all of the session's cached
+   * answers, including the one to this petition.
+   */
   isFarewell = false
   /** Whether the call fails immediately during a known outage, unless it was already sent. */
   failsFast = false
   /**
-   * How much extra time the call may give a busy priest, ms. Above 0 for liveness checks and lease renewals, which no
-   * user code awaits.
+   * How many extra ms the call may wait for a busy priest. Positive only for liveness checks and lease renewals, since
+   * no user code is waiting for those.
    */
   spareMs = 0
-  /** Whether this is a renewal, a release or a liveness check. Such calls do not queue behind the program's reads. */
+  /**
+   * Whether the call keeps or frees something that the program holds: a lease renewal, a lock release or a liveness
+   * check. Such calls do not queue behind the program's reads.
+   */
   isVital = false
   /** Why the last attempt failed. */
   lastError: ParliamentError | null = null
-  /** If set, the reason why the call must not be retried; see {@link ending}. */
+  /**
+   * Set when the call is cancelled while the account's rate limit is delaying writes. {@link ending} decides when the
+   * call then fails.
+   */
   withdrawal: Withdrawal | null = null
   /** The diagnostics event published at the call's start; null without subscribers. */
   event: CallEvent | null = null
@@ -208,8 +223,8 @@ export class Call {
   }
 
   /**
-   * The error with which to fail a withdrawn call now, or null. A release keeps going until the account's limit has
-   * refused it too.
+   * The error with which a cancelled call (see `withdrawal`) must fail now; null if it goes on. A call in flight first
+   * waits for its answer. A lock release is retried until the account's rate limit has refused the release itself.
    */
   get ending(): ParliamentError | null {
     if (this.withdrawal === null || this.state.at === 'priest') return null
@@ -246,7 +261,10 @@ export class Call {
     if (body !== null) this.operation = { ...operation, body }
   }
 
-  /** Resets `seen` when the citizen switches to another parliament, where the old decree numbers are meaningless. */
+  /**
+   * Drops a read's minimum decree number when the citizen switches to another parliament, where the old numbers are
+   * meaningless.
+   */
   forgetSeen(): void {
     if (this.operation.kind === 'inquiry' && this.operation.hasSeen)
       this.operation = { ...this.operation, seen: 0, hasSeen: false }
@@ -260,9 +278,10 @@ export class Call {
   }
 
   /**
-   * Returns the priest's timeout for an attempt sent now, in whole ms; null if it is too late for another attempt.
-   * @param expectedMs raises the first attempt's timeout, up to half of the deadline, so that time remains for another
-   * priest
+   * Returns how long the priest may work on an attempt sent now, in whole ms; null if it is too late for another
+   * attempt.
+   * @param expectedMs how long the call is expected to take. The first timeout is raised to this, but to at most half
+   * of the deadline, which leaves time to try another priest.
    */
   priestTimeoutMs(now: number, times: Times, expectedMs: number): number | null {
     const wholeMs = this.deadlineAt - this.startedAt
@@ -279,8 +298,8 @@ export class Call {
   deadlineError(obstacle: ParliamentError | null): ParliamentError {
     const after = `No answer in ${Math.round(this.wholeMs ?? this.deadlineAt - this.startedAt)} ms`
     const last = this.lastError ?? obstacle
-    // Also report a persistent connection error: `last` may only show a priest's restart, and hide why reconnecting has
-    // failed since.
+    // The last attempt's error may be harmless, such as a priest's restart. If reconnecting has since failed for a
+    // lasting reason, such as a wrong secret, report that too.
     const lasting =
       obstacle !== null &&
       (obstacle.code === 'WRONG_PARLIAMENT' || obstacle.code === 'WRONG_SECRET' || isOfTls(obstacle))
@@ -301,8 +320,8 @@ export class Call {
     }
     const code = codeWithoutDoubt(last)
     const effect = this.isWrite ? ' Nothing was decreed.' : ''
-    // With outcome `none`, an OUTCOME_UNKNOWN in `last` is about opening the session. Omit its misleading "may still
-    // pass".
+    // This call certainly had no effect. If `last` is OUTCOME_UNKNOWN, it came from the request that opens the session.
+    // Leave its text out, since "may still pass" would mislead.
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
     const ownMs = Math.round(this.deadlineAt - this.startedAt)
     const advice =
@@ -350,7 +369,10 @@ export class Call {
   }
 }
 
-/** This code is reported even if the outcome is unknown: retrying does not help, and the law's author must see it. */
+/**
+ * Reported in place of OUTCOME_UNKNOWN when the law has halted. Retrying would not help, and the law's author needs to
+ * see this code.
+ */
 const LAW_STOPPED: ErrorCode = 'LAW_NOT_DETERMINISTIC'
 
 /** Returns the error code for a call that certainly had no effect, replacing codes that imply an unknown outcome. */
@@ -362,8 +384,8 @@ function codeWithoutDoubt(last: ParliamentError | null): ErrorCode {
 }
 
 /**
- * A client session. It numbers petitions so that the law applies each once; `acked` tells the law which cached answers
- * it may discard.
+ * A client session. It numbers the petitions, so that the law can recognize a retry and return its cached answer
+ * instead of applying it again. `acked` tells the law which cached answers it may discard.
  */
 export class OwnSession {
   /** The session's id, or the number of the decree that opened it. */
@@ -372,7 +394,7 @@ export class OwnSession {
   #acked = 0
   /** Sequence numbers above `acked` that are settled. */
   readonly #settled = new Set<number>()
-  /** The subset of `#settled` released by `giveBack`. The law caches no answer for these. */
+  /** The numbers in `#settled` that were returned unused, through `giveBack`. The law has no cached answer for them. */
   readonly #unused = new Set<number>()
 
   constructor(number: number) {
@@ -384,7 +406,10 @@ export class OwnSession {
     return this.#acked
   }
 
-  /** Whether the law can cache another petition's answer and still leave RELEASES_ROOM slots for releases. */
+  /**
+   * Whether another ordinary petition may be sent. The law caches a limited number of answers per session, and
+   * RELEASES_ROOM of those slots are reserved for releasing locks and leases.
+   */
   get hasRoom(): boolean {
     return this.#answers < UNACKED_ANSWERS_MAX - RELEASES_ROOM
   }
@@ -399,8 +424,8 @@ export class OwnSession {
   }
 
   /**
-   * Releases a sequence number. Every attempt with it must have been refused before being proposed, and it must never
-   * be sent again.
+   * Gives up a sequence number that the law has never seen. The caller must ensure that every attempt with it was
+   * refused before being proposed, and that it is never sent again.
    */
   giveBack(seq: number): void {
     this.#unused.add(seq)
@@ -414,9 +439,10 @@ export class OwnSession {
   }
 
   /**
-   * Records that a petition was answered or abandoned, and will never be resent. A copy of an abandoned one may still
-   * be in flight. Once a later petition carries an `acked` at or above `seq`, the law will not apply that copy, but
-   * whether it was applied earlier stays unknown.
+   * Records that a petition was answered or abandoned, and will never be resent.
+   *
+   * A copy of an abandoned petition may still be in flight. The law ignores that copy once it has seen an `acked` of at
+   * least `seq`. The copy may arrive before then, so its outcome stays unknown.
    */
   settle(seq: number): void {
     if (seq === this.#acked + 1 && this.#settled.size + this.#unused.size === 0) this.#acked = seq

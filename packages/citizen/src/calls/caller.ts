@@ -45,7 +45,10 @@ export class Caller implements LawCalls {
     return this.pending.link.touch
   }
 
-  /** Enforces `failFast` for an operation whose first request would not. @throws ParliamentError during an outage */
+  /**
+   * Applies `failFast` at the start of an operation whose first request would ignore that option.
+   * @throws ParliamentError if `failFast` is set and the parliament is known to be down
+   */
   checkTouch(options?: CallOptions): void {
     const refusal = this.#limits(options).failFast ? this.touch.refusal() : null
     if (refusal !== null) throw refusal
@@ -54,8 +57,9 @@ export class Caller implements LawCalls {
   readonly times = (): Times => this.#environment.times
 
   /**
-   * Whether updates of one key may be pipelined. Not under an account limit: each refused write breaks the chain, and
-   * the later writes count against the limit but have no effect.
+   * Whether several updates of one key may be in flight, each conditional on the one before. This is off for a while
+   * after the account's rate limit has delayed a write. If the limit refuses one update, all that follow it fail their
+   * condition, but still count against the limit.
    */
   takesChains(): boolean {
     const isLimited = this.limitSince(this.clock.now() - UNCHAINED_MS) !== null
@@ -92,8 +96,8 @@ export class Caller implements LawCalls {
       const { decree: lastSeen } = this.#environment.lastSeen
       let seen = Math.max(lastSeen, options?.atLeast ?? 0)
       const hasSeen = seen > 0 && seen === lastSeen
-      // A later page is read from a snapshot on one priest, which may be older than `lastSeen`, so require no
-      // freshness.
+      // Later pages of a list come from the snapshot that served the first page. The citizen may have seen newer
+      // decrees since, so skip the freshness check.
       if (pages !== undefined && 'copy' in pages) [level, seen] = ['local', 0]
       const done = (answer: Answer) => settleWith(read, answer, resolve, fail)
       this.pending.add({ kind: 'inquiry', question, level, seen, hasSeen, pages, done }, limits, fail)

@@ -47,7 +47,7 @@ export interface LawCalls {
   /** Returns `given`, validated, or the default deadline. For operations that make several requests. */
   deadlineMs(given: number | undefined): number
   times(): Times
-  /** Returns the latest refusal by the account's limit, if that limit has delayed writes since `time`. */
+  /** If the account's rate limit has delayed any write since `time`, returns its latest refusal; otherwise null. */
   limitSince(time: number): ParliamentError | null
   /** Aborts when the citizen switches to another parliament, as `followRestore` allows. */
   parliamentSignal(): AbortSignal
@@ -108,8 +108,9 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
 }
 
 /**
- * Checks that `text` is a string. Values may contain lone surrogates, which JSON can represent. Keys and lock names may
- * not: they would have no UTF-8 form, so the CLI could not accept them and would print different names identically.
+ * Checks that `text` is a string. A key or lock name must also be free of lone surrogates. These have no UTF-8 form, so
+ * the CLI could not accept such a name, and would print different names identically. Values may contain them, since
+ * JSON can escape them.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {

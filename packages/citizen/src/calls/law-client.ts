@@ -44,7 +44,8 @@ export class NamedCalls {
   /** Names that the law is known to have. Failed checks are not cached, since an upgraded law may gain names. */
   readonly #checked = { command: new Set<string>(), question: new Set<string>() }
   /**
-   * Resolves once all calls that await a name check have been sent. Later calls wait for it, to preserve call order.
+   * A command's first call waits while we check that the law has that name. Later calls wait for this promise, so that
+   * they do not overtake it. Resolves once all waiting calls are sent.
    */
   #line: Promise<void> | null = null
   #askingAll: Promise<readonly (NamesAt | null)[]> | null = null
@@ -88,8 +89,8 @@ export class NamedCalls {
     const { clock } = this.#search
     const whole = { ...limitsIn(options), deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
     const endsAt = clock.now() + whole.deadlineMs
-    // A call whose name is already checked still races a query, so that its own deadline and signal can end the wait if
-    // no priest answers.
+    // A call whose name is already checked only waits for the earlier calls (`before`), and that wait has no deadline
+    // of its own. So race it with a query, which fails at this call's deadline or abort if no priest answers.
     const check = isChecked ? Promise.race([before, namesAt(this.#calls, whole)]) : this.#check(kind, name, whole)
     const sent = Promise.all([check, before]).then(() => ({ result: send(stepOf(whole, endsAt - clock.now())) }))
     const line: Promise<void> = Promise.allSettled([before, sent]).then(() => {
@@ -100,9 +101,9 @@ export class NamedCalls {
   }
 
   /**
-   * Checks that the law has `name`. Below feature level 6 the set of commands is not replicated (`hasTerms` is false),
-   * and a priest halts on one it does not know. So every reachable priest must then have the name; during a deploy only
-   * some may.
+   * Checks that the law has `name`. From feature level 6 on (`hasTerms`), the priests agree by decree which commands
+   * exist, so one priest's answer is enough. Below that level, a priest halts on a command that it does not know, and
+   * during a deploy only some may know it. So all reachable priests are asked.
    */
   async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
     const { [kind]: names, by, hasTerms } = await namesAt(this.#calls, whole)
@@ -149,7 +150,7 @@ function namesIn({ by, body }: Pick<Answer, 'by' | 'body'>): NamesAt | null {
     : null
 }
 
-/** Encodes the call. Done before the name check, during which the caller might mutate the arguments. */
+/** Encodes a call. This happens before any waiting, so that the caller cannot change the arguments in the meantime. */
 function bodyOf(kind: CallKind, name: string, args: unknown[]): Uint8Array {
   // Drop trailing `undefined` arguments: JSON cannot represent them, and omitting them is equivalent.
   while (args.length > 0 && args.at(-1) === undefined) args.pop()

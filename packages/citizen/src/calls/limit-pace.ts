@@ -10,9 +10,11 @@ const PACED_WRITES_MIN = 8
 export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since' | 'withdrawal'>> & Pick<LimitPace, 'onRefused'>
 
 /**
- * Paces a client's writes while its account's rate limit is refusing them. It works in rounds: the oldest write is
- * retried until it passes, then others follow until one is refused. Resending all waiting writes in each round would
- * cost the priests more in refusals than the writes would cost without a limit.
+ * Slows a client's writes while its account's rate limit is refusing them. It works in rounds. The oldest write is
+ * retried alone until it passes. Then further writes follow, until one is refused and the next round begins.
+ *
+ * Simply retrying all waiting writes would flood the priests: refusing them would be more work than having no limit at
+ * all.
  */
 export class LimitPace {
   /** The latest refusal while writes are waiting for the limit; otherwise null. */
@@ -22,8 +24,9 @@ export class LimitPace {
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
   /**
-   * Queue turns vacated by writes whose callers have gone. The newest writes get them, since the oldest ones' callers
-   * are about to give up too. No write waits longer than it would have behind the abandoned ones.
+   * How many of the newest writes may jump the queue. Each write whose caller has gone leaves one such place. It goes
+   * to the newest write, because the callers of old ones will probably give up soon too. The other writes lose nothing:
+   * they would have waited for the abandoned one anyway.
    */
   freeTurns = 0
   #latest: ParliamentError | null = null
@@ -43,7 +46,7 @@ export class LimitPace {
     return this.refusal ?? (this.#endedAt > time ? this.#latest : null)
   }
 
-  /** Returns the abort reason for a write that must not be retried after this refusal. */
+  /** Returns an abort reason that stops a write from being retried, but lets an attempt in flight get its answer. */
   withdrawal(refusal: ParliamentError, hasCallerLeft = false): ParliamentError {
     return new Withdrawal(refusal, hasCallerLeft)
   }
@@ -54,7 +57,10 @@ export class LimitPace {
     this.refusal = this.#latest = refusal
   }
 
-  /** Counts a write that passed. @param beginsRound whether all other writes were waiting for this one */
+  /**
+   * Counts a write that passed.
+   * @param beginsRound whether this was the oldest refused write, for which all others were waiting
+   */
   pass(beginsRound: boolean): void {
     if (beginsRound) [this.#passedBefore, this.#passed] = [this.#passed, 0]
     this.#passed += 1
@@ -66,7 +72,8 @@ export class LimitPace {
    */
   settle(call: Call, othersWait: boolean, now: number): void {
     this.refused.delete(call)
-    // Once UNACKED_ANSWERS_MAX writes have passed without a refusal, any that still wait are not waiting for the limit.
+    // Keep pacing while refused writes remain, or while others queue behind them. But if UNACKED_ANSWERS_MAX writes
+    // have passed since the last refusal, the limit is no longer what holds up the queue.
     if (this.refused.size > 0 || (othersWait && this.#passed < UNACKED_ANSWERS_MAX)) return
     this.refusal = null
     this.freeTurns = 0

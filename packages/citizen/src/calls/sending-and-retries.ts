@@ -44,13 +44,16 @@ export interface CallLimits {
   readonly deadlineMs: number
   /** The user's overall deadline, ms, if this call is one step of a larger operation. */
   readonly wholeMs?: number | undefined
-  /** Exempts the call from CALLS_MAX. The number of such calls is bounded by the citizen's leases and locks. */
+  /**
+   * Exempts the call from the CALLS_MAX limit. Set for renewals and releases, which need no such limit: there are only
+   * as many as the citizen has leases and locks.
+   */
   readonly isVital?: boolean
   readonly spareMs?: number | undefined
   readonly failFast?: boolean | undefined
 }
 
-/** The watches that share the link with the calls. */
+/** The citizen's watches, which use the same connection as its calls. */
 export interface Watching {
   readonly isWanted: boolean
   connected(connection: PriestConnection): void
@@ -58,14 +61,15 @@ export interface Watching {
   received(connection: PriestConnection, reply: CitizenReply): boolean
   rejected(why: ParliamentError): void
   /**
-   * Confirms the watches that have reached `latest.decree`. @returns the clock time at which they next need a liveness
-   * check
+   * Marks as up to date each watch that has received all changes up to `latest.decree`.
+   * @returns the clock time at which the watches next need a liveness check
    */
   dueAt(latest: Confirmation | null, everyMs: number): number
   /**
-   * Reports an answered liveness check.
-   * @param isOwn whether the connected priest itself answered, after sending all changes up to that decree
-   * @returns false if such an answer is still needed
+   * Reports that a liveness check (a linearizable read) was answered as of `check.decree`.
+   * @param isOwn whether the connected priest answered it itself. If so, that priest has already sent all changes up to
+   * that decree.
+   * @returns false if the watches still need an answer from the connected priest itself
    */
   checked(connection: PriestConnection, check: Confirmation, isOwn: boolean): boolean
 }
@@ -80,8 +84,9 @@ export class PendingCalls implements LinkOwner {
   readonly #options: SearchOptions
   readonly #alarm: SharedTimer
   /**
-   * A second timer, which `#alarm` sets to the current time, so that the sockets are read before it fires. Deadlines
-   * are compared with that time, since a busy program may not have read replies that arrived later.
+   * Checks the deadlines, one event loop iteration after `#alarm` has fired. A busy program may have unread replies in
+   * its sockets, and the delay lets it read them first. Deadlines are compared with the time at which `#alarm` fired,
+   * since replies after that may still be unread.
    */
   readonly #checkAlarm: SharedTimer
   readonly #queue: SendQueue
@@ -157,8 +162,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Fails an unsent `failFast` call during an outage. One already sent runs until its deadline, since it may still get
-   * a definite outcome.
+   * During an outage, fails a `failFast` call that was never sent. A call that was already sent runs until its
+   * deadline: failing it now would leave its outcome unknown.
    */
   #failFast(call: Call): void {
     const refusal = call.failsFast && call.lastConnection === null ? this.link.touch.refusal() : null
@@ -192,7 +197,8 @@ export class PendingCalls implements LinkOwner {
       if (call.state.at === 'priest') this.link.touch.paced(clock.now() - call.state.sentAt, decodeMirrorPace(body))
       const check = { id: call.id, asOf: call.started, decree }
       if (this.watching?.checked(from, check, by === from.name) !== false) return ended(null)
-      // A priest before 0.4 relays the president's answer even if it lags far behind itself, so ask for its own.
+      // A priest before 0.4 relays the president's answer even if it lags far behind, so that answer does not show that
+      // our watches are up to date. Ask the priest for an answer from its own state.
       ask('at-least', decree, (_answer, own) => {
         this.watching?.checked(own, check, own === from)
         ended(null)
@@ -253,8 +259,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Handles a lasting refusal by the priests. Calls fail immediately only if this citizen has never connected;
-   * otherwise they retry until their deadlines.
+   * Handles a lasting refusal by the priests, such as a wrong secret. Calls fail immediately only if this citizen has
+   * never connected; otherwise they retry until their deadlines.
    */
   rejected(why: ParliamentError, wasWelcome: boolean): void {
     const { code, message } = why
@@ -264,8 +270,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Switches to another parliament. Petitions already sent fail, since a restored parliament may have them from the
-   * backup and would apply a retry again.
+   * Switches to another parliament, as after a restore. Petitions that were already sent fail instead of being retried:
+   * the backup may include their effect, and a retry would then apply them twice.
    */
   replaced({ code, message }: ParliamentError): void {
     this.#queue.session = null
@@ -363,8 +369,8 @@ export class PendingCalls implements LinkOwner {
     }
     this.#sessionCall = this.#register(operation, deadlineAt - now, (error) => {
       this.#sessionCall = null
-      // A final error fails the waiting petitions too. After any other, `#send` requests a session again for those with
-      // time left.
+      // If the error is one that retrying cannot fix, fail the waiting petitions too. Otherwise `#send` requests a
+      // session again, as long as any of them has time left.
       if (endsCall(error.code)) for (const petition of this.#queue.petitions) this.#fail(petition, error)
     })
     // Queue it as a retry, so that it overtakes the queued inquiries.
@@ -389,8 +395,8 @@ export class PendingCalls implements LinkOwner {
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
     }
     if (operation.kind === 'connect' || operation.kind === 'status') return
-    // Reject a stale read. `seen` was fixed when the call was made, since concurrent calls may be answered in any
-    // order.
+    // Reject a stale read. Compare with `seen` as of the start of the call, not with the latest decree seen, since
+    // concurrent calls may be answered in any order.
     if (operation.kind === 'inquiry' && decree < operation.seen) {
       this.#retryLater(call, behindError(by, decree, operation.seen))
       this.link.refused(connection, 'BEHIND', { needsMajority: call.needsMajority })
@@ -421,7 +427,10 @@ export class PendingCalls implements LinkOwner {
     callEnded(call, { by: status.name })
   }
 
-  /** Whether the call is so recent that a follower may not have applied the previous answer's decree yet. */
+  /**
+   * Whether the call began only a moment ago. A follower that is behind may then just be about to apply the decree that
+   * we last saw.
+   */
   #isNew({ startedAt, deadlineAt }: Call): boolean {
     const waitedMs = this.#options.clock.now() - startedAt
     return waitedMs < Math.min(this.#options.times.probeMs, (deadlineAt - startedAt) / 10)
@@ -430,8 +439,9 @@ export class PendingCalls implements LinkOwner {
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
     const call = this.#byId.get(id)
     const state = call?.state.at === 'priest' && call.state.connection === connection ? call.state : null
-    // For a forwarded call, the president gives up slightly before the timeout. The factor 0.8 keeps that from counting
-    // as early.
+    // `isEarly` means that the attempt failed well before its timeout, so slowness was not the cause. For a forwarded
+    // call, the president's timeout is slightly shorter than ours. The factor 0.8 keeps that timeout from counting as
+    // early.
     const { clock, times } = this.#options
     const isEarly =
       state !== null &&
@@ -441,10 +451,12 @@ export class PendingCalls implements LinkOwner {
     const seen = { needsMajority: call?.needsMajority ?? true, failedEarly: isEarly && call?.attempts === 1, isNew }
     const isLeaving = this.link.refused(connection, code, seen)
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
-    // Ignore an error for a settled call, or for an earlier attempt, which has already set `isDoubtful`.
+    // Ignore the error if the call is settled. Also ignore an error for an earlier attempt: we already assume that such
+    // an attempt may have passed (`isDoubtful`).
     if (call === undefined || call.state !== state) return
     const error = errorOfPriest(code, message, outcome)
-    // Never retry the farewell: a priest before 0.6.0 replies with an error even though it has discarded the answers.
+    // Never retry the empty petition sent on shutdown. A priest before 0.6.0 replies to it with an error, even though
+    // it has discarded the cached answers as asked.
     if (call.isFarewell) return this.#fail(call, error)
     if (code === 'SESSION_ENDED' && this.#sessionEnded(call)) return
     if (outcome === 'unknown') call.isDoubtful = true
@@ -457,9 +469,11 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * When leaving a priest that has no president, requeues the calls that it could hold for longer than a new call would
-   * wait. Otherwise they would occupy session slots that later petitions need. A write that is not yet `isDoubtful`
-   * stays, since resending it would make its outcome uncertain.
+   * Requeues calls that are stuck at a priest without a president, when the citizen leaves that priest. Only calls with
+   * a long timeout left are moved: until they time out, they would occupy session slots that later petitions need.
+   *
+   * A write whose outcome is still certain stays. Resending it without waiting for the priest's refusal would make its
+   * outcome unknown.
    */
   #takeAlong(connection: PriestConnection, refusedId: number): void {
     const now = this.#options.clock.now()
@@ -477,8 +491,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Handles SESSION_ENDED. Moving a petition to a new session is safe only if it was sent once: the law rejected that
-   * attempt, but might have applied an earlier one.
+   * Handles SESSION_ENDED. A petition that was sent only once was certainly not applied, so it can move to a new
+   * session. If it was sent several times, the law may have applied an earlier attempt before the session ended.
    * @returns whether the petition was moved
    */
   #sessionEnded(call: Call): boolean {
@@ -490,8 +504,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   #failFinally(call: Call, { code, message, reason }: ParliamentError): void {
-    // The law refuses all attempts alike, so REFUSED_BY_LAW is definite. After other errors an earlier attempt may have
-    // passed.
+    // After a lost attempt, a write's outcome is unknown, since that attempt may have passed. REFUSED_BY_LAW is the
+    // exception: the law gives every attempt the same answer.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none', { reason }))
   }
@@ -568,8 +582,8 @@ export class PendingCalls implements LinkOwner {
 
   #expire(call: Call): void {
     const error = call.deadlineError(this.#obstacleFor(call))
-    // An unknown outcome may just be a slow write, so let the link's or the last attempt's error decide whether this is
-    // an outage.
+    // Decide whether this timeout shows an outage. An unknown outcome alone does not, since the write may just be slow.
+    // In that case go by the connection's error, or the last attempt's.
     const why = error.outcome === 'none' ? error : (this.link.lastError ?? call.lastError)
     if (call.needsMajority && why !== null) this.link.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
     this.#fail(call, error)

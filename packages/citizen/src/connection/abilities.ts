@@ -18,8 +18,9 @@ export type Ability =
   | 'tell its clients'
 
 /**
- * Detects an ability. @param firstReply the reply to a request that uses it, for cases where an older priest silently
- * ignores a field
+ * Tests whether a priest has an ability.
+ * @param firstReply the priest's reply to a request that uses the ability. Needed where the handshake does not tell,
+ * and an older priest just ignores the new field.
  */
 type Sign = (welcome: Pick<Welcome, 'version' | 'attached' | 'level'>, firstReply?: CitizenReply) => boolean
 
@@ -35,8 +36,8 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   /** From 0.7 on, and only with the built-in law. */
   'take attached texts': ({ attached }) => attached === true,
   /**
-   * Only the built-in law has chained writes. A 0.8 priest would refuse them as forbidden for a client with limited
-   * rights.
+   * Chained writes are pipelined updates of one key. Only the built-in law has them. A 0.8 priest would refuse them as
+   * forbidden for a client with limited rights.
    */
   'take chained writes': ({ attached, level = 0 }) => attached === true && level >= CHAINS_LEVEL,
   /** From 0.7 on. An older priest serves an ordinary watch instead. */

@@ -45,8 +45,8 @@ function addressFrom(text: string): string {
     throw wrong(
       `The address "${shown}" has something after its host and port: write it as ${url.protocol}//${url.host}${own}.`,
     )
-  // `URL` drops a default port (80, 443), which proxies use. Restore it if the address has TLS, a path or an explicit
-  // port; otherwise the port was probably forgotten.
+  // `URL` drops the default ports 80 and 443. Put the default back if the address looks like a proxy's: it has TLS, a
+  // path or an explicit port. In any other address, the user has probably forgotten the port.
   const isProxy = url.protocol === 'wss:' || path !== '' || /^\w+:\/\/[^/\\]*:\d/.test(text)
   const port = url.port === '' && isProxy ? SCHEME_PORTS[url.protocol] : url.port
   if (port === undefined || port === '' || port === '0')
@@ -62,14 +62,16 @@ const ENDPOINT = /\/(?:citizen|peer|god)$/
 const wrong = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
 /**
- * The known addresses of priests: those given by the user, and those learnt from priests, which never replace given
- * ones. Calls and watches share one book, since either may have been disconnected for a long time.
+ * The known addresses of priests: those given by the user, and those learnt from priests. Learnt addresses never
+ * replace given ones. Calls and watches share one book, so that a connection that was down for long can use what
+ * another has learnt.
  */
 export class AddressBook {
   readonly #given: readonly string[]
   #learnt: readonly string[] = []
   /**
-   * The learnt addresses from the last priest that knew a president. A priest without a president cannot displace them.
+   * The addresses last learnt from a priest that knew a president. They are kept when a priest without a president
+   * advertises others, since its list may be stale.
    */
   #confirmed: readonly string[] = []
   /** The parliament whose priest named the learnt addresses. */
@@ -98,9 +100,11 @@ export class AddressBook {
   }
 
   /**
-   * Returns the parliament that the priest at `address` must belong to; null for any. Learnt addresses are pinned,
-   * since from the client's network they may lead to another parliament. Given addresses are not: if the user founds a
-   * new parliament there, a leftover priest of the old one could otherwise keep the citizen from reaching it.
+   * Returns the parliament that the priest at `address` must belong to; null for any.
+   * - A learnt address must lead to the parliament that advertised it. From the client's network, it might lead to an
+   *   unrelated one.
+   * - A given address may lead to any. The user may have founded a new parliament there, and a leftover priest of the
+   *   old one must not keep the citizen from reaching it.
    */
   parliamentOf(address: string): string | null {
     return this.#given.includes(address) ? null : this.#parliament
@@ -121,8 +125,8 @@ export class AddressBook {
 
   /**
    * Returns all addresses, the given ones before the learnt ones.
-   * @param first a number in [0, 1) that selects the first and second given address, so that a failed priest's clients
-   * do not all move to the same one
+   * @param first a number in [0, 1) that shuffles the given addresses. It picks both the first and the second, so that
+   * the clients of a failed priest spread over the others.
    */
   all(first = 0): readonly string[] {
     const [head, ...others] = rotated(this.#given, first)

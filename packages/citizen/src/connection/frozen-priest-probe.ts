@@ -69,8 +69,9 @@ export class Probe {
   }
 
   /**
-   * Sends a probe or reports silence, if either is due. @param isSecond whether `#checkAlarm` fired, as it must before
-   * either happens
+   * Sends a probe or reports silence, if either is due. Both wait for `#checkAlarm`, so that any reply in the socket is
+   * read first.
+   * @param isSecond whether `#checkAlarm` is the caller
    */
   #check(readTo: number, isSecond: boolean): void {
     const connection = this.#connection
@@ -97,8 +98,9 @@ export class Probe {
 }
 
 /**
- * The adaptive timeout for a priest's silence. It doubles after each false alarm: otherwise all clients of an
- * overloaded president would send everything twice, and keep it overloaded. It halves after each CALM_MS without one.
+ * How long a priest may be silent before it is suspected. The timeout doubles whenever a suspected priest turns out to
+ * be alive. Otherwise all clients of an overloaded president would resend their calls, and keep it overloaded. The
+ * timeout halves after each CALM_MS without such a false alarm.
  */
 export class Patience {
   readonly #usualMs: number

@@ -25,8 +25,8 @@ export class LastSeen {
   }
 
   /**
-   * Whether a priest of `parliament` may be used. While no parliament is known any may, even one that reports none
-   * (null).
+   * Whether a priest of `parliament` may be used. Until the citizen knows its parliament, every priest is accepted,
+   * even one that reports no parliament (null).
    */
   admits(parliament: string | null): boolean {
     return this.#parliament === null || parliament === this.#parliament
@@ -46,8 +46,8 @@ export class LastSeen {
   }
 
   /**
-   * Registers a listener for `forget`. Calls and watches must both discard their old state, whichever of them found the
-   * new parliament.
+   * Registers a listener for `forget`. A citizen may have several connections. When one finds a new parliament, the
+   * calls and watches on all of them must discard their old state.
    */
   onForgotten(listener: (why: ParliamentError) => void): () => void {
     this.#listeners.add(listener)

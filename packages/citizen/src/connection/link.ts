@@ -24,9 +24,13 @@ export interface LinkOwner extends TouchOwner {
 }
 
 /**
- * The link's state. Calls are sent to `current`; `next` is still in its handshake. "Leaving" a priest is a graceful
- * move to a better one: calls in flight at `previous` are still answered there, even if `current` closes first.
- * "Dropping" a priest closes its connection immediately, whether or not there is another.
+ * The link's state. It has up to three connections:
+ * - `current` is where calls are sent.
+ * - `next` is still in its handshake.
+ * - `previous` leads to a priest that the link is leaving for a better one. Calls in flight there still get their
+ *   answers, even if `current` closes first.
+ *
+ * To "drop" a priest, by contrast, is to close its connection immediately, whether or not there is another.
  */
 type State =
   | { readonly is: 'no priest'; readonly previous: Previous | null }
@@ -54,12 +58,16 @@ interface Looking {
   readonly tried: readonly string[]
 }
 
-/** The connection being left. Until `keptUntil`, neither its silence nor another switch closes it. */
+/**
+ * The connection to the priest that the link is leaving. Before `keptUntil`, it is not closed merely because that
+ * priest is silent or the link wants to switch again.
+ */
 type Previous = { readonly connection: PriestConnection; readonly keptUntil: number }
 
 /**
- * Why `next` was dialled. `nearer` is an optimization, and `needless` means that the problem has gone away meanwhile;
- * if such a dial fails, no other follows. A needless dial is still completed, since priests log aborted handshakes.
+ * Why `next` was dialled. The first three are problems with the current priest. `nearer` is only an optimization, such
+ * as moving to the president. `needless` means that the problem went away during the dial; the handshake is still
+ * completed, since priests log aborted ones. If a `nearer` or `needless` dial fails, no other address is tried.
  */
 type Reason = 'unable' | 'silent' | 'no president' | 'nearer' | 'needless'
 const isTrouble = (reason: Reason): boolean => reason !== 'nearer' && reason !== 'needless'
@@ -78,10 +86,12 @@ const SWITCHED = 'moved to another priest'
 /**
  * Manages a citizen's connection, and alone decides when to change priests. Calls and watches only report events to it.
  * - It drops a priest that sends nothing within an attempt's timeout: `overdue` and `readTo`.
- * - It looks for another if the priest cannot serve (`refused`, `watchRefused`) or ignores a probe (`#silent`).
+ * - It looks for another if the priest cannot serve (`refused`, `watchRefused`) or ignores a status request
+ *   (`#silent`).
  * - It moves to the president when the citizen becomes busy, and back when the load subsides: `#moveIfDue`.
  *
- * After looking, it switches only if the other priest `#isBetter`. ARCHITECTURE has a table of all transitions.
+ * While looking, it keeps its priest, and switches only if the other one `#isBetter`. docs/internals/ARCHITECTURE.md
+ * has a diagram of the states.
  */
 export class Link implements PriestConnectionOwner {
   readonly touch: Touch
@@ -93,8 +103,8 @@ export class Link implements PriestConnectionOwner {
   readonly #stopListening: () => void
   #state: State = { is: 'no priest', previous: null }
   /**
-   * Whether the link has switched from a silent priest since the last answer. If the next is silent too, all are
-   * probably overloaded, so it stays.
+   * Whether the link has left a silent priest, and has had no answer since. If the new priest is silent too, all
+   * priests are probably overloaded, so the link does not switch again.
    */
   #hasLeftSilent = false
   #nextSwitchAt = Number.NEGATIVE_INFINITY
@@ -184,7 +194,8 @@ export class Link implements PriestConnectionOwner {
 
   /**
    * Records that a majority has answered through this priest.
-   * @param calls the answer's weight in the load count; 0 for the library's own requests, which a follower may answer
+   * @param calls how many calls this answer counts as, when deciding whether the citizen is busy. It is 0 for the
+   * library's own requests. A follower may answer those itself, so `by` need not be the president.
    */
   served(connection: PriestConnection, by: string, calls: number, now: number): void {
     if (connection !== this.current) return
@@ -194,9 +205,9 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Starts moving to the president before large writes are sent: if forwarded, they would cross a slow link twice and
-   * delay all lease renewals.
-   * @returns the time until which the writes should wait for that handshake
+   * Starts moving to the president before large writes are sent. If a follower forwarded them, they could cross a slow
+   * link between priests twice, and delay all lease renewals.
+   * @returns the time until which the writes should wait for the connection to the president
    */
   bulkAhead(connection: PriestConnection, now: number): number {
     this.#moveIfDue(BUSY_CALLS, now)
@@ -211,8 +222,8 @@ export class Link implements PriestConnectionOwner {
   refused(connection: PriestConnection, code: ErrorCode, call: RefusedCall): boolean {
     // Another priest helps only if the cause is local to this one. Other errors would be the same everywhere.
     if (whereToRetry(code) !== 'elsewhere') return false
-    // An early failure means that this follower lost its president. It will probably learn of the next as soon as any
-    // other priest.
+    // If a follower fails a call well before its timeout, it has just lost the president. Stay: it will probably learn
+    // of the new one as soon as any other priest does.
     if (code === 'OUTCOME_UNKNOWN' && call.failedEarly && !connection.presides) return false
     // A brief lag is normal: a follower relays an answer a moment before it has that decree itself.
     if (code === 'BEHIND' && call.isNew) return false
@@ -288,13 +299,14 @@ export class Link implements PriestConnectionOwner {
     } else if (connection === this.current) {
       this.#rest(null, this.#previous)
       if (state.is === 'looking') {
-        // Behind a load balancer the president may not be directly reachable, so cancel that dial instead of making
+        // The link was dialling another priest only as an optimization, and has now lost its connection through a load
+        // balancer. Priests behind a balancer may not be directly reachable, so cancel that dial instead of making
         // calls wait for it.
         if (!isTrouble(state.reason) && this.#search.isFront(connection.url)) state.next.terminate()
         else this.#state = { is: 'searching', previous: null, next: state.next, reason: state.reason }
       }
-      // Count this address as tried, even if it was dialled out of order as the president, so that the others are tried
-      // first.
+      // Mark the lost address as tried, so that the search tries the others first. It may not be marked yet, if we
+      // dialled it directly as the president's.
       this.#search.leave(connection)
       this.#search.failed(connection, why)
     } else if (connection === this.#previous?.connection) this.#forgetPrevious()
@@ -303,9 +315,10 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Handles an unanswered probe: the priest's calls move to the next priest as soon as there is one. The connection
-   * stays open for a while to detect a false alarm. Meanwhile the citizen does not move to the president, since the
-   * others may still name this priest as president.
+   * Handles a priest that has not answered a status probe. Its calls move to the next priest as soon as there is one.
+   *
+   * The old connection stays open for a while, in case the priest was only slow. During that time the citizen does not
+   * move to the president, since the other priests may still name the silent one as president.
    */
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
@@ -337,8 +350,8 @@ export class Link implements PriestConnectionOwner {
     if (current !== this.current || state.is === 'looking' || now < this.#nextSwitchAt) return false
     if (state.is === 'leaving') {
       const { connection, keptUntil } = state.previous
-      // Let the calls at the previous priest finish: a slow parliament is equally slow elsewhere, and their wait would
-      // start over.
+      // Do not close the previous connection while its calls may still be answered. If the whole parliament is slow,
+      // they would only start their wait again at another priest.
       if (now < keptUntil || (isSlowness(why) && now < connection.majorityCallsUntil)) return false
       connection.close(CLOSE.GOING, SWITCHED)
       this.ended(connection, lateError(connection.url))
@@ -346,8 +359,8 @@ export class Link implements PriestConnectionOwner {
     this.#nextSwitchAt = now + this.#options.times.switchEveryMs
     const lacksPresident = needsMajority && (isSlowness(why) || why === 'NO_PRESIDENT')
     const url = this.#search.firstInsteadOf(current, lacksPresident)
-    // With 'unable', any other priest will do: a president without a majority is probably the one cut off, while the
-    // others may still be electing.
+    // If the current priest is a president without a majority, it is probably the one that is cut off. Use 'unable'
+    // then, which accepts any other priest, even one that is still waiting for an election.
     const reason = current.isSilent ? 'silent' : lacksPresident && !current.presides ? 'no president' : 'unable'
     this.#state = { is: 'looking', current, next: this.#dial(url), reason, tried: [url] }
     return true
@@ -370,7 +383,7 @@ export class Link implements PriestConnectionOwner {
   }
 
   #isBetter({ current, next, reason }: Looking): boolean {
-    // The connection alone may be dead, so even a new one to the same priest is better.
+    // The priest may be fine and only the connection dead, so any new connection is better, even to the same priest.
     if (current.isSilent) return true
     if (next.name === current.name || reason === 'needless') return false
     if (reason === 'nearer' && !this.#moves.isCalm(this.#options.clock.now())) return next.presides
@@ -380,8 +393,8 @@ export class Link implements PriestConnectionOwner {
   /** Switches to `next`: from `looking` to `leaving`. */
   #leave({ current: old, next, reason }: Looking): void {
     const { clock, times } = this.#options
-    // The handshake may name the president that we just left or skipped, and a busy citizen would move there. So keep
-    // the old connection's view of who presides until an answer names the president.
+    // The new priest may still name as president the one that we have just left or skipped, and a busy citizen would
+    // then dial that president again. So ignore the handshake's claim, until an answer shows who presides.
     if (isTrouble(reason) && !next.presides) next.president = old.presides ? null : old.president
     const previous = {
       connection: old,
@@ -398,8 +411,8 @@ export class Link implements PriestConnectionOwner {
     this.#rest(current, null)
     next.close(CLOSE.GOING, 'stays with its priest')
     if (reason === 'nearer') this.#moves.missed = { url: next.url, at: this.#options.clock.now() }
-    // Neither `current` nor the priests tried so far have a president. The rest can have one only if they form a
-    // majority.
+    // Neither `current` nor the priests tried so far have a president. A president needs a majority, so trying more
+    // priests is worthwhile only if the untried ones form a majority.
     const areOthersMajority = 2 * (1 + tried.length) < Object.keys(next.welcome.priests).length
     if (isTrouble(reason) && (next.name === current.name || areOthersMajority)) this.#lookFurther(looking)
     this.#owner.ready()
@@ -410,7 +423,7 @@ export class Link implements PriestConnectionOwner {
     if (url !== null) this.#state = { ...looking, next: this.#dial(url), tried: [...looking.tried, url] }
   }
 
-  /** Enters the state that has these connections and no dial in progress. */
+  /** Sets the state from these two connections, with no dial in progress. */
   #rest(current: PriestConnection | null, previous: Previous | null): void {
     if (current === null) this.#state = { is: 'no priest', previous }
     else this.#state = previous ? { is: 'leaving', current, previous, holdsWrites: false } : { is: 'settled', current }
@@ -431,8 +444,8 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Drops all connections once the parliament is replaced. Another link may have found the new one while this link is
-   * still connected to the old.
+   * Drops all connections when the citizen switches to another parliament. They may still be open to the old one, if
+   * another of the citizen's links discovered the switch.
    */
   #replaced(why: ParliamentError): void {
     this.#keptTo = this.#moves.homeUrl = null

@@ -20,16 +20,19 @@ export interface Position {
    */
   readonly readsPages: boolean
   /**
-   * Whether the priest is marked `lastResort`, and the client has been connected for longer than a single command
-   * takes.
+   * Whether the priest is marked `lastResort` (distant or weak). False during the connection's first moments, so that a
+   * client which runs a single command does not move.
    */
   readonly isAtLastResort: boolean
 }
 
 /**
- * Chooses a better priest. A busy client moves to the president, which saves each call a round trip. A calm one moves
- * back, or all clients would end up there. Any client leaves a `lastResort` priest that does not preside, since each
- * call would travel the long distance twice.
+ * Chooses a better priest for a client whose current one works:
+ * - A busy client moves to the president, which saves each call a round trip.
+ * - A client that is no longer busy moves back, or all clients would end up at the president.
+ * - Any client leaves a distant (`lastResort`) priest that does not preside, since each call would travel there and
+ *   back to the president.
+ *
  * @returns the address to dial; null to stay
  */
 export function whereToMove(position: Position): string | null {

@@ -7,8 +7,8 @@ export interface Waiting {
   /** When the first request since the last received frame was sent; null if there is none. */
   sentAt: number | null
   /**
-   * The earliest reply due time of the calls sent since `heardAt`. Settled calls count too, since the priest still
-   * answers them.
+   * When the priest must next send something: the earliest due time of the calls sent since `heardAt`. A call that has
+   * been aborted or has expired still counts, since the priest answers it anyway.
    */
   replyDueAt: number
   /** Until this time a large frame may be in transit to the priest. */
@@ -30,7 +30,7 @@ export const NOTHING_ASKED: Readonly<Waiting> = {
 }
 
 export interface Overdue {
-  /** The time from which the priest's silence counts towards a probe; null if no reply is expected. */
+  /** When the priest's silence began, for deciding when to probe it; null if no reply is expected. */
   readonly silentSince: number | null
   /** No call is overdue before this time; minus infinity if no large answer is expected. */
   readonly timeoutsExtendedUntil: number
@@ -41,8 +41,9 @@ export interface Overdue {
 }
 
 /**
- * Computes when a priest counts as overdue. A large answer is invisible until it is complete, so it postpones every
- * timeout. A large request postpones only the probe, which would queue behind it.
+ * Computes when a priest counts as overdue. We may see nothing of a large answer until it is complete, so while one is
+ * expected, every timeout is postponed. While a large request is being sent, only the status probe is postponed, since
+ * the probe would queue behind it.
  * @param isSilent whether a probe is unanswered, so that a reply is expected even without pending calls
  */
 export function whenOverdue(waiting: Readonly<Waiting>, isSilent: boolean): Overdue {

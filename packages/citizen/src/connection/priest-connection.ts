@@ -34,7 +34,7 @@ type EndCode = 'UNREACHABLE' | 'OVERLOADED' | 'WRONG_PARLIAMENT' | 'WRONG_SECRET
 /** A connection's callbacks. They run on network events, and synchronously inside `callEnded` and `endIfForeign`. */
 export interface PriestConnectionOwner {
   welcomed(connection: PriestConnection, welcome: Welcome): void
-  /** Called when the priest reports that the priests' addresses or seats have changed. */
+  /** Called when the priest reports that the priests' addresses or the roll have changed. */
   welcomedAgain?(connection: PriestConnection): void
   received(connection: PriestConnection, replies: readonly CitizenReply[]): void
   /** Called when the connection is writable again. */
@@ -83,8 +83,8 @@ export class PriestConnection implements Probed {
   /** The president, as last reported through this priest. */
   president: string | null = null
   /**
-   * Until this time the client may read more pages of a snapshot held by this priest. Any other priest would have to
-   * forward those reads.
+   * Until this time the client may still be paging through a list whose snapshot this priest holds. It should stay,
+   * since any other priest would have to forward those reads here.
    */
   pagesUntil = Number.NEGATIVE_INFINITY
   readonly #dialledAt: number
@@ -96,8 +96,8 @@ export class PriestConnection implements Probed {
   #parliament: string | null
   #writeCount = 0
   /**
-   * Extra delay before the priest is probed: the smallest slack among the calls in flight. It holds until that call's
-   * reply is due (`#slackUntil`).
+   * How many extra ms of silence are allowed before the priest is probed. Each call states what it can tolerate, and
+   * the smallest value applies, until that call's reply is due (`#slackUntil`).
    */
   #slackMs = 0
   #slackUntil = Number.NEGATIVE_INFINITY
@@ -142,8 +142,8 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Closes the connection if its priest does not belong to the citizen's parliament, which another link may have
-   * determined meanwhile.
+   * Closes the connection if its priest belongs to another parliament than the citizen's. The citizen may have learnt
+   * its parliament only after this handshake, through another connection.
    * @param named the parliament id in the message just received, if any
    * @returns the reason for closing, or null
    */
@@ -193,8 +193,9 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Arms the probe, since a reply is expected. @param replyDueAt until this time a larger slack cannot replace
-   * `slackMs`
+   * Starts timing the priest's silence, since a reply is expected.
+   * @param slackMs the extra silence that this request can tolerate
+   * @param replyDueAt until this time, a more tolerant request cannot raise that allowance
    */
   expectReply(slackMs: number, now = this.#clock.now(), replyDueAt = now): void {
     if (
@@ -210,7 +211,8 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Records a call in flight. @param replyDueAt when the priest must have sent something, even if this is the only call
+   * Records a call in flight.
+   * @param replyDueAt the priest is overdue if it has sent nothing at all by this time
    */
   callSent(now: number, replyDueAt: number, slackMs: number, isWrite: boolean): void {
     this.expectReply(slackMs, now, replyDueAt)
@@ -231,8 +233,8 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Until this time a slow parliament may still answer a call on this connection. At another priest its wait would
-   * start over.
+   * Until this time, a call on this connection may still be answered by a slow majority. Moving the call to another
+   * priest would only restart its wait.
    */
   get majorityCallsUntil(): number {
     return this.#majorityCallsUntil
@@ -253,8 +255,9 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Extends all timeouts, as for a retry on the same connection. The extension outlives the call: the first attempt's
-   * answer may settle it while the second's still occupies the connection.
+   * Extends the timeouts of all calls until `until`, whichever of them end meanwhile. A retry on the same connection
+   * needs this: the answer to the first attempt may settle the call, while the large answer to the second still blocks
+   * the connection.
    */
   extendTimeouts(until: number): void {
     this.#waiting.extendedUntil = Math.max(this.#waiting.extendedUntil, until)

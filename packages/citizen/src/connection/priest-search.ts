@@ -42,14 +42,19 @@ export class PriestSearch {
   #roundsSinceFound = 0
   #wasWelcome = false
   #lastError: ParliamentError | null = null
-  /** The latest refusal, and since when every round has had one and no successful handshake. */
+  /**
+   * The latest refusal by a priest (wrong secret or wrong parliament). `since` is when the refusals began; a round
+   * without one, or a successful handshake, clears this field.
+   */
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
   /** The last TLS or unknown-secret failure. Cleared when that address fails differently or any handshake succeeds. */
   #obstacle: { readonly url: string; readonly why: ParliamentError } | null = null
   /**
-   * The configured address that worked last, if no priest claims it: probably a load balancer. Learnt addresses are
-   * then often unreachable, and each costs a timeout. So this address is tried before the next learnt one whenever a
-   * learnt one has failed, or a working connection through this address was left.
+   * The address of a probable load balancer: a configured address that worked last, but that no priest advertises as
+   * its own. Behind a balancer, the advertised addresses are often unreachable, and each costs a timeout.
+   *
+   * So the balancer gets an extra try before the next advertised address (`#isFrontDue`). That happens after an
+   * advertised address has failed, and after leaving a working connection through the balancer.
    */
   #front: string | null = null
   #isFrontDue = false
@@ -98,8 +103,9 @@ export class PriestSearch {
 
   /**
    * Returns the first address to try when the priest at `from` cannot serve.
-   * @param lacksPresident whether the president has probably failed, so that dialling it would cost a timeout. If it is
-   * next, another priest is tried first. This happens once, since the president may be the only priest that can serve.
+   * @param lacksPresident whether the president has probably failed. Dialling it would then cost a timeout, so if its
+   * address is next, that one is skipped. It is skipped only once, since the president may be the only priest that can
+   * serve.
    */
   firstInsteadOf(from: PriestConnection, lacksPresident: boolean): string {
     this.leave(from)
@@ -123,8 +129,9 @@ export class PriestSearch {
   }
 
   /**
-   * Returns the addresses at which other priests may be found. If priests share `from.url`, it leads to a random one,
-   * so it is listed twice per other priest.
+   * Returns the addresses at which other priests may be found. If several priests share `from.url`, as behind a load
+   * balancer, each dial reaches a random one. That address is then listed twice per other priest, to improve the odds
+   * of reaching each.
    */
   elsewhere(from: PriestConnection | null): string[] {
     const { book } = this.#options
@@ -209,8 +216,9 @@ export class PriestSearch {
   }
 
   /**
-   * The connect timeout: twice the usual dial time, doubled after each round. A single slow dial counts as usual only
-   * if replies are slow too. Two in a row always count, as with a slow DNS server.
+   * The connect timeout: twice the usual dial time, doubled after each failed round. One slow dial may be a fluke, so
+   * it raises the usual time only if replies on that connection are slow too. Two slow dials in a row always raise it,
+   * as with a slow DNS server.
    */
   get #connectMs(): number {
     const { connectMsMin, connectMsMax } = this.#options.times
@@ -226,8 +234,9 @@ export class PriestSearch {
   }
 
   /**
-   * If `followRestore` is set and a configured address belongs to another parliament, forgets the old parliament and
-   * returns true. Learnt addresses do not count, since from this network they may lead to an unrelated one.
+   * Detects a restore, if `followRestore` is set. When a configured address answers as another parliament, forgets the
+   * old parliament and returns true. Addresses learnt from priests do not count: from this network, they may lead to an
+   * unrelated parliament.
    */
   #followsRestore(errors: ReadonlyMap<string, ParliamentError>): boolean {
     const { followRestore, book, lastSeen } = this.#options
@@ -242,9 +251,9 @@ export class PriestSearch {
   }
 
   /**
-   * Returns the error that should end the search, or null. A refusal is final immediately if all addresses agree, or if
-   * no handshake has ever succeeded. Otherwise it must persist for `refusedMs`, since the citizen's own priests may be
-   * restarting at the dead addresses.
+   * Returns the error that should end the search, or null. A refusal (wrong secret or wrong parliament) ends it
+   * immediately if all addresses refuse, or if no handshake has ever succeeded. Otherwise the refusal must persist for
+   * `refusedMs`: the addresses that did not answer may be our own priests, restarting.
    */
   #reasonToGiveUp(errors: readonly ParliamentError[]): ParliamentError | null {
     const { clock, lastSeen, times } = this.#options

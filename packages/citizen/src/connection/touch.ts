@@ -5,7 +5,10 @@ import type { Times } from '../scaled-timeouts.js'
 
 export type TouchListener = (inTouch: boolean, reason: ParliamentError | null) => void
 
-/** A majority's answer to call `id`: no decree after `decree` had passed when the call was made. */
+/**
+ * Proof of freshness from a majority's answer to call `id`: at `asOf`, when the call was made, no decree after `decree`
+ * had passed.
+ */
 export interface Confirmation {
   readonly id: number
   readonly asOf: Moment
@@ -26,13 +29,14 @@ export interface TouchOwner {
 }
 
 /**
- * Tracks when a majority last answered, to detect outages. Answers to the program's own calls count. After half of
- * `inTouchMs` without one, it sends a check (a linearizable read), which leaves time for an election or a change of
- * priest. It sets no timer and sends nothing unless the program watches, uses `inTouch` or `onTouch`, or calls with
- * `failFast`.
+ * Detects outages by tracking when a majority last answered. Answers to the program's own calls count. After half of
+ * `inTouchMs` without an answer, it sends a check (a linearizable read). The other half leaves time for an election or
+ * a change of priest.
+ *
+ * It sets no timer and sends nothing unless the program watches, uses `inTouch` or `onTouch`, or calls with `failFast`.
  */
 export class Touch {
-  /** Extra ms that a call with time to spare may wait for a slow priest. */
+  /** How many extra ms a liveness check or lease renewal may wait for a slow priest. */
   slackMs = 0
   /** Whether the priest has so many watchers that it has asked for less frequent checks. */
   isInCrowd = false
@@ -46,13 +50,13 @@ export class Touch {
   #outage: { readonly why: ParliamentError; readonly at: Moment } | null = null
   /** Whether the program has used `inTouch` or `onTouch`, so that `#state` must stay current even without calls. */
   #isObserved = false
-  /** `awaited`: no majority has answered since the last call with `failFast` was made. */
+  /** Whether the program uses `failFast`, and if so, whether a majority has answered since its last such call. */
   #failFast: 'unused' | 'awaited' | 'answered' = 'unused'
   #latest: Confirmation | null = null
   /** When a majority last answered, or else when `#alarm` was started. Null while `#alarm` is idle. */
   #quietSince: number | null = null
   #everyMs: number
-  /** The check in flight. Its lack of an answer is not an outage before `until`. */
+  /** The liveness check in flight. If it is still unanswered at `until`, that may count as an outage. */
   #check: { readonly why: () => ParliamentError; until: number } | null = null
   #nextCheckAt = Number.NEGATIVE_INFINITY
 
@@ -77,7 +81,10 @@ export class Touch {
     return () => void this.#listeners.delete(listener)
   }
 
-  /** Returns the error that rejects a `failFast` call unsent during a known outage; otherwise null. */
+  /**
+   * During a known outage, returns the error with which a `failFast` call is rejected without being sent. Otherwise
+   * null.
+   */
   refusal(): ParliamentError | null {
     this.#failFast = 'awaited'
     const cause = this.#knownOutage()
@@ -97,9 +104,10 @@ export class Touch {
   }
 
   /**
-   * Adapts to the last check's duration: if it was slow, checks start earlier and wait longer. An overloaded priest
-   * requests the interval `paceMs` and gets the maximum slack, since probes and handshakes from thousands of clients
-   * would keep it from recovering.
+   * Adapts the liveness checks to how long the last one took. After a slow check, the next starts earlier and waits
+   * longer.
+   * @param paceMs the check interval that an overloaded priest asks for, or null. Such a priest also gets the most time
+   * to answer, since probes and reconnects from thousands of clients would keep it from recovering.
    */
   paced(tookMs: number, paceMs: number | null): void {
     const { inTouchMs, firstTimeoutMs } = this.#times
@@ -180,9 +188,9 @@ export class Touch {
   }
 
   /**
-   * Handles the end of a check.
-   * @param error null if the check was answered, and also if it timed out, since `#tick` has already declared that
-   * outage
+   * Handles the end of a liveness check.
+   * @param error why the check was refused; null if it was answered. Also null after a timeout, which `#tick` has
+   * already reported as an outage.
    */
   #checked(error: ParliamentError | null): void {
     if (this.#state === 'closed') return
@@ -212,6 +220,7 @@ export class Touch {
 }
 
 /**
- * Runs `call` in a microtask, so that it cannot modify the pending calls during an iteration, or abort one by throwing.
+ * Runs `call` in a microtask. If run directly, it could change the set of pending calls while we iterate over it, or
+ * end that iteration by throwing.
  */
 const soon = (call: () => void): void => inBackground(() => void Promise.resolve().then(call))

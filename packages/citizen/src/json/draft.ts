@@ -4,22 +4,31 @@ import { groupBy, type Origin, shapeBelow } from './origins.js'
 export type Path = readonly (string | number)[]
 
 /**
- * A part of the value that `update`'s function returned unchanged, and whose stored form differs from the schema's
- * output.
+ * A part of the value that `update`'s function returned unchanged, but that the schema had converted when reading it,
+ * such as a string to a `Date`. It must read the same after the write.
  */
 export interface Untouched {
   readonly path: Path
   readonly shape: string
   readonly print: string
-  /** Without an origin, the part can be checked but not restored. */
+  /**
+   * The stored part that this came from. If that is unknown, we can check how the part reads back, but cannot write its
+   * stored form.
+   */
   readonly origin?: Origin | undefined
 }
 
-/** How to write a draft. Both sets hold shapes (paths without array indexes). */
+/**
+ * Which stored parts to use when writing the result of `update`'s function. Both sets hold shapes (paths without array
+ * indexes).
+ */
 export interface Choice {
-  /** The stored fields to carry over. */
+  /** Stored fields that the function never saw, and that are copied into the result. */
   readonly carried: ReadonlySet<string>
-  /** The untouched parts to write as they were stored. */
+  /**
+   * Parts that the function left unchanged, and that are written in their stored form instead of as the schema's
+   * output.
+   */
   readonly restored: ReadonlySet<string>
 }
 
@@ -29,14 +38,20 @@ type Writer = (choice: Choice) => unknown
 export class Draft {
   readonly write: Writer
   readonly untouched: Untouched[] = []
-  /** The shapes of stored fields that appear in neither the function's argument nor its result. */
+  /**
+   * Stored fields that the schema hid from the function, and that the result lacks. Each is given as a shape (a path
+   * without array indexes).
+   */
   readonly missing = new Set<string>()
   /**
-   * Like `missing`, for fields that cannot be carried over, because it is unclear whether a returned object is a copy
-   * of their owner. Maps each field's shape to that object's path.
+   * Hidden stored fields that cannot be copied into the result. The function returned an object that may be a copy of
+   * the one that had the field, but we cannot be sure. Maps each field's shape to the returned object's path.
    */
   readonly homeless = new Map<string, Path>()
-  /** The path of a changed array from which the schema hid some stored items. */
+  /**
+   * The path of an array that the function changed without seeing all its items, because the schema hid some. Writing
+   * it would lose them.
+   */
   partialList: Path | null = null
   readonly #byIdentity = new Map<unknown, Origin>()
   /** All objects in the result. */
@@ -45,7 +60,10 @@ export class Draft {
   readonly #expected = new Set<string>()
   readonly #traced = new Set<Origin>()
   readonly #parents = new Set<unknown>()
-  /** Returned objects with no known origin. Each is either new or a modified copy, most likely of one of `near`. */
+  /**
+   * Returned objects that could not be traced to a stored part. Each is either new or a modified copy. `near` lists the
+   * stored parts that it was most likely copied from.
+   */
   readonly #strangers: { value: unknown; path: Path; near: readonly Origin[] }[] = []
 
   constructor(root: Origin, result: unknown) {
@@ -57,7 +75,10 @@ export class Draft {
     this.#suspectCopies(root)
   }
 
-  /** Finds the origin of `value`, by identity or else by its field name in a traced parent, and returns its writer. */
+  /**
+   * Finds the stored part that the returned `value` came from: by object identity, or else by its position (`atPlace`).
+   * Returns a function that builds the value to store.
+   */
   #trace(value: unknown, atPlace: Origin | undefined, path: Path, near: readonly Origin[] = NONE): Writer {
     // Too deep or cyclic: `exactJson` rejects that later with its own message.
     if (path.length > DEPTH_MAX || this.#parents.has(value)) return () => value
@@ -66,8 +87,9 @@ export class Draft {
     let suspects = near
     if (origin !== undefined) {
       const hasMoved = origin.seen !== value && isFields(origin.seen) && this.#returned.has(origin.seen)
-      // An origin that was guessed from its array position can be verified later for a whole item, but not for a part
-      // that the function moved out of an item.
+      // Some array items were matched to stored ones only by position (`isGuessed`). If the function returns such an
+      // item whole, the guess can be checked later. If it moved a part out of the item, the guess cannot be checked, so
+      // treat that part's origin as unknown.
       const isTakenOut = origin !== atPlace && origin.peers === null
       if (isSame ? origin.isGuessed && isTakenOut : hasMoved || origin.isGuessed)
         [origin, suspects] = [undefined, [origin]]
@@ -112,7 +134,8 @@ export class Draft {
     const writers = namesOf(value).map((name): [string, Writer] => {
       const [field, atPlace] = [value[name], origin?.fields.get(name)]
       const print = isFields(field) && replaced.size > 1 ? fingerprint(field) : ''
-      // The field equals the old value of another field, so copies may have been swapped.
+      // This field now equals the old value of another field. The function may have swapped copies of the two, so the
+      // name does not tell where the value came from.
       const isSwapped = atPlace !== undefined && print !== atPlace.seenPrint && replaced.has(print)
       return [name, this.#trace(field, isSwapped ? undefined : atPlace, [...path, name], isSwapped ? [atPlace] : NONE)]
     })
@@ -124,15 +147,18 @@ export class Draft {
     return (choice) => ({ ...value, ...Object.fromEntries(writers.map(([name, write]) => [name, write(choice)])) })
   }
 
-  /** Traces an array's items by identity or by their whole content, never by index. */
+  /**
+   * Matches a returned array's items to the stored ones, by identity or by their whole content. Indexes are not used,
+   * since the function may have moved items.
+   */
   #traceItems(list: unknown[], origin: Origin | undefined, path: Path, isSame: boolean): Writer {
     if (origin?.hidesItems) this.partialList = path
     const free = (origin?.items ?? []).filter(({ seen }) => !this.#returned.has(seen))
     const seen = groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
     const stored = new Set(free.map(({ storedPrint }) => storedPrint))
     const prints = list.map((item) => fingerprint(item))
-    // If the schema turned [1, 1000] into [1000, 1000000], only the other items show whether a returned 1000 is input
-    // or output.
+    // A returned item may be in stored form (input) or as the schema converted it (output). Suppose the schema turned
+    // [1, 1000] into [1000, 1000000]. A returned 1000 could then be either, so decide by the form of the other items.
     const hasInput = prints.some((print) => stored.has(print) && !seen.has(print))
     const hasOutput = isSame || prints.some((print) => seen.has(print) && !stored.has(print))
     for (const [print, twins] of seen)
@@ -156,8 +182,10 @@ export class Draft {
   }
 
   /**
-   * Handles returned objects that may be copies: of a `near` origin, or of an object that vanished elsewhere and whose
-   * fields they all have.
+   * Checks the returned objects that could not be traced, since they may be copies of stored ones. Each is compared
+   * with:
+   * - the stored parts that it replaced (`near`);
+   * - any stored object that is missing from the result, if the returned object has all of its fields.
    */
   #suspectCopies(root: Origin): void {
     for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
@@ -171,13 +199,16 @@ export class Draft {
     }
   }
 
-  /** Records what would be lost or altered if `strangers` were copies of `origins` and were written as they are. */
+  /**
+   * Assumes that the untraced objects in `strangers` are copies of the stored parts in `origins`. Records which stored
+   * data would then be lost or altered by writing them as they are.
+   */
   #suspect(strangers: readonly { value: unknown; path: Path }[], origins: readonly Origin[]): void {
     if (strangers.length === 0 || origins.length === 0) return
     const [seen, stored] = [new Set<string>(), new Set<string>()]
     const unseen = new Map<string, string>()
-    // Where output items were paired with stored items by guess, the stored values are certain only if `origins` has
-    // the whole group of `peers`.
+    // Among similar array items (`peers`), we may only have guessed which stored item produced which output. Trust
+    // their stored values only if `origins` has the whole group, since the pairing then does not matter.
     const byPeers = groupBy(origins, ({ peers }) => peers)
     const isKnown = ({ isGuessed, peers }: Origin) => !isGuessed || byPeers.get(peers)?.length === peers?.length
     for (const origin of origins)
@@ -200,7 +231,8 @@ export class Draft {
       }
       for (const [shape, within] of unseen) if (!written.has(within)) this.homeless.set(shape, stranger.path)
     }
-    // If all of a field's values equal stored ones, the function has converted it back to the input form.
+    // These parts still hold the schema's output, so expect them to read back unchanged. The exception is a field whose
+    // values all equal stored ones too: the function has converted it back to the input form.
     for (const parts of groupBy(repeated, ({ shape }) => shape).values())
       if (!parts.every(({ isInputToo }) => isInputToo)) for (const { value, path } of parts) this.#expect(value, path)
   }

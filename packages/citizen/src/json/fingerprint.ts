@@ -51,8 +51,8 @@ function stateOf(instance: object): unknown {
 }
 
 /**
- * Whether `other` equals `first` wherever `again` does. `first` and `again` are two decodings of one value, which may
- * differ in generated ids and timestamps.
+ * Compares `other` with `first`, ignoring the parts that a schema generates anew each time, such as ids and timestamps.
+ * `again` is a second decoding of the same JSON as `first`, and reveals those parts by differing in them.
  */
 export function agrees(first: unknown, other: unknown, again: unknown): boolean {
   if (fingerprint(first) === fingerprint(again)) return fingerprint(first) === fingerprint(other)

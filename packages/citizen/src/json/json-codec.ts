@@ -62,8 +62,9 @@ export class JsonCodec<Output> {
   }
 
   /**
-   * Serializes the schema's input, since its output may not be JSON or valid input. The string is validated as a reader
-   * would validate it, so it is sure to be readable, and later changes to `value` do not matter.
+   * Serializes `value` as given. The schema's output is not stored, since it may be neither JSON nor valid input. The
+   * resulting string is then validated as a reader would validate it. So it is sure to be readable, and later changes
+   * to `value` do not matter.
    */
   encode(key: string, value: unknown): Soon<Decoded<Output>> {
     return this.decode(key, jsonOf(key, value), 'The value for')
@@ -75,8 +76,11 @@ export class JsonCodec<Output> {
   }
 
   /**
-   * Whether `expected`, the `if` of a `cas`, equals the stored JSON or its schema output. The output does not count if
-   * it is also the input for another value: 5000 may mean seconds, while a stored 5 is read as 5000 ms.
+   * Whether `expected`, the `if` of a `cas`, matches the stored value. The caller may give it as it was written, or as
+   * the schema returned it.
+   *
+   * The second form is rejected if it is ambiguous. Suppose a schema converts seconds to ms, so that a stored 5 is read
+   * as 5000. An expected 5000 could also mean 5000 seconds, so it does not match.
    */
   async matches(key: string, stored: string, expected: string): Promise<boolean> {
     if (isSameJson(stored, expected)) return true
@@ -121,9 +125,9 @@ interface Zod4<Output> {
 }
 
 /**
- * Validates `value`, working around zod 4. Its `validate` first runs a schema synchronously and drops the promise of an
- * async refinement, whose rejection would crash Node. `run` drops no promise, and unlike `safeParseAsync` keeps a
- * synchronous schema synchronous.
+ * Validates `value`, working around zod 4. Zod's `validate` first tries a schema synchronously, and drops the promise
+ * of any async refinement. If that promise rejects, Node crashes. Zod's internal `run` drops no promise. We prefer it
+ * to `safeParseAsync`, which would make every schema asynchronous.
  */
 function validate<Output>(
   schema: StandardSchema<unknown, Output> & Zod4<Output>,
@@ -143,7 +147,7 @@ function validate<Output>(
 
 export function jsonOf(key: string, value: unknown): string {
   try {
-    // The key is only quoted for an error, since that takes longer than the JSON.
+    // Pass an empty name, and add the key only on an error: quoting the key takes longer than serializing the value.
     return exactJson(value, '')
   } catch (error) {
     if (!(error instanceof InexactJson)) throw error

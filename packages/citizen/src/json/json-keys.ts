@@ -156,7 +156,8 @@ export class JsonKeys<Input, Output = Input> {
       const swap = (more?: object) =>
         cas(this.#parts.calls, whole, { ...plain, to, ...more } as CasChange, { ...rest, ...budget.rest() })
       let swapped = await swap()
-      // The law compares strings, so retry if the stored string is another spelling of the expected value.
+      // The law compares strings, so the same value fails to match if its JSON differs, as in property order. In that
+      // case, retry with the exact stored string.
       while (
         !swapped.ok &&
         swapped.value !== null &&

@@ -1,14 +1,17 @@
 import { DEPTH_MAX, fieldOf, fingerprint, isFields, namesOf } from './fingerprint.js'
 
-/** Appends `step` to a shape. A shape is a path without array indexes, so it survives a schema that sorts arrays. */
+/**
+ * Appends `step` to a shape. A shape is a path without array indexes, so it stays the same if a schema sorts an array.
+ */
 export const shapeBelow = (shape: string, step: string | number): string =>
   shape + (typeof step === 'number' ? '[]' : `${step.length}"${step}"`)
 
 const NO_FIELDS: ReadonlyMap<string, Origin> = new Map()
 
 /**
- * Pairs a part of a stored value (`stored`) with the schema's output for it (`seen`). It is recorded before `update`'s
- * function runs, which may mutate its argument. A side that does not have the part is undefined.
+ * Pairs a part of a stored value (`stored`) with the schema's output for it (`seen`). Either is undefined if the part
+ * exists only on the other side. The pairs are recorded before `update`'s function runs, since it may mutate its
+ * argument.
  */
 export class Origin {
   readonly stored: unknown
@@ -24,7 +27,7 @@ export class Origin {
   isReordered = false
   /** Whether `seen` was paired with `stored` only by array position, which is wrong if the schema sorts the array. */
   isGuessed = false
-  /** The array items indistinguishable from this one, itself included. */
+  /** For an array item: the items that the pairing could not tell apart from this one, including itself. */
   peers: readonly Origin[] | null = null
 
   constructor(stored: unknown, seen: unknown, shape = '', parents: readonly unknown[] = []) {
@@ -56,7 +59,10 @@ export class Origin {
     return found
   }
 
-  /** Pairs stored array items with output items by what the schema leaves unchanged, such as ids. */
+  /**
+   * Works out which stored array item produced each item of the schema's output. It matches them by the fields that the
+   * schema leaves unchanged, such as ids.
+   */
   #pair(stored: unknown[], seen: unknown[], originOf: (stored: unknown, seen: unknown) => Origin): void {
     const names = namesOf(seen.find(isFields))
     const marks = [(item: unknown) => item, ...names.map((name) => (item: unknown) => fieldOf(item, name))].filter(

@@ -10,7 +10,7 @@ export type JsonChange<Value> = { readonly key: string; readonly version: number
 )
 export type JsonEvent<Value> = WatchEvent<Value, JsonChange<Value>>
 
-/** A prefix that is full of other data must not flood the log. */
+/** Limits the warnings about invalid values, so that a prefix full of unrelated data does not flood the log. */
 const WARNINGS_A_MINUTE = 10
 
 /** Decodes the entries of lists, watches and mirrors. Invalid values are reported and skipped. */

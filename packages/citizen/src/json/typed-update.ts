@@ -13,9 +13,11 @@ const LARGE = 32 * 1024
 const COPY_ADVICE = 'Give the items of a list ids and change them in place, or replace the whole value with cas.'
 
 /**
- * `update`'s function gets a schema's output, and its result is stored as the schema's input. This class keeps that
- * round trip from changing what the function has not touched. A Standard Schema can be neither inspected nor inverted,
- * so each candidate encoding is tested by decoding it.
+ * Keeps a typed `update` from changing what its function has not touched. The function gets the schema's output, but
+ * its result is stored as the schema's input. Written naively, fields that the schema strips would be lost, and
+ * converted ones would be converted twice.
+ *
+ * A Standard Schema can be neither inspected nor inverted, so this class tests each candidate encoding by decoding it.
  */
 export class TypedUpdate<Output> {
   readonly #codec: JsonCodec<Output>
@@ -41,7 +43,8 @@ export class TypedUpdate<Output> {
     const merged = await this.#merge(result)
     const rounded = roundedIn(this.#text)
     if (rounded.size === 0) return merged
-    // Numbers that the function itself returned are its own responsibility.
+    // Refuse only if a rounded integer came from the stored JSON. If the function itself returned that number, write
+    // it.
     for (const { value } of partsOf(result)) rounded.delete(value)
     for (const { value, path } of partsOf(JSON.parse(merged.text)))
       if (rounded.has(value))
@@ -65,8 +68,9 @@ export class TypedUpdate<Output> {
           `may be a copy that would lose stored fields which the schema does not know. ${COPY_ADVICE}`,
         )
     if ([...draft.missing].every((shape) => carried.has(shape))) return await this.#write(draft, carried, true)
-    // The schema renames some of the missing stored fields, so the function saw them under other names. Keep them only
-    // if the function returned their values unchanged.
+    // Some stored fields are absent from the result, yet affect the schema's output. So the schema renames them, and
+    // the function saw them under other names. First try without these fields. If that fails, keep them, provided that
+    // the value then reads back as the function's result.
     return await this.#write(draft, carried, false).catch(async (error) => {
       const whole = await this.#write(draft, draft.missing, false).catch(() => null)
       if (whole === null || fingerprint(whole.value) !== fingerprint(result)) throw error
@@ -76,8 +80,8 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Returns the `shapes` that the schema ignores: without them the value decodes the same, so the function cannot have
-   * seen them.
+   * Returns those of the fields in `shapes` that the schema ignores. A field is ignored if the value decodes the same
+   * without it, so `update`'s function cannot have seen it.
    */
   async #ignoredAmong(shapes: readonly string[]): Promise<readonly string[]> {
     if (shapes.length === 0) return []
@@ -92,10 +96,13 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Encodes a draft. At first it restores as few stored parts as possible: given the old version number back, a
-   * migrating schema would migrate the function's changes too. The rest is restored if that does not change the decoded
-   * value.
-   * @param mayDerive whether a field that the schema computes from others may change with them
+   * Encodes the function's result. A part that the function left unchanged can be written as it was returned, or in its
+   * stored form.
+   *
+   * At first, use as few stored forms as possible. For example, if a migrating schema got its old version number back,
+   * it would migrate the function's changes too. Afterwards, restore the other stored forms if the value still decodes
+   * the same.
+   * @param mayDerive whether an unchanged field may read differently, if the schema computes it from others
    */
   async #write(draft: Draft, carried: Choice['carried'], mayDerive: boolean): Promise<Decoded<Output>> {
     const shapesWhere = (holds: (origin: Origin) => boolean) =>
@@ -148,7 +155,10 @@ export class TypedUpdate<Output> {
   }
 }
 
-/** Returns one part for each shape at which `output` is missing untouched parts. */
+/**
+ * Finds the parts that the function left untouched, but that read back differently in `output`. Returns one example per
+ * shape (a path without array indexes).
+ */
 function changedIn(output: unknown, untouched: readonly Untouched[]): Untouched[] {
   if (untouched.length === 0) return []
   const found = groupBy(partsOf(output), ({ shape }) => shape)

@@ -20,7 +20,10 @@ export interface AtomicallyOptions extends WriteOptions {
     | undefined
 }
 
-/** Errors that reject a transaction before its conditions are checked, so inconsistent reads may be the real cause. */
+/**
+ * Errors that reject a transaction before its reads are validated. The function may have built a bad transaction only
+ * because it saw inconsistent reads, so those are checked before the error is reported.
+ */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
 const ATOMICALLY: TxCall = {
@@ -44,8 +47,8 @@ export async function atomically<T>(
 }
 
 /**
- * One call of `atomically`. Its keys are known only after its function has run, so only then does it queue for a turn
- * at them.
+ * One call of `atomically`. A citizen's calls that write the same key take turns, to avoid conflicts. This call's keys
+ * are known only after its function has run once, so it joins their queues only then.
  */
 class AtomicCall {
   readonly #parts: UpdateParts
@@ -53,14 +56,20 @@ class AtomicCall {
   readonly #fence: Fence
   readonly #plainReads: PlainReads
   #turn: Turn | undefined
-  /** This call's place among those that write a key after a plain get (`citizen.get` instead of `tx.get`). */
+  /**
+   * This call's place in a second queue, for calls that read a key with `citizen.get` instead of `tx.get`, and then
+   * write it.
+   */
   #plainTurn: Turn | undefined
   /**
-   * The keys that the function reads through `tx`. Unlike for plain gets, the call must wait for its turn in their
-   * queues.
+   * The keys that the function reads through `tx`, and for which the call has queued. It must wait for its turn at
+   * these. For keys read with `citizen.get`, it may give up waiting.
    */
   #txKeys: readonly string[] = []
-  /** Key states that the next attempt need not read. None is older than this call's own reads. */
+  /**
+   * Values that the next attempt can use without reading them again. Each is at least as recent as this call's own read
+   * of that key.
+   */
   #known: States = new Map()
   #longestRunMs = 0
 
@@ -104,10 +113,12 @@ class AtomicCall {
   }
 
   /**
-   * Returns how many more ms this call may spend protecting plain gets (`citizen.get` instead of `tx.get`). That must
-   * not cost it its deadline, since its writes may not depend on them: a correct program may merely log the old value.
-   * Time is also reserved for other calls queued at the same keys.
-   * @param turnMs the duration of a turn to assume until one is measured
+   * Returns how many more ms this call may spend on conflicts at keys that its function read with `citizen.get` instead
+   * of `tx.get`.
+   *
+   * Checking such reads is optional, and must not make the call miss its deadline: a correct program may merely log the
+   * old value. Time is also reserved for the other calls queued at the same keys.
+   * @param turnMs how long to assume that each queued call takes, until that has been measured
    */
   #spareMs(turnMs = 0): number {
     const { turns, clock } = this.#parts
@@ -135,7 +146,8 @@ class AtomicCall {
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
-      // Reads share the deadline. If the function was waiting for one, that read's error is the real cause.
+      // The function's reads have the same deadline as the function. If it timed out while waiting for a read, throw
+      // that read's error, which names the real cause.
       await Promise.all(underWay)
       throw error
     }
@@ -145,7 +157,8 @@ class AtomicCall {
   async #confirm<T>(attempt: Attempt, ending: Ending<T>): Promise<Ending<T> | null> {
     const { reads, writes } = attempt
     if ('error' in ending) {
-      // A call inside the function may have taken effect, and a retry would repeat it.
+      // The function threw an unknown outcome, so a write that it made outside of `tx` may have passed. Do not run it
+      // again, which could repeat that write.
       if (ending.error instanceof ParliamentError && ending.error.outcome === 'unknown') return ending
       return wereTrueTogether(reads) || (await this.#pass(reads, NO_FENCE, [])) !== null ? ending : null
     }
@@ -180,7 +193,7 @@ class AtomicCall {
     }
   }
 
-  /** Hands the committed key states to the next calls in the queues. */
+  /** Passes the committed values to the calls queued for these keys, so that they need not read them. */
   #tellTurn({ reads, writes }: Attempt, decree: number): void {
     for (const [key, read] of reads) {
       const put = writes.get(key)
@@ -195,9 +208,9 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    // After a conflict on a plain get (`citizen.get` instead of `tx.get`), let the calls queued for the key go first,
-    // since this call may need many more runs. If it has no time to wait for them, it keeps its place, and its own
-    // attempts serve to estimate the queue's speed.
+    // If the conflict was at a key read with `citizen.get` instead of `tx.get`, this call may need many more runs. So
+    // it gives up its turn, and lets the queued calls go first. If it has no time to wait for them, it keeps its turn.
+    // The duration of its attempt is then recorded, as an estimate of how fast the queue moves.
     const isPlain = (each: string) => this.#plainReads.hasAdopted(each)
     const pauseMsMax = changed.some(isPlain) ? this.#spareMs(this.#longestRunMs) : Infinity
     const yields = changed.some(isPlain) && pauseMsMax > 0
@@ -206,14 +219,17 @@ class AtomicCall {
     else if (pauseMsMax === 0) for (const each of this.#txKeys) turns.backlog.noteTurn(each, clock.now() - begunAt)
     if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
-    // Queue for the changed keys too, even if only read: otherwise this citizen's own writes could starve the call.
+    // Also queue for changed keys that the function only reads. Otherwise this citizen's own updates could keep
+    // changing them, and starve this call.
     if (yields || !changed.every((each) => isPlain(each) || waitsFor(each)))
       await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
   }
 
   /**
-   * Waits for a turn at `keys`. Calls with plain gets first queue among themselves, so that `update` and `tx.get`,
-   * which must have a turn, find only one of them ahead.
+   * Waits until this call is first in the queues of `keys`.
+   *
+   * Calls that read a key with `citizen.get` pass through a separate queue first, so only one of them at a time is in
+   * the key's main queue. This keeps them from delaying `update` and `tx.get`, which cannot skip the wait.
    * @param reads this call's latest reads, of all keys
    */
   async #takeTurn(keys: readonly string[], reads: States): Promise<void> {
@@ -237,8 +253,8 @@ class AtomicCall {
   }
 
   /**
-   * Waits for `turn` and refreshes `#known`. A turn needed only for plain gets is abandoned when the spare time runs
-   * out.
+   * Waits until this call is first in the queues of `keys`, and refreshes `#known`. If all these keys were read with
+   * `citizen.get`, the wait is optional, and ends when the call has no more time to spare.
    */
   async #awaitTurn(turn: Turn, keys: readonly string[]): Promise<void> {
     const reads = this.#known
@@ -248,8 +264,9 @@ class AtomicCall {
       const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
       const cancel = isPlain ? this.#parts.clock.after(this.#spareMs(this.#longestRunMs), turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // Keys that this call did not queue for may have changed during the wait, so read them again, except plain gets
-      // that a new run repeats anyway.
+      // The queues supply the latest values of `keys`. Any other key may have changed during the wait, so read again.
+      // That is unnecessary for a key read with `citizen.get` if the function will run again, since it then repeats
+      // that get.
       const runsAgain = changedKeys(reads, told()).length > 0
       const isUnknown = (key: string) => !keys.includes(key) && !(runsAgain && this.#plainReads.hasAdopted(key))
       if (turn.readsAnew || [...reads.keys()].some(isUnknown)) return await this.#readAnew(reads)
@@ -266,9 +283,10 @@ class AtomicCall {
 }
 
 /**
- * Whether the reads alone prove a moment at which all were current, which saves a validating decree. A value was
- * current from its version until its read. A missing key is known to be missing only as of its read, since it may have
- * been created and deleted.
+ * Whether all reads were certainly current at one common decree. If so, no further decree is needed to validate them.
+ *
+ * A value was current from its version up to the decree of its read. A missing key is known to be missing only at its
+ * read, since it may have existed just before. The reads agree if all these ranges overlap.
  */
 export function wereTrueTogether(reads: States): boolean {
   const earliest = Math.min(...[...reads.values()].map(({ decree }) => decree))

@@ -47,7 +47,8 @@ export class Attempt implements Tx {
   readonly #checks = new Map<PutStep, Promise<PutStep>>()
   #size: number
   /**
-   * The first failed read. No condition guards such a read, so the call fails even if the function catches the error.
+   * The first failed read. The call fails even if the function catches that error, since the commit cannot validate a
+   * read that returned no version.
    */
   #failure: { readonly error: unknown } | null = null
   #excess: ParliamentError | null = null
@@ -55,8 +56,8 @@ export class Attempt implements Tx {
   wrongValue: unknown = null
   #isOver = false
   /**
-   * Whether to call `onLate`: the function returned in time, so the transaction may commit, and no late use was
-   * reported yet.
+   * Whether using `tx` after the function has returned should be reported to `onLate`. Only the first such use is
+   * reported, and only if the transaction can still commit.
    */
   #reportsLateUse = false
   /** The error that ended the transaction while its function was still running. */
@@ -112,7 +113,10 @@ export class Attempt implements Tx {
     this.#isOver = true
   }
 
-  /** Adds a read that the function made outside of `tx`. @returns false if the transaction is full */
+  /**
+   * Adds a read that the function made outside of `tx`, so that the commit validates it too.
+   * @returns false if the transaction is full
+   */
   adopt(key: string, state: KeyState): boolean {
     if (this.#size >= TRANSACTION_SIZE_MAX) return false
     this.#size += 1
@@ -155,7 +159,8 @@ export class Attempt implements Tx {
   putLater(key: string, value: string | PromiseLike<string>, given: TxPutOptions = {}): void {
     const options = optionsMeant('put of atomically', given)
     const earlier = this.writes.get(key)
-    // Only a key's last write is sent, so with `keepTtl` it inherits the TTL of the write that it replaces.
+    // Only a key's last put is sent. If this put has `keepTtl` and replaces an earlier one in the transaction, it must
+    // keep that put's TTL.
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
     const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
@@ -188,7 +193,10 @@ export class Attempt implements Tx {
     }
   }
 
-  /** Checks that the transaction is open, and counts `key` toward its size limit unless `among` has it. */
+  /**
+   * Checks that the transaction is still open and has room for `key`. A key that is already in `among` takes no further
+   * room.
+   */
   #admit(key: string, among: ReadonlyMap<string, unknown>): void {
     checkText('key', key)
     if (this.#isOver) throw this.#usedLate(key)

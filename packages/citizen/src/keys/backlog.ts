@@ -1,4 +1,7 @@
-/** Statistics of one key's queue: its current calls, and the turns completed since it was last empty. */
+/**
+ * Statistics of the queue in which updates of one key take turns: how many calls are in it, and how long the finished
+ * ones took since it was last empty.
+ */
 interface Demand {
   calls: number
   turns: number
@@ -6,11 +9,11 @@ interface Demand {
   longestMs: number
 }
 
-/** Estimates how long the calls queued for a turn at a key will take. */
+/** Estimates how long the updates that are queued for a key will take. */
 export class Backlog {
   readonly #demands = new Map<string, Demand>()
 
-  /** Counts a call until `remove`. */
+  /** Counts a call as queued for `key`, until `remove` is called. */
   add(key: string): void {
     const demand = this.#demands.get(key) ?? { calls: 0, turns: 0, totalMs: 0, longestMs: 0 }
     this.#demands.set(key, demand)
@@ -31,9 +34,9 @@ export class Backlog {
   }
 
   /**
-   * Estimates the ms that all queued calls but one will need. The average omits the longest turn, so that one stall
-   * does not skew it.
-   * @param assumedMs the duration of a turn until two were measured
+   * Estimates how many ms the other calls queued for `key` will need, from the average of the finished ones. The
+   * slowest is left out, so that one stall does not skew the average.
+   * @param assumedMs the duration to assume per call, until two have been measured
    */
   othersMs(key: string, assumedMs: number): number {
     const demand = this.#demands.get(key)

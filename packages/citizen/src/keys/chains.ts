@@ -6,7 +6,10 @@ import type { Stored } from '../calls/law-calls.js'
 
 /** The most updates in one chain. */
 const UPDATES_MAX = 32
-/** The maximum characters in one chain's values, since one conflicting write wastes them all. */
+/**
+ * The maximum total characters of the values in one pipeline of updates. If another client's write gets in first, all
+ * of them were sent in vain.
+ */
 const CHARS_MAX = 64 * 1024
 
 /** A key's state as of a decree. */
@@ -42,7 +45,10 @@ export class SentWrite implements Basis {
     this.#resolve(result)
   }
 
-  /** Returns this write's sequence number in `session`, or else 0, which matches no write. */
+  /**
+   * Returns this write's sequence number, by which a later write in `session` can refer to it. If it was not sent in
+   * that session, returns 0, which matches no write.
+   */
   seqIn({ session }: PetitionId): number {
     return this.id?.session === session ? this.id.seq : 0
   }
@@ -59,7 +65,9 @@ export class Chain<Member> {
   readonly #first: SentWrite
   #last: SentWrite
   #chars: number
-  /** The member whose function is running. No update can join until it calls `handOn`. */
+  /**
+   * The update whose function is running. The next update needs its result, so none can join until it calls `handOn`.
+   */
   #working: Member | null = null
 
   constructor(member: Member, first: SentWrite) {
@@ -87,14 +95,21 @@ export class Chain<Member> {
     return this.#chars + value.length <= CHARS_MAX
   }
 
-  /** @returns the write that the new member builds on */
+  /**
+   * Adds an update to the pipeline.
+   * @returns the write that it builds on
+   */
   admit(member: Member): SentWrite {
     this.#members.add(member)
     this.#working = member
     return this.#last
   }
 
-  /** Lets the next update join, if `member` is the one running. @param write null if `member` writes nothing */
+  /**
+   * Records that the function of `member` has finished, so that the next update can join. Does nothing unless `member`
+   * is the one running.
+   * @param write null if `member` writes nothing
+   */
   handOn(member: Member, write: SentWrite | null): void {
     if (this.#working !== member) return
     this.#working = null

@@ -16,8 +16,9 @@ export interface ExpireOptions extends WriteOptions {
 const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { ttlMs: null } for a permanent key'
 
 /**
- * The lifetime for making a key permanent that has no TTL. Below feature level 4, reads do not report leases, so a
- * plain write could drop one unnoticed. A write that keeps the TTL is refused at those levels.
+ * Used when a key without a TTL is to be made permanent. Below feature level 4, reads do not report leases, so a plain
+ * write could remove the key's lease unnoticed. "Keep the TTL" has the same effect as a plain write here, but those
+ * levels refuse it.
  */
 const STILL_PERMANENT: Lifetime = { kind: 'kept ttl', lease: undefined }
 
@@ -39,7 +40,8 @@ export async function expire(
   const turn = parts.turns.enter([key])
   try {
     if (!turn.hasBegun()) {
-      // Read before queueing, so that an outage fails with its real cause, not with a queue timeout.
+      // Read once before waiting behind other updates of the key. During an outage this read fails with the real cause,
+      // whereas the wait would only time out.
       await read()
       await budget.awaitTurn(turn.begun, key)
     }

@@ -30,8 +30,9 @@ type Held = { readonly held: string; readonly token: number }
 export const NO_FENCE: Fence = { conditions: [], lock: undefined }
 
 /**
- * Parses the option `lock`. The options may also be a lock themselves, since `put(key, value, lock)` compiles.
- * @throws ParliamentError BAD_REQUEST if malformed, since ignoring it would let a program write after losing its lock
+ * Parses the option `lock`. A lock passed in place of the options counts too, since `put(key, value, lock)` compiles.
+ * @throws ParliamentError BAD_REQUEST for a malformed lock. Ignoring it would let a program write after losing its
+ * lock.
  */
 export function fenceIn(options: WriteOptions): Fence {
   const { lock = options, locks, token } = Object(options)
@@ -45,7 +46,9 @@ export function fenceIn(options: WriteOptions): Fence {
   return NO_FENCE
 }
 
-/** Returns a better error if invalid `options` hold a lock under another name, which is the likelier mistake. */
+/**
+ * Returns a more helpful error for invalid `options` that hold a lock under a name other than `lock`; otherwise null.
+ */
 export function misnamedLockIn(options: unknown): ParliamentError | null {
   const [name] = Object.entries(Object(options)).find(([, value]) => conditionsOf(value) !== null) ?? []
   return name === undefined ? null : misnamedLock(name)
@@ -65,7 +68,8 @@ function conditionsOf(lock: unknown): Held[] | null {
 }
 
 /**
- * Rejects the option `lock` for a call that cannot be fenced. A lock passed as the options, for its signal, is allowed.
+ * Rejects the option `lock` for a call that cannot be made conditional on a lock. Passing the lock itself as the
+ * options is allowed, as a way to pass its `signal`.
  * @throws ParliamentError BAD_REQUEST
  */
 export function refuseFence(place: string, given: unknown, advice: string): void {
@@ -86,8 +90,8 @@ export function restOf(calls: LawCalls, limits: CallOptions | undefined, begunAt
 }
 
 /**
- * Checks that the fence's locks are held. Tokens are never reused, so a lock that is held now was also held at the
- * write's earlier decree.
+ * Checks that the locks are still held. After a failed write, this shows whether a lost lock was the cause. Tokens are
+ * never reused, so a lock that is held now was also held when the write was applied.
  * @throws ParliamentError LEASE_ENDED
  */
 export async function checkHeld(calls: LawCalls, { conditions, lock }: Fence, limits: CallOptions): Promise<void> {

@@ -4,25 +4,34 @@ import { DEADLINE_MS } from '../defaults-and-limits.js'
 import type { CallOptions } from '../options.js'
 
 /**
- * A priest's copy of the state, from which it serves a list's later pages. It expires a minute after the last request.
+ * A snapshot that a priest keeps in order to serve a list's later pages. It expires a minute after the last request.
  */
 export interface View {
   readonly clock: Clock
   readonly ask: (question: () => Uint8Array, limits: CallOptions) => Promise<unknown>
-  /** Builds a query for the start of the list. Querying its end would tell the priest that the reader is done. */
+  /**
+   * Builds the query that keeps the snapshot alive. It asks for the start of the list, since a query that reached the
+   * end would let the priest discard the snapshot.
+   */
   readonly beginning: () => Uint8Array
   readonly isFirstPage: boolean
   readonly everyMs: number
-  /** Whether a timer also refreshes the view. Only for readers that are sure to end their loop. */
+  /**
+   * Whether a timer keeps the snapshot alive even while nothing is read. Only for readers that are sure to end their
+   * loop, since only that stops the timer.
+   */
   readonly isHeld?: boolean | undefined
 }
 
-/** Yields a page's items, and keeps the view alive as they are consumed, so an abandoned list costs nothing. */
+/**
+ * Yields a page's items, and keeps the priest's snapshot alive while they are being read. If the reader abandons the
+ * list, the refreshes stop and the snapshot expires.
+ */
 export function* keepingView<Item>(items: readonly Item[], view: View): Generator<Item> {
   const { clock, ask, everyMs, isHeld } = view
-  // When a priest must evict views, it prefers to keep those that have served a later page. Many loops are abandoned in
-  // their first page, and their views should not displace those of new lists. So the first page is refreshed with an
-  // empty question, which does not count as a page request.
+  // When a priest has too many snapshots, it prefers to keep those that have served a second page. Many lists are
+  // abandoned in their first page, and should not get that preference. So during the first page, refresh with an empty
+  // question, which does not count as a page request.
   const question = view.isFirstPage ? () => EMPTY_QUESTION : view.beginning
   let dueAt = clock.now() + everyMs
   function refreshIfDue(): void {
@@ -32,7 +41,7 @@ export function* keepingView<Item>(items: readonly Item[], view: View): Generato
     const ended = () => {
       dueAt = now + everyMs
     }
-    // Not awaited: if the view is lost, the request for the next page reports it.
+    // Not awaited: if the snapshot is gone, the request for the next page reports that.
     ask(question, { deadlineMs: DEADLINE_MS }).then(ended, ended)
   }
   let stopTimer = () => {}

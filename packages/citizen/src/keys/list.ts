@@ -56,7 +56,8 @@ export interface Page<E = Entry> {
 }
 
 /**
- * Requests a page. `copy` identifies the priest's state copy for a later page; null makes the priest keep a new copy.
+ * Requests a page. For the first page `copy` is null, which makes the priest keep a snapshot. For later pages, `copy`
+ * identifies that snapshot.
  */
 export type ListInquiry = <T>(
   build: () => Uint8Array,
@@ -122,8 +123,8 @@ function rangeOf({ prefix, from, to }: KeyRange): ListRange {
 }
 
 /**
- * Returns the key if `from` is a maximum-length key plus NUL. Programs append NUL to resume after a key, but a priest
- * would reject this one as too long.
+ * To resume after a key, programs append NUL to it and pass that as `from`. If the key has the maximum length, a priest
+ * would reject this as too long. Returns the key in that case, and otherwise null.
  */
 function longestKeyBefore(from: unknown): string | null {
   const key = typeof from === 'string' && from.endsWith('\0') ? from.slice(0, -1) : ''
@@ -142,7 +143,9 @@ export function pageOf(decree: number, by: string, body: Uint8Array): Page {
   }
 }
 
-/** Parses a page's `next`: the priest that keeps the state copy, its decree, and the page's last key. */
+/**
+ * Parses a page's `next`: the priest that keeps the list's snapshot, the snapshot's decree, and the page's last key.
+ */
 function placeFrom(next: unknown): StateCopy & { readonly key: string } {
   const [, by = '', decree = '', key = ''] =
     /^([^/]*)\/(\d{1,16})\/(.+)$/s.exec(typeof next === 'string' ? next : '') ?? []
@@ -155,13 +158,13 @@ function placeFrom(next: unknown): StateCopy & { readonly key: string } {
 export interface ListReader {
   readonly list: ListInquiry
   readonly clock: Clock
-  /** The prefix of a `JsonKeys`, which the program's keys omit. */
+  /** For a typed list (`JsonKeys`): the prefix that is stripped from the keys that the program sees. */
   readonly prefix?: string
 }
 
 /**
- * How often to refresh the priest's state copy. A refresh reads one key, so it can be frequent, which leaves the reader
- * nearly a minute per entry.
+ * How often to refresh the priest's snapshot, which expires after a minute without requests. A refresh is cheap, so it
+ * can be frequent. The reader may then spend nearly the whole minute on one entry.
  */
 const REFRESH_MS = 1_000
 

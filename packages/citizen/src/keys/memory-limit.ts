@@ -54,7 +54,8 @@ export async function limitPrefix(
 }
 
 /**
- * Sets the store's memory limit. The client compares it with the priests' heaps, since the law must be deterministic.
+ * Sets the store's memory limit, and warns if it is too high for a priest's heap. The client does that check, because
+ * heap sizes differ between priests and the law must be deterministic.
  */
 export async function limitMemory(
   calls: LawCalls,

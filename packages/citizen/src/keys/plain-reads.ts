@@ -4,17 +4,23 @@ import { storedIn } from '../calls/law-calls.js'
 import { type InquiryOptions, levelFrom } from '../options.js'
 import type { KeyState } from './turns.js'
 
-// A "plain get" is a `citizen.get` in place of `tx.get` inside `atomically`. Unchecked, it would let the function
-// overwrite concurrent writes. Async context identifies the run that made the get, so that its transaction can check
-// it.
+// Inside `atomically`, a program may read a key with `citizen.get` by mistake, instead of `tx.get`. Writing the key
+// based on such a "plain get" could overwrite a concurrent write. This file uses async context to find the transaction
+// that a plain get belongs to, so that the commit can validate that read too.
 
-/** The maximum characters of values that a run remembers, since it may scan the whole store. */
+/**
+ * The maximum characters of values to remember from the `citizen.get` calls of one `atomically` function, which might
+ * scan the whole store.
+ */
 const KEPT_CHARS_MAX = 16 * 1024 * 1024
 
-/** The interval between warnings about unchecked gets. They repeat because each may have lost an update. */
+/**
+ * The minimum time between warnings about a `citizen.get` that `atomically` could not validate. The warning repeats,
+ * because each such read may have lost an update.
+ */
 const WARNING_PAUSE_MS = 60_000
 
-/** Reasons why the transaction cannot check a plain get. */
+/** Reasons why a transaction cannot validate a read made with `citizen.get`, as worded in the warning. */
 const UNCHECKED = {
   stale: 'its level may give a stale value',
   written: 'the function also writes that key outside of tx',
@@ -34,13 +40,19 @@ interface Attempt {
 /** One run of the function of `atomically`. */
 interface Run {
   readonly call: PlainReads
-  /** The first answer for each key; null once the function has ended. */
+  /**
+   * For each key read with `citizen.get`: the first answer, or why it cannot be validated. Null once the function has
+   * ended.
+   */
   gets: Map<string, KeyState | Unchecked> | null
   chars: number
 }
 
 const storage = asyncStorage<Run | undefined>()
-/** The current run where async storage is unavailable; known only until its first `await`. */
+/**
+ * The fallback for platforms without `AsyncLocalStorage`: the `atomically` function that is running, known only until
+ * its first `await`.
+ */
 let beginning: Run | undefined
 const openCalls = new Set<PlainReads>()
 
@@ -62,9 +74,15 @@ export class PlainReads {
   /** The warnings that this process has issued. */
   static warned = { ofChecked: false, ofUncheckedAt: Number.NEGATIVE_INFINITY }
   readonly citizen: object
-  /** The enclosing run, if nested. `close` clears it, or a job that restarts itself would leak every run. */
+  /**
+   * The run of the enclosing `atomically`, if this call is nested. `close` clears it. Otherwise a job that starts its
+   * next call from inside the current one would keep all earlier runs in memory.
+   */
   outer = currentRun()
-  /** Writes made outside of `tx` by all runs, since one that was not awaited may be sent during the next run. */
+  /**
+   * The keys and prefixes that the function has written outside of `tx`. Kept across retries, since a write that was
+   * not awaited may be sent during the next run.
+   */
   readonly written = { key: new Set<string>(), prefix: new Set<string>() }
   #run: Run | undefined
   #adopted: string[] = []
@@ -79,7 +97,7 @@ export class PlainReads {
     return Boolean(this.#run?.gets)
   }
 
-  /** Whether the last run has added a get of this key to its transaction. */
+  /** Whether the function's last run read this key with `citizen.get`, and that read was added to its transaction. */
   hasAdopted(key: string): boolean {
     return this.#adopted.includes(key)
   }
@@ -91,9 +109,10 @@ export class PlainReads {
   }
 
   /**
-   * Ends the run, and adds its plain gets of keys that `attempt` writes to the transaction's reads.
+   * Ends a run of the function. If it read a key with `citizen.get` and writes it through `tx`, that read is added to
+   * the transaction, so that the commit validates it.
    * @param attempt null if it will not commit
-   * @param isLate whether the call has no time left for a conflict
+   * @param isLate whether the call has no time left to retry after a conflict
    */
   endRun(attempt: Attempt | null, isLate = false): void {
     const gets = this.#run?.gets ?? []
@@ -114,7 +133,10 @@ export class PlainReads {
     }
   }
 
-  /** Removes one adopted get from a transaction that is too large. @returns false if there is none */
+  /**
+   * Shrinks a transaction that is too large, by removing one of the `citizen.get` reads that were added to it.
+   * @returns false if there is none
+   */
   withdrawOne(attempt: Attempt): boolean {
     const key = this.#adopted.pop()
     if (key === undefined) return false
@@ -135,7 +157,10 @@ export class PlainReads {
   }
 }
 
-/** Records a plain get in the innermost `atomically` run of `citizen`, if any. */
+/**
+ * Records a `citizen.get` that is made inside an `atomically` function of the same citizen. If calls are nested, the
+ * innermost gets the record.
+ */
 export function noteGet<Got extends KeyState>(
   citizen: object,
   key: string,
@@ -158,8 +183,9 @@ export function noteGet<Got extends KeyState>(
 }
 
 /**
- * Records a write, through any citizen, in the enclosing `atomically` runs. A run that checked a plain get of that key
- * would conflict with itself until its deadline. Without async storage, every running function may be the writer.
+ * Records a write that an `atomically` function makes outside of `tx`, through any citizen. A `citizen.get` of that key
+ * must then not be validated: the function's own write would cause a conflict on every retry. Without
+ * `AsyncLocalStorage` the writer is unknown, so the write is recorded for all running functions.
  */
 export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
   if (openCalls.size === 0) return
@@ -168,12 +194,15 @@ export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
     if (openCalls.has(run.call)) run.call.written[kind].add(name)
 }
 
-/** Calls `start` outside the current run, so that its gets are not attributed to that run. */
+/**
+ * Calls `start` outside the async context of any `atomically` function, so that its reads are not added to that
+ * transaction.
+ */
 export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
 
 /**
- * Warns once of a plain get that was checked. Tests would miss the mistake, since the check lapses only when a call is
- * short of time.
+ * Warns once about a `citizen.get` inside `atomically`, although this one was validated. Validation is skipped when a
+ * call is short of time, so without a warning the mistake would pass tests and fail under load.
  */
 function warnOfChecked(key: string): void {
   if (PlainReads.warned.ofChecked) return

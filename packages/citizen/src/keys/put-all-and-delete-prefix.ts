@@ -95,7 +95,8 @@ export async function writeAll(
     underWay.chars -= chars
     wake()
   }
-  // Write `bulky` first: below feature level 8 it is refused, and then no key must be written.
+  // Write the oversized entry first. A parliament below feature level 8 refuses it, and the call should then fail
+  // before it has written any other key.
   if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
     if (key === bulky?.[0]) continue
@@ -129,8 +130,8 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
 }
 
 /**
- * Validates the entries, and rejects duplicate keys, since concurrent writes may pass in any order. `bulky` is the
- * first entry too large for plain JSON.
+ * Validates the entries. Duplicate keys are rejected, since concurrent writes may pass in any order. Also returns
+ * `bulky`: the first entry that is too large for plain JSON, so that older priests cannot take it.
  */
 function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) => Write) {
   let bulky: readonly [string, string] | null = null

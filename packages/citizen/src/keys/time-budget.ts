@@ -9,15 +9,15 @@ import { retryPauseMs } from '../retry-backoff.js'
 import type { Turn } from './turns.js'
 
 /**
- * The fraction of its deadline after which a call stops waiting for others, since a later write would time out with an
- * unknown outcome.
+ * After this fraction of its deadline, a call stops waiting for other writers and fails. A write sent any later would
+ * probably time out with an unknown outcome.
  */
 const WAITS_UNTIL = 19 / 20
 /** The fraction of the deadline available for optional waits; the rest is for the write. */
 const SPARE_UNTIL = 2 / 3
 /**
- * An update function that runs longer loses its turn at the key, since it may be hung or waiting for another call on
- * that key.
+ * A citizen's updates of one key run one at a time. If an update's function takes longer than this, the next update may
+ * start, since the function may be hung or waiting for that very update.
  */
 export const TURN_MS = 1_000
 
@@ -33,7 +33,7 @@ export class TimeBudget {
   readonly #parts: BudgetParts
   readonly #limits: StepOptions & { readonly deadlineMs: number }
   readonly #wholeMs: number
-  /** Errors blame the account's limit if it delayed writes after this time. */
+  /** If the account's rate limit has delayed any write since this time, timeout errors name it as the cause. */
   readonly #slowedFrom: number
   readonly #endsAt: number
   readonly #waitsUntil: number
@@ -41,7 +41,10 @@ export class TimeBudget {
   #collisions = 0
   #key = ''
 
-  /** @param slowedMs how long the call stays slower after the account's limit has delayed a write */
+  /**
+   * @param slowedMs how far back, from the start of the call, a delay by the account's rate limit still counts as the
+   * cause of a timeout
+   */
   constructor(parts: BudgetParts, options: CallOptions = {}, slowedMs = 0) {
     const deadlineMs = parts.calls.deadlineMs(options.deadlineMs)
     this.#parts = parts
@@ -65,8 +68,8 @@ export class TimeBudget {
   }
 
   /**
-   * Called after a chained write has failed. @throws ParliamentError OVERLOADED if it is too late to wait for another
-   * turn
+   * Checks that there is still time to queue for `key` again, after a pipelined write has failed.
+   * @throws ParliamentError OVERLOADED
    */
   checkTurn(key: string): void {
     if (this.#parts.clock.now() >= this.#waitsUntil) throw this.#queueError(key)
@@ -107,7 +110,9 @@ export class TimeBudget {
   }
 
   /**
-   * Awaits `awaited`, while no request is in flight, until `until` or an abort. @param late builds the timeout error
+   * Awaits `awaited`, but rejects at `until` or on an abort. No request may be in flight, since the errors say that
+   * nothing was written.
+   * @param late builds the timeout error
    */
   #within<T>(awaited: PromiseLike<T>, until: number, late: () => ParliamentError): Promise<T> {
     const { clock } = this.#parts
@@ -134,8 +139,8 @@ export class TimeBudget {
   }
 
   /**
-   * Builds an OVERLOADED error. It blames the account's limit if that delayed writes, since a delayed write's condition
-   * goes stale and later updates wait behind it.
+   * Builds an OVERLOADED error. If the account's rate limit has delayed writes, the error names it as the cause: a
+   * delayed write is more likely to conflict, and holds up the updates behind it.
    */
   #overloaded(what: string, advice: string, reason?: 'conflict'): ParliamentError {
     const cause = this.#parts.calls.limitSince(this.#slowedFrom)

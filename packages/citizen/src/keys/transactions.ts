@@ -38,8 +38,8 @@ export type TransactStep =
   /** Reads a key. */
   | { readonly get: string }
 
-// The result of each `TransactStep`. That union must not grow, since users' wrappers and test doubles of `transact`
-// enumerate it; a new operation gets its own method.
+// The result of each kind of `TransactStep`. Do not add kinds: users' wrappers and test doubles of `transact` handle
+// each one, and would break. Give a new operation its own method instead.
 interface ResultsByStep {
   put: { /** The new version of the key. */ readonly version: number }
   increment: IncrementResult
@@ -100,7 +100,10 @@ const FIELDS = {
   then: itemFieldsOf(Object.fromEntries(STEP_NAMES.map((name) => [name, Object.keys(STEPS[name].fields)]))),
 }
 
-/** Maps each field to the kinds of item that allow it; empty if the field itself identifies a kind. */
+/**
+ * Maps each field to the kinds of step or condition that may have it, such as `by` to `increment`. The list is empty
+ * for a field that names a kind, such as `put`.
+ */
 type ItemFields = ReadonlyMap<string, readonly string[]>
 
 function itemFieldsOf(kinds: Readonly<Record<string, readonly string[]>>): ItemFields {
@@ -156,8 +159,8 @@ export function transact<const Then extends readonly TransactStep[], const Else 
 }
 
 /**
- * Validates and encodes a transaction, and records its writes with `noteWrite`. @throws ParliamentError BAD_REQUEST,
- * TOO_LARGE
+ * Validates and encodes a transaction. If it is made inside an `atomically` function, its writes are recorded there.
+ * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */
 function bodyOf(given: TransactRequest<readonly TransactStep[], readonly TransactStep[]>, fence: Fence): Uint8Array {
   if (typeof given !== 'object' || given === null || Array.isArray(given))
@@ -204,7 +207,8 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
     if (read === undefined && !(name === 'is' && value === null)) texts[`${place}.${name}`] = value as string
     checked[name] = read === undefined ? value : read(`${place}.${name}`, value)
   }
-  // Reject a field of another kind of item, which the law would ignore. The law itself rejects an item with no kind.
+  // Reject a field that belongs to another kind of step, such as `by` in a put, since the law would ignore it. An item
+  // that names no kind is left for the law to reject.
   const names = Object.keys(checked)
   for (const name of names.some((each) => fields.get(each)?.length === 0) ? names : []) {
     const owners = fields.get(name) ?? []

@@ -4,7 +4,10 @@ import { Chain, type KeyState, type SentWrite } from './chains.js'
 
 export type { KeyState }
 
-/** The keys are read again once per this many turns. That pause lets other citizens write during a long queue. */
+/**
+ * Queued updates of a key normally reuse the previous one's result. One in this many reads the key instead, and that
+ * short pause lets other citizens get a write in.
+ */
 const TURNS_PER_READ = 5
 
 /** A call's place in the queues of its keys. The call's turn begins when it is first in all of them. */
@@ -14,19 +17,27 @@ export interface Turn {
   hasBegun(): boolean
   /** Whether the call should read its keys again when its turn begins. */
   readonly readsAnew: boolean
-  /** Records a committed state for later calls in the queue. Ignores keys outside this turn. */
+  /**
+   * Records a committed value of `key`, for the calls behind this one. Ignores keys that this call has not queued for.
+   */
   saw(key: string, state: KeyState): void
   /** Returns the latest state seen by any call in `key`'s queue. Starting from it saves a read. */
   latest(key: string): KeyState | undefined
-  /** Lets later updates build on `write`, if this turn has begun. */
+  /**
+   * Starts a pipeline: the next updates may build on `write` before it is answered. Does nothing unless this call is
+   * first in the queue.
+   */
   beginChain(key: string, write: SentWrite): void
-  /** Resolves when the call joins a chain, or with null if its own turn begins first. */
+  /**
+   * Resolves when this call may build on the unanswered write of the update ahead. Resolves with null if it reaches the
+   * front of the queue first.
+   */
   follow(key: string): Promise<Following | null>
   /** Leaves the queues. Safe to call at any time, and repeatedly. */
   leave(): void
 }
 
-/** The place of an update in a chain. */
+/** An update's place in a pipeline, in which each update builds on the unanswered write of its predecessor. */
 export interface Following {
   readonly predecessor: SentWrite
   hasRoomFor(value: string): boolean
@@ -39,7 +50,7 @@ interface Place {
   readonly begun: Promise<void>
   readonly begin: () => void
   readsAnew: boolean
-  /** Set while the call is waiting to join a chain. */
+  /** Set while the call waits to join a pipeline of updates; called when it may. */
   join: ((following: Following) => void) | null
 }
 
@@ -50,13 +61,14 @@ interface Queue {
   /** When the current turn began. */
   begunAt: number
   latest?: KeyState
-  /** The latest chain, until all its members have left. They are at the front of `places`. */
+  /** The latest pipeline of updates, until all its members have left the queue. They are at the front of `places`. */
   chain: Chain<Place> | null
 }
 
 /**
- * Serializes a citizen's `update`, `expire` and `atomically` calls with one FIFO queue per key. Of calls that start
- * from the same version only one can succeed, and each of the others would waste a decree.
+ * Makes a citizen's `update`, `expire` and `atomically` calls take turns, with one FIFO queue per key. If they ran
+ * concurrently, they would all read the same version. Only one could succeed, and each of the others would waste a
+ * decree.
  */
 export class Turns {
   readonly backlog = new Backlog()
@@ -145,8 +157,8 @@ export class Turns {
 }
 
 /**
- * Lets the call directly behind a chain join it. No other may, so updates keep their order and none overtakes
- * `atomically`.
+ * Lets the next call in the queue join the pipeline of updates, if it is waiting to. Calls further back may not join,
+ * so updates keep their order and none overtakes an `atomically`.
  */
 function extendChain(queue: Queue): void {
   const { chain, places } = queue

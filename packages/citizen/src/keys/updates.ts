@@ -26,9 +26,9 @@ export type Updated<Value = string> = Stored<Value> & {
 /** Options of `update`. */
 export interface UpdateOptions extends PutOptions {
   /**
-   * Whether the key keeps its lease. Otherwise it outlives the program that holds the lease, and Node warns once unless
-   * you pass `false`. If the lease belongs to another account, or another entry of the rights file, the call rejects
-   * with `LEASE_ENDED`.
+   * Whether the key keeps its lease. By default the update removes the lease, so the key outlives the program that
+   * holds it. Node then warns once, unless you pass `false`. With `true`, the call rejects with `LEASE_ENDED` if the
+   * lease belongs to another account, or another entry of the rights file.
    */
   readonly keepLease?: boolean | undefined
 }
@@ -62,8 +62,8 @@ class UpdateCall {
   readonly #budget: TimeBudget
   readonly #turn: Turn
   /**
-   * The latest read of the key, kept for its lease: neither a failed write nor an earlier call in the queue reports
-   * that.
+   * The latest read of the key. Only a read reports the key's lease; the values that come from a failed write or an
+   * earlier update do not.
    */
   #lastRead: Pick<Got, 'version' | 'lease'> = { version: null }
 
@@ -90,8 +90,8 @@ class UpdateCall {
   async run(): Promise<Updated> {
     const [turn, key] = [this.#turn, this.#key]
     try {
-      // Read immediately, even if this update must queue. Then it fails like any call during an outage, and never
-      // mistakes a state from before it began for the current one.
+      // Read immediately, even if this update must wait behind others. During an outage it then fails like any other
+      // call. The read also ensures that it never starts from a value that was already outdated when it was called.
       const first = await this.#read()
       let hasFollowed = false
       while (!turn.hasBegun()) {
@@ -131,7 +131,7 @@ class UpdateCall {
   }
 
   /**
-   * Runs a chained update on the value of `predecessor`, a write that may still be in flight.
+   * Runs this update on the value of `predecessor`, the previous update's write, which may still be in flight.
    * @param first this call's initial read
    * @returns null if the update certainly had no effect, so that the function may run again
    */
@@ -142,7 +142,8 @@ class UpdateCall {
     else if (to !== null && predecessor.result === undefined && hasRoomFor(to))
       return await this.#writeAfter(predecessor, to, handOn)
     const old = await this.#budget.awaitTurn(predecessor.settled, this.#key)
-    // Retry if the predecessor failed, or may have been overwritten before this call began.
+    // Retry if the predecessor's write failed. Also retry if this call's own read is newer and shows another version:
+    // the function then ran on an outdated value.
     if (old === null || (first.decree > old.decree && first.version !== old.version)) return null
     if ('error' in ending) throw ending.error
     if (to === undefined) return await this.#unchanged(old)
@@ -158,8 +159,8 @@ class UpdateCall {
       const { ok, state } = await writing
       return ok ? state : null
     } catch (error) {
-      // The client may have moved to an older priest, which refuses chained writes. Retry; a refusal with another cause
-      // will recur.
+      // The client may have moved to an older priest, which refuses pipelined writes. So retry as an ordinary update.
+      // If the refusal had another cause, the retry reports it.
       const { code, outcome } = error as ParliamentError
       if (outcome === 'none' && (code === 'BAD_REQUEST' || code === 'FORBIDDEN')) return null
       throw error
@@ -179,7 +180,10 @@ class UpdateCall {
     return await this.#budget.awaitProgram('change', ending, this.#turn)
   }
 
-  /** Whether the write can be skipped. Not if a lease was given, since the key may have another one, or none. */
+  /**
+   * Whether the write can be skipped because it changes nothing. If the caller gave a lease, even the same value must
+   * be written, to attach the key to that lease.
+   */
   #isUnchanged(old: Basis, to: string | null): boolean {
     return to === old.value && (to === null || this.#lease === undefined)
   }
@@ -190,13 +194,14 @@ class UpdateCall {
   }
 
   /**
+   * Writes `to` if `condition` holds.
    * @param sent receives the write's id and result
    * @returns the key's new state; after a conflict it is valid only with `condition.tellsValue`
    */
   async #write(old: Basis, to: string | null, condition: Condition, sent: SentWrite | null) {
     const [key, keepLease, lease] = [this.#key, this.#keepLease, this.#lease]
-    // Below feature level 4, reads do not report leases. A write that keeps the TTL is refused at those levels, so
-    // `keepLease` cannot drop a lease unnoticed.
+    // With `keepLease`, ask to keep the TTL even if the key has none. Below feature level 4, reads do not report
+    // leases, so a plain write would drop the lease unnoticed. Those levels refuse a write that keeps the TTL.
     const keeps = old.ttlMs !== undefined || keepLease
     const lifetime: Lifetime = keeps
       ? { kind: 'kept ttl', lease: keepLease ? this.#lastRead.lease : lease }

@@ -22,23 +22,30 @@ export interface KeyTtl {
 }
 
 /**
- * How one call treats each option. A dropped option causes a warning, and must never gain an effect: programs pass in
- * their locks' options, whose `ttlMs` would then delete their keys.
+ * How one write method treats each option. `drops` means that the option is ignored with a warning. Never give a
+ * dropped option an effect later: programs reuse their lock options for writes, and the lock's `ttlMs` would then
+ * delete their keys.
  */
 interface Row {
   readonly lease: 'takes' | 'drops'
-  /** With `needs`, null is also accepted, and means permanent. */
+  /** `needs` means that the option is required. It may then be null, which makes the key permanent. */
   readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'drops'
-  /** `refusesFor` marks a part of a call, which takes no lock, deadline or signal. It holds the error's advice. */
+  /**
+   * `refusesFor` is for options that describe only part of a call, such as those of `tx.put`. These take no lock,
+   * deadline or signal. The string is the advice in the error.
+   */
   readonly lock: 'takes' | { readonly refusesFor: string }
   /**
-   * The options that only this call has. An entry may also override whether a misspelling of a shared option is
-   * rejected (`true`) or not (`'rare'`).
+   * The options that only this call has. A shared option may be listed too, to override how its misspellings are
+   * treated: `true` rejects them, and `'rare'` does not.
    */
   readonly own?: OptionNames
   /** The call to suggest when an option is dropped, with `?` in place of the option. */
   readonly instead?: string
-  /** Rejects a lease passed as the options. Other calls accept one, for its signal. */
+  /**
+   * Whether it is an error to pass a lease in place of the options. Other calls accept that, and use the lease's
+   * signal.
+   */
   readonly refusesLease?: true
 }
 
@@ -130,9 +137,10 @@ export function termsOf(call: WriteCall, options: GivenOptions | undefined, othe
 }
 
 /**
- * Converts a lease passed as the options to `{ lease }`, since its `ttlMs` would delete the key while the lease is
- * alive.
- * @throws ParliamentError BAD_REQUEST if the call would ignore a transaction, client or lease passed as the options
+ * If a lease was passed in place of the options, converts it to `{ lease }`. Otherwise the lease's own `ttlMs` field
+ * would be read as the key's TTL, and delete the key while the lease is alive.
+ * @throws ParliamentError BAD_REQUEST if the options are a transaction, a client, or a lease that this call would
+ * ignore
  */
 export function optionsMeant<Options extends GivenOptions>(call: WriteCall, given: Options): Options {
   if (typeof Object(given).put === 'function')

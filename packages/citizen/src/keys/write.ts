@@ -21,7 +21,7 @@ import { checkHeld, type Fence, NO_FENCE, notHeldError, restOf } from './fence.j
 import { noteWrite } from './plain-reads.js'
 
 // Describes a write of one key. `operationOf` chooses the law's operation for it, and `passWrite` sends that.
-// write-options.ts turns options into a lifetime and a fence.
+// `lifetime` and `fence` (the locks that must be held) come from the call's options; see write-options.ts.
 
 export interface Write<Value extends NewValue = NewValue> {
   readonly key: string
@@ -49,9 +49,15 @@ export const PERMANENT: Lifetime = { kind: 'permanent' }
 export type Has = { readonly is: string | null } | { readonly version: number }
 
 export interface Condition {
-  /** The key's expected value or version. `is: null` expects no key, and `after` the version created by that write. */
+  /**
+   * What the key must have for the write to happen: a value, or a version. `is: null` means that the key must not
+   * exist. `after` means the version created by an earlier write, which may still be in flight.
+   */
   readonly has: Has | { readonly after: SentWrite }
-  /** Whether a failed write returns the key's actual value. The session caches that answer, however large. */
+  /**
+   * Whether a failed write returns the key's actual value. That costs memory: the priests cache the answer for retries,
+   * however large it is.
+   */
   readonly tellsValue: boolean
 }
 
@@ -63,9 +69,10 @@ export type Operation =
   | ({ readonly op: 'chained' } & Parameters<typeof chainedTransaction>[0])
 
 /**
- * Chooses the simplest operation that implements a write, since it needs the lowest feature level and allows the
- * largest value. Only a transaction can check a lock or set a TTL.
- * @param id the write's session and sequence number, which a chained write needs to name its predecessor
+ * Chooses the simplest operation of the law that implements a write. Simpler operations work at lower feature levels
+ * and allow larger values. Only a transaction can check a lock or set a TTL.
+ * @param id the write's session and sequence number. A pipelined write needs the session to refer to the write before
+ * it.
  */
 export function operationOf({ key, value, lifetime, condition, fence }: Write, id?: PetitionId): Operation {
   const has = condition?.has

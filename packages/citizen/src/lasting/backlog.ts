@@ -8,8 +8,10 @@ export const BACKLOG_CHANGES = 4_096
 const BACKLOG_CHARS = 4 * 1024 * 1024
 
 /**
- * A consumer's position: after `cursor`, plus `count` changes of the next decree. A nonzero count is stored as
- * `CURSOR+COUNT`, which `watch` rejects, so a program that knows only cursors cannot repeat changes.
+ * A consumer's position: it has handled everything up to `cursor`, and `count` changes of the next decree.
+ *
+ * A nonzero count is stored as `CURSOR+COUNT`, which is deliberately not a valid cursor. A program that knows only
+ * plain cursors then fails in `watch`, instead of handling those changes again.
  */
 export interface Progress {
   readonly cursor: string
@@ -34,9 +36,9 @@ export interface Batch {
 type Size = { readonly changes: number; readonly puts: number }
 
 export interface Room {
-  /** The size limit for a batch of several decrees, or of part of one. */
+  /** The normal size limit of a batch. It applies when decrees are combined, and when one is split. */
   readonly usual: Size
-  /** A decree up to this size is not split. */
+  /** A single decree up to this size is handled whole, even if it exceeds `usual`. */
   readonly whole: Size
 }
 

@@ -19,8 +19,8 @@ const FILLED = 0.7
 const GROWTH_MAX = 4
 
 /**
- * Limits a batch's changes and its puts separately, since handlers often skip deletions, as when an outbox's keys
- * expire.
+ * Sizes a consumer's batches, with one limit on all changes and another on puts alone. Handlers often skip deletions,
+ * such as those of expired keys. A cheap batch of deletions therefore says little about how many puts fit.
  */
 export class BatchSizes {
   readonly #changes = new BatchSize()
@@ -51,8 +51,8 @@ export class BatchSizes {
 }
 
 /**
- * Estimates how many changes a consumer should take next. A failed batch's side effects are repeated, so the size is
- * derived from measured load, not by trial and error.
+ * Estimates how many changes a consumer should take in its next batch, from the measured load of earlier ones. Growing
+ * until a batch fails would be simpler, but a failed batch is handled again, which repeats its side effects.
  */
 class BatchSize {
   #limit = 1
@@ -61,7 +61,7 @@ class BatchSize {
   /** The smallest batch since the last failure. Comparing it with a larger one reveals the fixed cost per batch. */
   #smallest: Sample | null = null
 
-  /** The maximum changes in a batch of several decrees, or of part of one. */
+  /** The normal limit on the changes in a batch. */
   get limit(): number {
     return this.#limit
   }
@@ -82,7 +82,10 @@ class BatchSize {
     if (changes <= (this.#smallest?.changes ?? changes)) this.#smallest = last
   }
 
-  /** @param maySplit whether to split future decrees of this size */
+  /**
+   * Shrinks later batches after a failure.
+   * @param maySplit whether a single decree with this many changes should be split from now on
+   */
   failed(changes: number, load: Load, maySplit: boolean): void {
     if (maySplit) this.#tooMany = Math.min(this.#tooMany, changes)
     this.#smallest = null
@@ -96,7 +99,8 @@ class BatchSize {
     const proportional = (changes * aim) / used
     if (smallest === null || changes < 2 * smallest.changes) return proportional
     const ofEach = (used - smallest.load[measure]) / (changes - smallest.changes)
-    // The fixed cost per batch is unavoidable, so aim at a fraction of the capacity that it leaves.
+    // Part of the load is a fixed cost per batch, which a smaller batch would not avoid. So apply the target fraction
+    // only to the capacity that remains.
     const fixed = Math.min(used, Math.max(0, used - ofEach * changes))
     return fixed < 1 ? (changes * aim * (1 - fixed)) / (used - fixed) : proportional
   }

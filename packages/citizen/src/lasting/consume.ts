@@ -33,9 +33,9 @@ export interface ConsumeOptions extends LeadOptions {
    */
   readonly maxBatch?: number | undefined
   /**
-   * If `handle` throws on a single change, that change is retried for this many ms before the call rejects, with pauses
-   * that grow to 3 s. The lock is kept, and `onError` gets each failure. `Infinity` is allowed, but later changes wait
-   * only in the history, and are lost if other writes push them out meanwhile. Default 0.
+   * If `handle` throws on a single change, that change is retried for this many ms before the call rejects. The pauses
+   * grow to 3 s. The lock is kept, and `onError` gets each failure. `Infinity` is allowed, but the priests keep a
+   * limited history: later changes are lost if they drop out of it during the retries. Default 0.
    */
   readonly retryMs?: number | undefined
 }
@@ -43,10 +43,12 @@ export interface ConsumeOptions extends LeadOptions {
 /** What `consume` returns. It settles when the call ends. */
 export interface Consuming extends Promise<void> {
   /**
-   * Resolves once the cursor is stored, even in an instance that is waiting for the lock. Every write that starts
-   * afterwards is handled by some instance, or is part of the state that `onGap` gets. So without `onGap`, it does not
-   * resolve during a gap. It rejects if the call ends first, which you may ignore. Like `end`, it is always present,
-   * and optional only so that a subclass can omit it.
+   * Resolves once the consumer's starting point is stored, even in an instance that is waiting for the lock. Every
+   * write that starts afterwards reaches `handle` in some instance, or is part of the state that `onGap` gets. If
+   * changes were lost and there is no `onGap`, that cannot be promised, so it stays pending. It rejects if the call
+   * ends first, which you may ignore.
+   *
+   * Like `end`, it is always present. It is optional only so that a subclass can omit it.
    */
   readonly ready?: Promise<void>
   /**
@@ -58,8 +60,8 @@ export interface Consuming extends Promise<void> {
 }
 
 /**
- * A batch's target duration: at most `ms`, and at most `part` of the deadline and of the lock's TTL, since `handle` may
- * block.
+ * A batch's target duration: at most `ms`, and at most the fraction `part` of the deadline and of the lock's TTL. The
+ * TTL matters because `handle` may block the event loop, and with it the lock's renewal.
  */
 const BATCH_TIME = { ms: 1_000, part: 1 / 8 }
 
@@ -145,7 +147,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   whenAborted(signal, () => parts.end.consumers.delete(job))
   try {
     forget = claimInCitizen(parts, order, signal)
-    // Send the first read now: `retrying` starts asynchronously, which would be after the program's next write.
+    // Send the first read now, since it determines where a new consumer starts. `retrying` begins asynchronously, so
+    // the program's next write could get ahead of the read, and be skipped.
     const reads = [get(parts.calls, name, { signal, deadlineMs, failFast: false })]
     reads[0]?.catch(() => {})
     claim = claimInParliament(parts, order, lasting, checked.resolve).catch((error) => job.giveUp(error))
@@ -174,7 +177,10 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   if (job.failure !== null) throw job.failure.error
 }
 
-/** Stores an initial cursor if there is none. `read` was linearizable, so the consumer can start at its decree. */
+/**
+ * Stores an initial cursor if there is none. `read` was linearizable, so every write begun after it comes after its
+ * decree, and the consumer can start there.
+ */
 async function storeStart({ calls, search }: Parts, name: string, read: Got, limits: AttemptLimits): Promise<void> {
   const start = { ifAbsent: true, to: cursorOf(search.lastSeen.parliament, read.decree) } as const
   progressOf(name, read.value ?? (await cas(calls, name, start, limits)).value ?? '')

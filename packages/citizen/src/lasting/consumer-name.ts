@@ -8,8 +8,9 @@ import type { Watched } from '../watches/watch.js'
 import type { Order } from './job.js'
 import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.js'
 
-// Detects two consumers with one name but different keys, which would skip each other's changes. That works only while
-// both run: a cursor does not record its keys, and released clients depend on its format.
+// Detects two consumers that have the same name but consume different keys. They would share one cursor, and skip each
+// other's changes. This is detected only while both run. The cursor cannot record its keys, since released clients
+// depend on its format.
 
 /** Each running instance holds the shared lock `NAME#consumers`, with its keys as the value. */
 const SUFFIX = '#consumers'
@@ -33,8 +34,8 @@ export function claimInCitizen(parts: Parts, order: Order, signal: AbortSignal):
 }
 
 /**
- * Publishes this consumer's keys until the signal aborts, and compares them with other instances' each time it takes
- * the shared lock.
+ * Announces which keys this consumer reads, by holding a shared lock with those keys as its value, until the signal
+ * aborts. Each time it takes the lock, it compares its keys with those of the other holders.
  * @param onChecked may be called more than once
  * @throws ParliamentError BAD_REQUEST if an earlier instance has other keys
  */
@@ -51,7 +52,10 @@ export async function claimInParliament(
     isChecked = true
     onChecked()
   }
-  /** Holds the shared lock. @returns the first holder's keys, if they differ */
+  /**
+   * Holds the shared lock until it is lost.
+   * @returns the keys of the lock's first holder, if they differ from ours
+   */
   const hold = async (limits: AttemptLimits) => {
     const wish = wishFrom(calls.times(), lock, { ttlMs: options.ttlMs, mode: 'shared', value })
     const held = await locks.take({ ...wish, limits })
@@ -61,8 +65,9 @@ export async function claimInParliament(
       const earlier = (await lockStatus(calls, lock, limits)).holders.filter(({ token }) => token <= held.token)
       const other = earlier.findIndex((holder) => holder.value !== value)
       if (other === 0) return earlier[0]?.value
-      // The first holder consumes the same keys as this instance, but a later holder does not. That holder will be
-      // refused, unless the first one leaves before it checks. So throw a transient error and check again.
+      // The first holder consumes the same keys as we do, but a later holder does not. That holder will normally find
+      // the mismatch and leave. If the first holder leaves before then, it stays instead. So throw a transient error,
+      // and check again.
       if (other > 0)
         throw new ParliamentError('LOCKED', `An instance for other keys also uses the name ${quoted(name)}.`)
       checked()
@@ -79,8 +84,8 @@ export async function claimInParliament(
   const onError = (error: ParliamentError) => void (isChecked || listener(error))
   const theirs = await retrying(parts, { ...options, onError }, hold).catch((error) => {
     if (!(error instanceof ParliamentError)) throw error
-    // Skip the check: shared locks need feature level 4, and the name may be too long. Other errors end the consumer
-    // anyway.
+    // The shared lock cannot be taken, so go on without the check. Shared locks need feature level 4, and the lock's
+    // name may be too long. Any other error will also hit the consumer itself, and end it.
     checked()
   })
   await locks.whenLeft(lock, options.deadlineMs)

@@ -33,8 +33,8 @@ import { lastingPauseMs, report } from './retry-loop.js'
  */
 const PIECES = 32
 /**
- * Even if its keys do not change, a cursor advances after this many decrees, ledger bytes or ms, to stay within the
- * history.
+ * Even if no consumed key changes, the cursor is advanced after this many decrees, ledger bytes or ms. Otherwise it
+ * would fall out of the priests' history, which would look like lost changes.
  */
 const QUIET = { decrees: 1_000, bytes: 1024 * 1024, ms: 3_600_000 }
 
@@ -193,7 +193,10 @@ export class Consumer {
       })
   }
 
-  /** Acts on the verdict for a failed batch, and reports it. @throws an error for the outer retry loop */
+  /**
+   * Decides how to go on after a failed batch, and reports the failure.
+   * @throws if the consumer must start again from the stored cursor
+   */
   #failed(first: Change, batch: Batch, load: Load, error: unknown, transaction: CursorTransaction): void {
     const { changed, hasThrown: isThrown } = transaction
     const [job, term, { changes }] = [this.#job, this.#term, batch]
@@ -235,7 +238,10 @@ export class Consumer {
     report({ onError: order.listener }, reason)
   }
 
-  /** Reports a batch left uncommitted by a stop. A lost lock and a fatal error are reported elsewhere. */
+  /**
+   * Reports that the consumer was stopped before it had committed a batch. If a lost lock or a fatal error stopped it,
+   * that is reported elsewhere.
+   */
   #reportStop(first: Change, batch: Batch): void {
     const { order, lock } = this.#term
     const { code } = lock.signal.reason
@@ -270,13 +276,17 @@ export class Consumer {
     this.#ledgerBytes = null
   }
 
-  /** Whether the cursor should advance to `seen`, although no consumed key has changed, to stay within the history. */
+  /**
+   * Whether the cursor is at risk of falling out of the priests' history. It should then advance to `seen`, although no
+   * consumed key has changed.
+   */
   async #isAgeing(seen: number): Promise<boolean> {
     const { parts, limits } = this.#term
     const { decree, at } = this.#stored
     if (seen <= decree) return false
     if (seen - decree > QUIET.decrees) return true
-    // Require two decrees, since one is the cursor's own write.
+    // Require at least two new decrees. One is always the write of the cursor itself, which alone is no reason to write
+    // it again.
     if (seen - decree > 1 && parts.clock.now() - at >= QUIET.ms) return true
     const { ledgerBytes, snapshot } = await parts.calls.status(limits)
     this.#ledgerBytes ??= ledgerBytes

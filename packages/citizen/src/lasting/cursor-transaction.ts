@@ -34,7 +34,8 @@ export interface Term {
 
 /**
  * Advances a consumer's cursor atomically with its handler's writes. The handler runs once, and only the commit is
- * retried. That is safe, since the commit is conditional on the cursor's version.
+ * retried. A retry cannot apply the writes twice: the commit is conditional on the cursor's version, which a successful
+ * commit changes.
  */
 export class CursorTransaction {
   readonly tx: Attempt
@@ -66,8 +67,8 @@ export class CursorTransaction {
   /**
    * Reads the cursor and buffers its new value.
    * @param stored the cursor's expected value
-   * @param contended keys that conflicted. This citizen's own updates of them are held back briefly, since they could
-   * starve the consumer.
+   * @param contended keys that caused a conflict in the last attempt. This citizen's own updates of these keys are held
+   * back briefly, or they could make every attempt fail.
    */
   async begin(stored: string | null, contended: readonly string[] = []): Promise<void> {
     const { parts, order, limits } = this.#term
@@ -115,7 +116,8 @@ export class CursorTransaction {
     const endings = [giveUpAfter(hungMs), onAbort(limits.signal, cutShort)]
     const ending = await tx.run(handler)
     stopWaiting()
-    // A handler that blocked the event loop returns before any timer can detect its lateness or a lost lock.
+    // If the handler blocked the event loop, no timer has had a chance to fire. So check here whether it took too long,
+    // and whether the lock's lease has expired.
     const isOverdue = clock.now() - begunAt >= hungMs
     if (isOverdue) parts.leases.check(OwnLock.placeOf(lock).lease)
     if (isHung || (isOverdue && limits.signal.aborted)) throw lateError(hungMs)
@@ -137,8 +139,8 @@ export class CursorTransaction {
   }
 
   /**
-   * Resends the same transaction while the lock is held and the error is transient.
-   * @param isDivisible whether the batch could be split
+   * Commits the transaction. After a transient error it is resent unchanged, as long as the lock is held.
+   * @param isDivisible whether the batch has several changes, so that it could be split if it is too large
    */
   async commit(isDivisible = false): Promise<void> {
     const term = this.#term
@@ -196,7 +198,10 @@ export class CursorTransaction {
     return this.changed.includes(order.name) ? movedError(order.name) : this.#conflictError()
   }
 
-  /** Whether this transaction's puts alone exceed half of the memory limit that refused them. */
+  /**
+   * Whether the transaction may never fit under the memory limit that refused it, because its puts alone take over half
+   * of that limit.
+   */
   #mayNeverFit(error: ParliamentError): boolean {
     const limit = limitsOfErrors.get(error)
     if (!limit) return false
@@ -204,7 +209,10 @@ export class CursorTransaction {
     return 2 * puts.reduce((bytes, [, put]) => bytes + attachedBytes(put?.value ?? null), 0) > limit.bytes
   }
 
-  /** Throws a conflict if the reads may have been inconsistent, since that could have caused any other error. */
+  /**
+   * Throws a conflict if the handler may have seen inconsistent reads. Called before reporting another error, which
+   * those reads may have caused.
+   */
   async #checkReads(): Promise<void> {
     if (wereTrueTogether(this.tx.reads)) return
     await this.#readAnew()

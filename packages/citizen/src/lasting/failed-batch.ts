@@ -1,6 +1,9 @@
 import { mayHeal, ParliamentError } from '@paxon/wire'
 
-/** How many attempts a single change gets if it times out, since an outage or a frozen process may be the cause. */
+/**
+ * How many attempts a single change gets if its handler times out. It gets several, since the cause may be an outage or
+ * a frozen process, not the change.
+ */
 const LATE_ATTEMPTS = 3
 
 /** A batch that was given to the handler but not committed. */
@@ -13,7 +16,7 @@ export interface FailedBatch {
   readonly isTermOver: boolean
   /** How often the same change has timed out, including this time. */
   readonly timesLate: number
-  /** `retryMs` is not over yet for this change. */
+  /** Whether this change may still be retried under the option `retryMs`. */
   readonly mayRetry: boolean
   /** Whether conflicts have persisted for a whole deadline. */
   readonly isContended: boolean
@@ -24,11 +27,11 @@ export interface Verdict {
   /** The cause reported to the program. */
   readonly why: 'late' | 'term over' | 'too large' | 'conflict' | 'error'
   /**
-   * How to continue. A term is one tenure of the lock.
-   * - `again`: immediately, in this term
-   * - `retry`: this change alone, after a pause, in this term
-   * - `search`: in pieces, to find the bad change
-   * - `later`: from the stored cursor, after a pause or in another term
+   * How to continue:
+   * - `again`: immediately, keeping the lock
+   * - `retry`: with this change alone, after a pause, keeping the lock
+   * - `search`: in smaller batches, to find the bad change
+   * - `later`: from the stored cursor, after a pause or after regaining the lock
    */
   readonly next: 'again' | 'retry' | 'search' | 'later' | 'give up'
   /** How to shrink later batches. `fewer decrees` never splits a decree. */
@@ -38,7 +41,8 @@ export interface Verdict {
 /** Decides what to do about a failed batch. The first matching rule wins. */
 export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   const { code, reason } = error instanceof ParliamentError ? error : {}
-  // Ignore the reason of an error that the handler threw: a nested call's timeout or conflict is not this batch's.
+  // If the handler threw the error, ignore its reason: that would describe a timeout or conflict of a call inside the
+  // handler, not of this batch.
   const own = facts.isThrown ? undefined : reason
   const isSingle = changes === 1
   // Test this before `isTermOver`, since a handler that times out also loses its lock.
@@ -57,6 +61,7 @@ export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
     return { why: 'error', next: 'later', size: 'fewer changes' }
   if (!isSingle) return { why: 'error', next: 'search', size: 'same' }
-  // Retry only if the handler threw. One that returned has had its side effects, which each retry would repeat.
+  // Retry only if the handler threw. If it returned and the commit failed, its side effects have happened, and each
+  // retry would repeat them.
   return { why: 'error', next: facts.isThrown && facts.mayRetry ? 'retry' : 'give up', size: 'same' }
 }

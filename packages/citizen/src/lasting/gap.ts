@@ -5,14 +5,20 @@ import { pause } from '../signals.js'
 import { progressIn } from './backlog.js'
 import type { Order } from './job.js'
 
-/** At a gap, a standby looks so often whether another instance has dealt with it, ms. */
+/**
+ * When changes after a consumer's cursor are lost, a waiting instance checks this often whether another has moved the
+ * cursor on, ms.
+ */
 const LOOK_MS = 1_000
 
-/** Resolves when the history has all changes after a consumer's cursor. @param stored the value of its key */
+/**
+ * Resolves once no changes after a consumer's cursor are missing from the history.
+ * @param stored the value of the cursor's key
+ */
 export async function untilNoGap(parts: Parts, order: Order, stored: string, signal: AbortSignal): Promise<void> {
   const cursor = progressIn(stored)?.cursor
   if (cursor === undefined || !(await hasGap(parts, order, cursor, signal))) return
-  // A cursor that was deleted is stored again only by the next holder of the lock.
+  // Keep waiting while the cursor is deleted: the next holder of the lock will store it again.
   let now: string | null = stored
   while (!signal.aborted && (now === stored || now === null)) {
     await pause(parts.clock, LOOK_MS, signal)
@@ -27,7 +33,8 @@ async function hasGap({ calls, search, watches }: Parts, { topic }: Order, curso
   const { parliament = null, decree = null } = placeOf(cursor) ?? {}
   const isOurs = parliament === null || parliament === search.lastSeen.parliament
   if (isOurs && ((await calls.status({ signal })).historyFrom ?? 0) <= (decree ?? 0) + 1) return false
-  // Another priest may reach further back, and a watch asks them all.
+  // This priest's history does not go back to the cursor, but another's may. A watch asks them all, and starts with the
+  // full state only if none has the changes.
   for await (const { kind } of watches.watch(topic, { after: cursor, signal })) return kind === 'state'
   return false
 }

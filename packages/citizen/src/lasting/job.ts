@@ -47,7 +47,10 @@ export class Job {
     this.#stop.abort(why)
   }
 
-  /** Makes `consume` reject. Throwing would not, once the lock's term has ended. */
+  /**
+   * Makes `consume` reject with `error`. Throwing is not enough: once the lock is lost, errors from the work under it
+   * no longer end the call.
+   */
   giveUp(error: unknown): void {
     this.failure ??= { error }
     this.stop(error)

@@ -34,7 +34,8 @@ export async function lead<T>(
     const held = await parts.locks.take({ ...wish, limits, lasting: { call, onQueued } })
     if (held === null) throw lockedError(name, wish.waitMs)
     const place = OwnLock.placeOf(held)
-    // On an abort, only abort the lock's signal. The lease is still renewed until the work has returned.
+    // If the caller aborts, abort the lock's signal but keep the lock. Its lease is renewed until the work has
+    // returned, so that no other leader starts before then.
     const stopListening = whenAborted(signal, () => place.lost(abortedError(signal, 'none')))
     let loss: ParliamentError | undefined
     const stopReporting = whenAborted(held.signal, () => {

@@ -90,7 +90,10 @@ const outcomeOf = ({ isSent }: Unwritten): Outcome => (isSent ? 'unknown' : 'non
 
 type Writer = Pick<Got, 'version' | 'lease'>
 
-/** Rewrites a registered key whenever it is missing, or is this registration's own and out of date. */
+/**
+ * Keeps a registered key in place. It writes the key again if it is missing, or if it holds an outdated value or lease
+ * of this registration.
+ */
 class KeptKey {
   readonly #parts: RegisterParts
   readonly #key: string
@@ -101,11 +104,16 @@ class KeptKey {
   /** Pending `set` calls, oldest first. */
   readonly #unwritten = new Set<Unwritten>()
   #lease: KeptLease | null = null
-  /** This registration's leases that the key may still have. After an outage, a lost lease survives for a while. */
+  /**
+   * This registration's leases to which the key may still be attached. A lease that we gave up during an outage may
+   * still exist in the parliament for a while.
+   */
   readonly #leases = new Map<number | undefined, KeptLease>()
   /**
-   * Whose value may be overwritten: at first anybody's, then only this registration's last write. If the first write's
-   * outcome is unknown, this is the writer that it meant to replace, since any other may be a successor.
+   * Whose value this registration may overwrite. At first anybody's; after a successful write, only its own.
+   *
+   * If the first write has an unknown outcome, this becomes the writer whose value it tried to replace. Any other value
+   * may come from a newer registration, which must not be overwritten.
    */
   #replaces: Writer | 'anybody' = 'anybody'
   #hasWritten = false
@@ -131,7 +139,8 @@ class KeptKey {
     this.#wake()
     if (signal === undefined) return call.promise
     const stopListening = whenAborted(signal, () => {
-      // Keep a value that may already be written, or the next lease would restore the previous one.
+      // If the value was already sent, keep it pending, since it may have been written. Otherwise the next rewrite of
+      // the key would bring back the previous value.
       if (!call.isSent) this.#unwritten.delete(call)
       call.reject(abortedError(signal, outcomeOf(call)))
     })
@@ -204,7 +213,7 @@ class KeptKey {
     const [key, { calls }, replaces] = [this.#key, this.#parts, this.#replaces]
     const got = await get(calls, key, limits)
     const isKnown = replaces !== 'anybody' && isOfSameWriter(got, replaces)
-    // Only a restore brings back a version from before the last own write.
+    // If the key's version is older than our own last write, the parliament must have been restored from a backup.
     const isRestored = replaces !== 'anybody' && got.version !== null && got.version < (replaces.version ?? 0)
     const isOwn = isKnown || this.#leases.has(got.lease) || (isRestored && !this.#isDisplaced)
     const mayWrite = replaces === 'anybody' || got.version === null || isOwn
@@ -221,8 +230,8 @@ class KeptKey {
     const { ok, decree } = await tryWrite(calls, write, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
-      // Reject only this `set`, and keep the previous value. The size could not be checked earlier, since only the
-      // priest knows whether it needs plain JSON.
+      // The value is too large: reject only this `set`, and keep the previous value. `set` could not check this itself,
+      // since the limit depends on whether the priest needs the bulkier plain JSON encoding.
       this.#unwritten.delete(latest)
       latest.reject(error)
       return { ok: false, decree: 0 }
@@ -239,7 +248,10 @@ class KeptKey {
   }
 }
 
-/** Compares versions too, since reads report no lease below feature level 4. */
+/**
+ * Whether two reads of the key show the same writer. The lease identifies the writer, but reads report none below
+ * feature level 4, so an equal version counts too.
+ */
 const isOfSameWriter = (a: Writer, b: Writer): boolean =>
   a.version === b.version || (a.lease !== undefined && a.lease === b.lease)
 

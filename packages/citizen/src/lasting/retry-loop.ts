@@ -38,7 +38,8 @@ const PAUSE_MS_MIN = 100
 const PAUSE_MS_MAX = 3_000
 
 /**
- * The default listener repeats a warning only if its error code has not occurred for this many ms plus one deadline.
+ * The default listener warns about an error code again only after that code has not occurred for this many ms, plus one
+ * deadline.
  */
 const CALM_MS = 60_000
 
@@ -116,8 +117,9 @@ export function listenerOf(
 const heardBy = new WeakMap<object, WeakSet<object>>()
 
 /**
- * Passes `error` to `onError`, unless it or its cause was already reported, so a loss can be reported immediately and
- * thrown later. The listener runs asynchronously, so that its exceptions cannot break the retry loop.
+ * Passes `error` to `onError`, unless that error or its cause was already reported. So a lost lock can be reported at
+ * once and thrown later, without being reported twice. The listener runs asynchronously, so that its exceptions cannot
+ * break the retry loop.
  */
 export function report({ onError }: LastingOptions, error: ParliamentError): void {
   if (onError === undefined) return

@@ -25,8 +25,8 @@ export class CallOrder {
   }
 
   /**
-   * @param deadlineMs once this has elapsed, the queued call fails as soon as an earlier call fails for lack of an
-   * answer
+   * Queues a call.
+   * @param deadlineMs after this time, the call fails unsent as soon as an earlier call fails for lack of an answer
    */
   enter(deadlineMs: number): Turn {
     const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }

@@ -22,8 +22,8 @@ export interface HandedLease {
 export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>) => Promise<T>
 
 /**
- * Routes petitions through `writing`, so that the HTTP endpoint can distinguish a lock's writes from its wait in the
- * queue. Releases bypass `writing`.
+ * Routes petitions through `writing`, so that the HTTP API can tell when a lock request is writing, and when it only
+ * waits for the lock. Releases bypass `writing`.
  */
 export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   const { clock, inquiry, deadlineMs, times, limitSince, parliamentSignal } = calls
@@ -132,7 +132,10 @@ export class HandedLeases {
   }
 }
 
-/** The TTL runs from the last renewal, so the time that the caller waited until then is added to `validMs`. */
+/**
+ * The HTTP caller counts `validMs` from when it sent its request, but the TTL runs from the last renewal. So add the
+ * time in between.
+ */
 const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLease => ({
   lease: id,
   validMs: Math.floor(LOST_AFTER * ttlMs + WAIT_COUNTED * (renewedAt.now - askedAt)),

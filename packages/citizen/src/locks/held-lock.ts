@@ -16,9 +16,10 @@ export interface HeldLock {
    */
   readonly token: number
   /**
-   * Aborts permanently when the lock is lost, or a fifth of `ttlMs` before somebody else can get it. Stop working then.
-   * If somebody frees or steals the lock, the signal aborts only afterwards, by the next renewal. `signal.reason` is a
-   * `ParliamentError` with the cause. In `lead` it also aborts when the work has ended, with the code `ABORTED`.
+   * Aborts when the lock is lost. Stop working then. If the lock cannot be renewed, it aborts a fifth of `ttlMs` before
+   * somebody else can get the lock. If somebody frees or steals the lock, it aborts only afterwards, by the next
+   * renewal. `signal.reason` is a `ParliamentError` with the cause. In `lead` it also aborts when the work has ended,
+   * with the code `ABORTED`.
    */
   readonly signal: AbortSignal
   /**
@@ -44,7 +45,10 @@ export class Place implements Claim {
   onTaken: (() => void) | null = null
   /** Called when the lock is lost for any reason. */
   onLost: (() => void) | null = null
-  /** The decree that queued this request. A lower token belongs to an earlier request of the same lease. */
+  /**
+   * The decree that queued this request. Tokens are decree numbers, so a grant with a lower token belongs to an earlier
+   * request of the same lease.
+   */
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
   isLeaving = false
@@ -125,7 +129,10 @@ export class Place implements Claim {
 export const leaseAgeMs = (held: HeldLock, clock: Clock): number =>
   msSince(OwnLock.placeOf(held as OwnLock).lease.renewedAt, clock)
 
-/** The `signal` getter uses this symbol, since it could not read a private field through a Proxy. */
+/**
+ * The `signal` getter reads this symbol instead of a private field, which would throw if the program wrapped the lock
+ * in a Proxy.
+ */
 const SIGNAL_OF = Symbol('signal')
 
 export class OwnLock implements HeldLock {
@@ -162,7 +169,10 @@ export class OwnLock implements HeldLock {
     return held.#place
   }
 
-  /** Enforces `holdMs`, counted from now. Stopping the renewals would not do, since other locks share the lease. */
+  /**
+   * Enforces `holdMs`, counted from now, by releasing the lock. We cannot just let its lease expire, since other locks
+   * share that lease.
+   */
   static limit(held: OwnLock, clock: Clock, holdMs: number | undefined): void {
     const place = held.#place
     if (holdMs === undefined || place.isLost) return

@@ -16,12 +16,15 @@ export interface Leader {
 
 type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
-/** How many ended terms are remembered for `leaders` loops that start later or lag behind. */
+/**
+ * How many of this citizen's own lost locks are remembered, so that a lagging `leaders` loop does not report them as
+ * held.
+ */
 const ENDED_MAX = 10_000
 
 /**
- * Tracks who leads each election. A disconnected citizen cannot learn of a successor, but still reports that its own
- * term has ended.
+ * Tracks who leads each election. A disconnected citizen cannot learn of a new leader, but still reports when it has
+ * lost its own lock.
  */
 export class Leaders {
   readonly #watches: Pick<OpenWatches, 'watchLock'>
@@ -79,7 +82,7 @@ export class Leaders {
     }
   }
 
-  /** Resolves to true if the term ends before the next event arrives. */
+  /** Resolves to true if this citizen loses the lock before the next event arrives. */
   async #endsBefore(next: Promise<unknown>, hasEnded: () => boolean): Promise<boolean> {
     let hasCome = false
     let wake = () => {}

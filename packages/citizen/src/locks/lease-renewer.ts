@@ -75,7 +75,10 @@ export interface Claim {
 
 /** A lease is renewed after this fraction of its TTL, so three renewals may fail before it counts as lost. */
 const RENEWED_AFTER = 1 / 4
-/** A short lease is renewed earlier and by an exact timer, since its remaining time must outlast an election. */
+/**
+ * A lease with a short TTL is renewed earlier, and by an exact timer. That leaves enough time to wait out an election
+ * before the lease counts as lost.
+ */
 const SHORT = { belowMs: 5_000, renewedAfter: 1 / 5 }
 /** When any lease is due, leases past this fraction of their TTL join the same renewal. */
 const RENEWED_ALONG_AFTER = 1 / 6
@@ -85,7 +88,10 @@ export const LOST_AFTER = 4 / 5
 const IDLE_UNTIL = 1 / 2
 /** How many leases a call starts before it gives up. An election may explain the loss of one or two. */
 export const BEGINNINGS_MAX = 3
-/** Timers stop while the machine sleeps, so the wall clock is checked this many times per TTL. */
+/**
+ * How many times per TTL a lease's age is checked. A single timer would not do, since timers stop while the machine
+ * sleeps.
+ */
 const CHECKS = 10
 const CHECK_MS_MAX = 1_000
 const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
@@ -161,8 +167,8 @@ export class LeaseRenewer {
   }
 
   /**
-   * Retries a request that releases a lock or ends a lease until it is answered or permanently refused. It continues
-   * past the TTL, since each new president restarts the lease's countdown. Never rejects.
+   * Retries a request that releases a lock or ends a lease, until it is answered or permanently refused. Even after the
+   * TTL the lease may still exist, since each new president restarts its countdown. Never rejects.
    */
   async untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
     // Stop retrying for a lost lease if the citizen switches parliaments: there its id may belong to somebody else.
@@ -217,8 +223,8 @@ export class LeaseRenewer {
 
   /**
    * Checks whether `lease` has expired. Call this before relying on a lease, since timers fire late after a process
-   * pause. The other leases are checked only occasionally, so that a grant costs the same however many wait. The alarm
-   * renews those that are due.
+   * pause. Occasionally it checks all other leases too. Doing that every time would make each lock grant slower the
+   * more leases there are.
    */
   check(lease: KeptLease): void {
     const moment = momentOf(this.#clock)
@@ -370,8 +376,8 @@ export class KeptLease implements Lease {
   /** Whether the lease is unused. An idle lease is not renewed. */
   isIdle = false
   /**
-   * Whether an unanswered request of this lease may still pass. If so, the lease takes no new lock, and is ended with
-   * its last one.
+   * Whether a request of this lease got no answer, and may still pass. The lease then takes no new locks, and is ended
+   * when its last lock is released.
    */
   isInDoubt = false
   /** When the last acknowledged renewal was sent. */
@@ -399,8 +405,8 @@ export class KeptLease implements Lease {
   }
 
   /**
-   * Aborts the lease's signal before those of its locks, so that an abort listener that requests another lock does not
-   * get this lease.
+   * Marks the lease and its locks as lost. The lease's signal aborts first: a lock's abort listener may request another
+   * lock, and must not be given this lease.
    */
   lose(why: ParliamentError): void {
     this.#loss.abort(why)

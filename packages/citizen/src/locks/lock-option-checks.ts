@@ -22,9 +22,9 @@ export interface LockOptions extends CallOptions {
    */
   readonly waitMs?: number | undefined
   /**
-   * How long a running program may hold the lock, from the grant. Its signal then aborts as for a lost lock, and the
-   * lock is released when the work ends, or a fifth of `ttlMs` later at the latest. The call itself still waits for the
-   * work. Default: no limit.
+   * The longest time to hold the lock, counted from the grant. After that, the lock's signal aborts as if it were lost.
+   * The lock is released when the work ends, or after another fifth of `ttlMs` at the latest. The call itself still
+   * waits for the work. Default: no limit.
    */
   readonly holdMs?: number | undefined
   /** With `shared` this is a reader: it holds the lock together with other readers only. Default `exclusive`. */

@@ -139,7 +139,7 @@ export class LockPages {
     return this.#range !== null
   }
 
-  /** Access to the copy of the state that the priest keeps for later pages. */
+  /** The requests that keep the priest's snapshot alive for later pages. */
   readonly view: Pick<View, 'ask' | 'beginning'> = {
     ask: (question, limits) => this.#ask(question, limits, this.#copy, () => {}),
     beginning: () => locksQuestion({ prefix: this.#prefix }),
@@ -161,8 +161,8 @@ export class LockPages {
 }
 
 /**
- * How often a slow reader asks the priest to keep its copy of the state. Lock queries take no limit, so each refresh
- * can cost a whole page.
+ * How often a slow reader asks the priest to keep the list's snapshot. This is rare, because a lock query cannot be
+ * limited to one entry, and may return a whole page.
  */
 const REFRESH_MS = 15_000
 
@@ -195,7 +195,8 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
       ({ decree, body }) => ({ decree, freed: Number(decode(readFreeAnswer, body, 'unknown').freed) }),
     )
   if (lease !== undefined) return await free(lease)
-  // Only the decree with this number grants this token, so no further holder of it can appear after this read.
+  // Find the holders of this token. A token is granted by a single decree, so no further holder can appear after this
+  // read.
   const { decree, holders } = await lockStatus(calls, name, limits)
   const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
   if (leases.length > 1 && !all)

@@ -53,13 +53,13 @@ export class LockTaker {
 
   /**
    * Acquires a lock. Resolves to null after `waitMs`.
-   * @param turn orders the request among other calls, and ends when the request is answered. After an abort, `take`
-   * then settles only once the request is withdrawn, so that later calls can wait for that.
+   * @param turn if given, the request waits until earlier calls are answered, and later calls wait for its answer.
+   * After an abort, `take` then settles only once the request is withdrawn.
    */
   async take(wish: Wish, turn?: Turn): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
-    // A lost lease loses its position in the queue, so the request starts over. Even `waitMs: 0` gets a second attempt,
-    // since the first may have used an idle lease that had expired unnoticed.
+    // If the lease is lost, so is its place in the lock's queue, and the request starts over. Even `waitMs: 0` gets a
+    // second attempt, since the first may have reused a lease that had expired unnoticed.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
       const outcome = await this.#try(wish, giveUpAt, turn)
@@ -75,13 +75,14 @@ export class LockTaker {
 
   /** Handles a lock that was granted to `lease` after its caller had given up. */
   unclaimed(lease: KeptLease, name: string): void {
-    // A renewal's answer may predate our unlock. Unlock again only if that may have failed.
+    // The renewal that reported this lock may be older than our unlock. So unlock again only if a request of this lease
+    // went unanswered.
     if (lease.isInDoubt) this.#unlock(lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
   }
 
   /**
-   * Waits briefly until this citizen's releases of a lock are answered. A program that exits earlier may stay in the
-   * queue, be granted the lock after its death, and block it for a TTL.
+   * Waits briefly until this citizen's releases of a lock are answered. If the program exited before then, it could
+   * remain in the lock's queue, be granted the lock, and block it for a whole TTL.
    */
   async whenLeft(name: string, deadlineMs: number | undefined): Promise<void> {
     const open = () => [...this.#releases].flatMap(([release, lock]) => (lock === name ? [release] : []))
@@ -114,14 +115,15 @@ export class LockTaker {
     let waits: boolean
     try {
       if (turn !== undefined) await abortable(turn.begun, signal)
-      // The lease may have been lost while this call waited for its turn, and a claim added after the loss is not
-      // notified.
+      // The lease may have been lost before our claim was added, or while we waited for earlier calls. A late claim is
+      // not notified, so check here.
       if (lease.signal.aborted) {
         this.#leave(shared, name)
         return 'lease lost'
       }
       waits = this.#clock.now() < giveUpAt
-      // Do not abort an ordered request (one with a `turn`): it might still pass, after the requests of later turns.
+      // If the request must keep call order (it has a `turn`), do not let the signal abort it. Later requests would
+      // then be sent, and this one might still pass after them.
       await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
@@ -148,7 +150,8 @@ export class LockTaker {
       this.#leave(shared, name)
       return null
     }
-    // After a steal, renewals over HTTP report this lease as ended, so it is not used again.
+    // If the lock was freed or stolen, renewals over HTTP would report this lease as ended. Keep it from being used for
+    // another lock.
     if (place.isTaken) lease.isInDoubt = true
     // A single unlock either leaves the queue, or releases the lock if it was granted meanwhile.
     const released = release()
@@ -293,8 +296,8 @@ export class LockTaker {
   }
 
   /**
-   * Makes a lease available for sharing. Only the newest are kept, since each waiter has its own lease and a request
-   * must not search thousands.
+   * Offers a lease for other locks to share. Only the newest leases stay on offer: each waiter for one lock needs its
+   * own lease, so there could be thousands to search.
    */
   #offer(shared: SharedLease): void {
     this.#shared.add(shared)
@@ -303,7 +306,10 @@ export class LockTaker {
     if (oldest !== undefined) this.#shared.delete(oldest)
   }
 
-  /** Detaches a lock from the lease. If that was its last lock and the lease `isInDoubt`, ends the lease. */
+  /**
+   * Detaches a lock from the lease. If that was its last lock, and one of its requests went unanswered (`isInDoubt`),
+   * ends the lease.
+   */
   #leave(shared: SharedLease, name: string): void {
     const { names, lease } = shared
     names.delete(name)

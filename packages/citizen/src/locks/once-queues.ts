@@ -4,14 +4,14 @@ import { settleable, whenAborted } from '../signals.js'
 /** The outcome that a finishing `runOnce` call reports to the calls queued behind it in this citizen. */
 export type Parting =
   /**
-   * The work is not done. Only the next call wakes: waking all would make work that always throws cost quadratic time.
+   * The work is not done. Only the next call wakes. If all did, and the work kept throwing, n calls would make n²
+   * reads.
    */
   | 'still to do'
   /** The work is recorded as done. All calls wake and read the record. */
   | 'noted'
   /**
-   * The parliament is unreachable. All calls proceed concurrently, or the last would fail only after all others had
-   * timed out.
+   * The parliament is unreachable. All calls proceed at once, so that they time out together and not one after another.
    */
   | 'unreachable'
 

@@ -57,15 +57,17 @@ const PREFIX = 'once/'
  * Prefix of the completion record ("note") stored in `once/NAME`. The result follows as JSON, unless it is `undefined`.
  */
 const DONE = 'done:'
-/** Completion records for work whose result could not be stored, each with the error that later callers get. */
+/**
+ * Values that mark the work as done when its result could not be stored, each with the error that later callers get.
+ */
 const WITHOUT_RESULT = {
   'done, no JSON': ['BAD_REQUEST', 'it was not JSON'],
   'done, too large': ['TOO_LARGE', 'it was too large'],
   'done, no room': ['REFUSED_BY_LAW', 'the store or its prefix was full'],
 } as const
 /**
- * The key's value while the work runs. No `WITHOUT_RESULT` record is longer, so one can replace it even in a full
- * store.
+ * The key's value while the work runs. It reserves space: the `WITHOUT_RESULT` values are no longer than this, so the
+ * work can be marked as done even in a full store.
  */
 const RESERVED = 'not yet finished'
 /** The minimum TTL of the `RESERVED` value, which must outlast the work however short `rememberMs` is. */
@@ -166,8 +168,8 @@ async function runUnder<T>(
       if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
       throw signal.aborted ? lockLostError(held, error) : error
     }
-    // Work that has read its signal may have returned early on the abort. Do not record it as done, even if we still
-    // hold the lock.
+    // If the work has looked at its signal, the abort may have made it return early. Do not record it as done then,
+    // even if the parliament still counts us as the holder.
     if (knowsSignal && signal.aborted) throw lockLostError(held)
     const write = (value: string) =>
       writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
@@ -183,9 +185,9 @@ async function runUnder<T>(
 }
 
 /**
- * Writes the completion record. Retries while the lock is held and once more, since the parliament keeps a lock for a
- * while after its signal aborts. Ignores the caller's signal.
- * @param reservedIn the version of our reservation. Any other caller overwrites it before running the work.
+ * Records the work as done, ignoring the caller's signal. It retries until the lock's signal aborts, and then once
+ * more, since the parliament keeps the lock a little longer. If the lease has expired, it tries to retake the lock.
+ * @param reservedIn the key's version when our work began. Any other caller changes it before running the work.
  * @returns false if the lock was freed, or somebody else may have started the work
  */
 async function writeNote(

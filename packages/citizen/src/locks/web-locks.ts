@@ -156,7 +156,10 @@ export class WebLockManager implements WebLocks {
     return await locks.take(steal ? { ...wish, op: 'steal' } : wish, turn)
   }
 
-  /** Releases in call order, so that requests made while the lock was held find it held, as the standard requires. */
+  /**
+   * Releases the lock only after earlier requests are answered. The standard requires that a request made while the
+   * lock was held finds it held.
+   */
   #release(held: HeldLock): Promise<boolean> {
     return this.#inTurn(async ({ begun }) => {
       await begun.catch(() => {})

@@ -30,12 +30,15 @@ export interface LockParts {
 export type Work<Held, T> = (held: Held) => T | Promise<T>
 
 /**
- * Matches only a name of type `any`. That may be a string or a list, so the work may use both `HeldLock` and
- * `HeldLocks`.
+ * A type that only `any` satisfies, for the overload of `lock` with an untyped name. Such a name may be a string or a
+ * list, so the work gets both `HeldLock` and `HeldLocks`.
  */
 export type UntypedName = string & readonly string[]
 
-/** The work for an `UntypedName`. `& object` lets an override of `lock` omit this overload. */
+/**
+ * The work function for a lock name of type `any`. `& object` lets a subclass override `lock` without repeating this
+ * overload.
+ */
 export type UntypedWork<T> = ((held: HeldLock & HeldLocks) => T | Promise<T>) & object
 
 export async function underLock<T>(
@@ -76,8 +79,8 @@ export async function underLocks<T>(
 }
 
 /**
- * With a `waitMs` below this, the locks of a list are requested one by one. With concurrent requests, two callers may
- * each get some of the locks, and one then needs time to wait until the other releases its share.
+ * The smallest `waitMs` at which a list of locks is requested concurrently, not one by one. Two concurrent callers may
+ * each get some of the locks, and one must then have time to wait for the other to release them.
  */
 const AT_ONCE_MS = 1_000
 
@@ -107,8 +110,8 @@ async function takeAll(
       if (held === null) throw lockedError(wish.name, waitMs)
       all.push(held)
     }
-    // Somebody may have freed an earlier lock during the wait. Check now, since the next renewal would show that too
-    // late.
+    // While we waited for the later locks, somebody may have freed an earlier one. Check now: the next renewal would
+    // show it only after the work has begun.
     const earlier = rest.length > 0 ? all.slice(0, -1) : clock.now() - askedAt < AT_ONCE_MS ? [] : all
     await Promise.all(
       earlier.map(async (held) => {

@@ -28,8 +28,8 @@ function secondsOf(change: HistoryChange | undefined): number {
 }
 
 /**
- * History can only be read forwards, so the backward search steps back this many decrees, and multiplies the step by
- * this each time.
+ * History can only be read forwards, so the backward search reads ever larger ranges. The first has this many decrees,
+ * and each next one is this many times larger.
  */
 const STEP = 16
 /** The backward search stops after this many decrees without a change to the keys. */

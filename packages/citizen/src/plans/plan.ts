@@ -79,7 +79,7 @@ const GROUP_CHARS = 2 * 1024 * 1024
 /**
  * Reads each key individually, since only `get` reports a lease or a TTL.
  * @param lengths the keys, with the approximate lengths of their values
- * @throws ParliamentError BAD_REQUEST if the feature level is too low for that, since a leased key would look permanent
+ * @throws ParliamentError BAD_REQUEST if the feature level is too low for `get` to report leases
  */
 export async function* readEach(
   citizen: Pick<Citizen, 'get' | 'status'>,

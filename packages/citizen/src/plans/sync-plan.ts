@@ -10,8 +10,8 @@ import {
 } from './plan.js'
 
 /**
- * Keys that already have the target value are read individually only to report their lease or TTL. That takes several
- * times as long as listing them, so it is skipped if there are more such keys than this.
+ * If more keys than this already have the target value, they are not read one by one. Those reads only serve to report
+ * leases and TTLs, and take several times as long as the listing.
  */
 export const EQUAL_KEYS_READ_MAX = 10_000
 

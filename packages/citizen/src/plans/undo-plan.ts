@@ -20,10 +20,13 @@ import {
 export interface UndoPlan extends Plan {
   /** The first and the last change that the plan undoes; null if there is none. */
   readonly ends: readonly [HistoryChange, HistoryChange] | null
-  /** Whether a decree between the selected ones was omitted, although it looks like part of the same operation. */
+  /**
+   * Whether the selection skips a decree that seems to belong to the same bulk operation, so that the undo may be
+   * incomplete.
+   */
   readonly hasGap: boolean
   /**
-   * Whether some key permanently keeps the value that the undone decrees wrote, because its earlier lease or TTL cannot
+   * Whether some key keeps the value that should be undone. This happens if it had a lease or TTL before, which cannot
    * be restored.
    */
   readonly keepsValue: boolean
@@ -36,17 +39,17 @@ interface UndoOptions extends PlanOptions {
 
 /** A key that was changed by the selected decrees, that is, those to undo. */
 interface Touched {
-  /** The first selected decree that changed the key. */
+  /** The first of the decrees to undo that changed the key. */
   readonly first: number
-  /** The last unselected decree that changed the key before `first`; 0 if none did since the selection's start. */
+  /** The last other decree that changed the key before `first`; 0 if there is none within the range to undo. */
   readonly since: number
   /** The value that the selected decrees left; null if deleted. */
   value: string | null
   /** The length of the key's last known value. */
   length: number
-  /** Whether an unselected decree changed the key after `first`. */
+  /** Whether a decree that is not being undone changed the key after `first`. */
   isChangedLater: boolean
-  /** Whether a selected decree changed the key again after an unselected one had. */
+  /** Whether such another decree changed the key between two of the decrees to undo. */
   isChangedBetween: boolean
   /** The key just before decree `first`; undefined if it did not exist. */
   earlier?: Pick<PastEntry, 'value' | 'lifetime'> | undefined
@@ -56,8 +59,8 @@ interface Touched {
 export const PAST_STATES_MAX = 32
 
 /**
- * Plans to restore each key that `decrees` changed to its value before the first of those changes. For a prefix, a
- * consumer cursor or `runOnce` record is restored if it was deleted, and otherwise skipped.
+ * Plans to restore each key that `decrees` changed to its value before the first of those changes. When undoing a
+ * prefix, consumer cursors and `runOnce` records are skipped, unless `decrees` deleted them.
  * @throws ParliamentError STATE_GONE if the history does not reach so far back; BAD_REQUEST if a decree has not passed
  */
 export async function planUndo(
@@ -101,14 +104,16 @@ export async function planUndo(
 }
 
 /**
- * Whether a key is still as the undone decrees left it. Compares values, not versions, so that decrees can be undone
- * one after another. A key that was recreated and deleted again may be finished work, and must not be restored.
+ * Whether a key still has the value that the decrees to undo left. Versions are not compared: undoing a later decree
+ * restores the value, but with a new version.
+ *
+ * A deleted key does not qualify if it was recreated and deleted again. It may stand for finished work.
  */
 const isAsLeft = (touched: Touched | undefined, value: string | null): boolean =>
   touched?.value === value && (value !== null || !touched.isChangedLater)
 
 /**
- * Finds the keys that `spans` changed. Reads the history up to the present, since no version reveals that a deleted key
+ * Finds the keys that `spans` changed. It reads on to the present, since only the history shows whether a deleted key
  * was recreated and deleted again.
  */
 async function touchedBy(
@@ -118,7 +123,7 @@ async function touchedBy(
   { signal, onRead }: UndoOptions,
 ) {
   const touched = new Map<string, Touched>()
-  /** Consumer cursors and `runOnce` records written by the selected decrees. These writes are treated as unselected. */
+  /** Consumer cursors and `runOnce` records that the decrees to undo have written. These writes are not undone. */
   const moved = new Map<string, ProgressKind>()
   const lastByOthers = new Map<string, number>()
   let ends: UndoPlan['ends'] = null
@@ -152,8 +157,9 @@ async function touchedBy(
 }
 
 /**
- * Fills in `earlier`, for most keys from the state before decree `from`. A key that others wrote after `from` needs a
- * later state, because the history does not show whether a value had a lease or a TTL.
+ * Finds the value to restore (`earlier`) for each key. For most keys it is in the state before decree `from`. If
+ * another decree wrote the key after `from`, a later state is read. The history has that value too, but not its lease
+ * or TTL.
  */
 async function readEarlier(
   citizen: Pick<Citizen, 'past'>,
@@ -170,7 +176,8 @@ async function readEarlier(
     }
   }
   await read(what, from)
-  // `touched` is ordered by `first`, so each past state that is read covers as many keys as possible.
+  // The keys are ordered by the first decree to undo. Read the state just before the earliest of these, which often
+  // serves later keys too.
   let open = [...touched].filter(([, { since }]) => since > 0)
   for (let states = 1; open[0] !== undefined && states < PAST_STATES_MAX; states++) {
     const before = open[0][1].first

@@ -30,8 +30,10 @@ export interface WritePlanOptions extends PlanOptions {
 }
 
 /**
- * Divides a plan into as few transactions as its order allows. Deletions come last, so that a reader never misses both
- * the old and the new name of a setting. Values that shrink come first, to free space for the others.
+ * Divides a plan into as few transactions as possible, in this order:
+ * 1. Values that shrink, to free space for the others.
+ * 2. All other writes.
+ * 3. Deletions, so that a renamed setting always exists under its old or its new name.
  * @throws ParliamentError TOO_LARGE
  */
 export function partsOf({ changes, unchanged }: Plan): PlanPart[] {
@@ -107,7 +109,10 @@ const transactionOf = ({ changes, checks }: PlanPart) => ({
   then: changes.map(({ key, after }) => (after === null ? { delete: key } : { put: key, value: after })),
 })
 
-/** The encoded size of a part. The sum over single items is an upper bound for their combined transaction. */
+/**
+ * The encoded size of a transaction. Adding up the sizes of single-item transactions never underestimates their
+ * combination.
+ */
 const bytesOf = (part: PlanPart): number => attachedTransaction(transactionOf(part)).length
 
 /** Matches a short ASCII string that needs no escaping in JSON. */

@@ -9,9 +9,11 @@ export interface FirstStateOptions {
 }
 
 /**
- * Checks that a watch's initial state is current, since it may come from a priest that lags or is refilling its disk.
- * The linearizable read for this runs alongside the watch request, not before it, so that the program's next write
- * usually appears as a change.
+ * Checks that a watch's initial state is current, since its priest may lag or be refilling its disk. The state's decree
+ * is compared with that of a linearizable read.
+ *
+ * That read runs alongside the watch request. If it ran first, the program's next write would often be part of the
+ * initial state, instead of appearing as a change.
  */
 export class FirstState {
   readonly #options: FirstStateOptions
@@ -21,7 +23,10 @@ export class FirstState {
   #majority: 'unasked' | 'asked' | 'silent' | number = 'unasked'
   /** The last decree at which the initial state is known to be current. */
   #decree = 0
-  /** Whether the last request was for an unconfirmed state, which only a voting priest serves. */
+  /**
+   * Whether the last request accepted a state that no majority has confirmed. Only a voting priest serves such a
+   * request.
+   */
   #isOfVoter = false
   #stopTimer = () => {}
 
@@ -61,7 +66,8 @@ export class FirstState {
   }
 
   /**
-   * Decides whether the initial state may be delivered. Starts the linearizable read if the state arrived unexpectedly.
+   * Decides whether the initial state may be delivered. Starts the linearizable read if that has not happened yet, as
+   * when the watch expected to resume from a cursor.
    */
   judge(): 'wait' | 'ask again' | 'confirmed' | 'unconfirmed' {
     this.ask()

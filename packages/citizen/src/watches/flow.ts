@@ -4,8 +4,9 @@ import type { Times } from '../scaled-timeouts.js'
 const CHANGES_MIN = 2
 
 /**
- * Detects that a steady flow of changes has stopped, as when the priest freezes, so that the watches' periodic check
- * can run early. Usually the writer has merely paused, so this happens at most once per check interval.
+ * Notices when a steady flow of changes stops, which may mean that the priest has frozen. The watches' periodic
+ * liveness check then runs early. Usually the writer has merely paused, so there is at most one early check per
+ * interval.
  */
 export class Flow {
   readonly #times: Times

@@ -55,8 +55,8 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
   const changes = yieldingItems(options.clock, reading.changes())
   async function reach(): Promise<HistoryReach> {
     if (reading.hasBegun) return await reading.waitForReach()
-    // Use a temporary reading, so that no watch stays open if the caller never iterates. A later iteration must start
-    // where this result says.
+    // The loop has not started, and may never. So use a temporary reader, which leaves no watch open. If the loop does
+    // start later, it must begin at the decree reported here.
     const told = await new HistoryReading(options, place).waitForReach()
     if (!reading.hasBegun) reading.after ??= told.from - 1
     return told
@@ -65,9 +65,9 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
 }
 
 /**
- * Reads the changes after `place`, or from the oldest available history. In the latter case, if the connected priest's
- * history is truncated, it asks the other priests how far back theirs go and starts at the oldest. It then fetches the
- * missing changes from them like any watch.
+ * Reads the changes after `place`, or else from as far back as any priest's history goes. To find that point, it asks
+ * the other priests if the connected one's history is truncated. It then fetches the older changes from them, like any
+ * watch.
  */
 class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   readonly kind = KINDS.history

@@ -2,8 +2,9 @@ import { EVENT_ROOM_BYTES } from '@paxon/wire'
 import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
- * Buffers a watch's events until the program reads them. The priest has credit for as many bytes as still fit, and gets
- * more as the program reads. So a slow reader uses bounded memory, and never blocks the connection.
+ * Buffers a watch's events until the program reads them. The priest may send only as many bytes as still fit (its
+ * credit), and gets more credit as the program reads. So a slow reader uses bounded memory, and never blocks the
+ * connection.
  */
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
@@ -36,8 +37,8 @@ export class Inbox<Item> {
   }
 
   /**
-   * Resets the credit for a new watch request, which voids the previous request's. @returns the credit to put in the
-   * request
+   * Resets the priest's flow control credit for a new watch request. Unused credit of the previous request lapses.
+   * @returns the bytes to allow in the new request
    */
   renewCredit(): number {
     this.#credit = Math.max(0, this.#room - this.#bytes)

@@ -52,24 +52,30 @@ type Phase =
   | { readonly is: 'over'; readonly error: unknown }
 
 /**
- * All reasons for a watch to *start over*, that is, to abandon its position or a state that it holds, and continue from
- * a new full state. `#startOver` applies this table. After a lost connection, a switch of priests, or a slow reader
- * that wants every change, the watch instead resumes after the last decree received.
- *
- * A watch without a usable position *begins* with a state, and has nothing to abandon. That is the case without
- * `after`, or with a cursor of an unfinished state or of another parliament (`#afterIn`).
- *
- * - `unread`: whether buffered events are kept. An unfinished state among them never is.
+ * All reasons for a watch to *start over*: to abandon its position, and continue from a new full state of its keys.
+ * `#startOver` applies this table.
+ * - `unread`: whether buffered events are kept. A partly delivered state never is.
  * - `next`: where the new state comes from.
+ *
+ * Two cases are not listed:
+ * - After a lost connection, a switch of priests, or a pause for a slow reader that wants every change, the watch
+ *   resumes after the last decree received.
+ * - A watch without a usable cursor begins with a full state, and has nothing to abandon (`#afterIn`).
  */
 const STARTS_OVER = {
   /** No reachable priest has the changes. A mirror does not ask other priests, and takes the state immediately. */
   'changes are lost': { unread: 'stay', next: 'it has arrived' },
-  /** The priest has rebuilt its law, so earlier events may be wrong; or the state is cheaper for a mirror or a lock. */
+  /**
+   * The priest sends a full state unasked. Either it has rebuilt its law, so earlier events may be wrong, or the state
+   * is cheaper than the changes (for a mirror or a lock).
+   */
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
   /** The priest has discarded the remaining pages of a large state, or is unreachable. */
   'a page is lost': { unread: 'go', next: 'ask now' },
-  /** The withheld initial state is behind the majority, or no majority answered and a voter must supply the state. */
+  /**
+   * The initial state, not yet delivered, is older than what a majority reports. Or no majority answered, so the state
+   * must come from a voting priest.
+   */
   'the first state is stale': { unread: 'go', next: 'ask now' },
   /** The program reads too slowly, and does not need every change. */
   'too much is unread': { unread: 'go', next: 'ask after the pause' },
@@ -100,11 +106,20 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   readonly #inbox: Inbox<Unread<E>>
   readonly #waiting: Waiting<E>[] = []
   #phase: Phase = { is: 'new' }
-  /** The position up to which everything has arrived. Its `parliament` is set only while no priest serves the watch. */
+  /**
+   * The position up to which everything has arrived. Its `parliament` names where a cursor came from, and is cleared
+   * once a priest serves the watch.
+   */
   #place: Place
-  /** The remaining pages of the latest state. A due page is delivered before the inbox. */
+  /**
+   * The remaining pages of a large full state. Once the program has begun reading it, they come before any buffered
+   * event.
+   */
   #pages: StatePages<E> | null = null
-  /** Set once a state was lost midway. Later states are prefetched, or a slow reader might never finish one. */
+  /**
+   * Set once a priest has discarded a paged state before the program had read it all. From then on all pages are
+   * prefetched, or a slow reader might never finish.
+   */
   #readsAhead = false
   /** Whether the program is reading an initial state that no majority has confirmed. */
   #isUnconfirmed = false
@@ -241,7 +256,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     const { unread, next } = STARTS_OVER[why]
     const hasState = this.#pages?.isDue || this.#inbox.has(({ kind }) => kind === 'state')
     if (unread === 'go' || hasState) this.#dropUnread()
-    // Keep a cursor that no priest has served yet, since it may belong to the new parliament.
+    // If no priest has accepted the program's cursor yet, keep it across a restore: it may belong to the new
+    // parliament.
     const keepsPlace = next === 'it has arrived' || (next === 'the feed asks' && this.#place.parliament !== null)
     if (!keepsPlace) this.#place = { parliament: null, decree: null }
     if (next === 'ask now') this.#subscribe()
@@ -268,7 +284,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     if (!this.#isSubscribed) return this.#broken('replies come only while it is subscribed')
     if (news.is === 'change' && news.decree <= (after ?? 0)) return this.#broken('each change comes once and in order')
     if (news.is === 'gap') {
-      // A gap still shows that this priest serves the watch, and knows of nothing wrong before the gap.
+      // The priest lacks the next changes (a gap). Still count its reply as progress: it serves the watch, and has
+      // found nothing wrong with the earlier events.
       this.#arrived('progress', after ?? 0)
       if (this.#options.feed.searchElsewhere(this)) return
     }
@@ -284,7 +301,10 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     }
   }
 
-  /** Advances the position, and cancels the deadline if the first event needs nothing more. */
+  /**
+   * Advances the watch's position. Also cancels the deadline once the watch counts as served, unless its first event
+   * still awaits confirmation.
+   */
   #arrived(what: 'progress' | 'change' | 'state', decree: number): void {
     const first = this.#first
     if (what === 'state') first?.noteRightAsOf(decree)
@@ -327,8 +347,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   }
 
   /**
-   * Fails the watch if a linearizable read shows that `after` has not passed, as after a restore. The priest would wait
-   * for that decree forever.
+   * Fails the watch if its starting decree `after` has not passed, as can happen after a restore. The priest would
+   * otherwise wait for that decree forever.
    */
   #checkPlace(): void {
     const { after } = this

@@ -28,7 +28,7 @@ export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
    */
   readonly done: Promise<void>
   /**
-   * Whether a majority has confirmed that the map has everything that had passed 5 s ago (longer with `roundTripMs`).
+   * Whether the map is known to be at most 5 s out of date (longer with `roundTripMs`), as confirmed by a majority.
    * While false, the map keeps its values, which may be stale, and catches up by itself. It is also false while the
    * mirror reloads a state of more than 1 MiB.
    */
@@ -116,8 +116,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
     this.#stopTimer = options.clock.after(options.deadlineMs, () =>
-      // A local mirror starts with the complete state that it has: the majority may have failed just after confirming
-      // it.
+      // At the deadline, a `local` mirror starts with any complete state that it has. The majority may have answered
+      // once and then failed, so the confirmation may never come.
       options.isLocal && this.#isWhole ? this.#begin(null) : this.#fail(this.#lateError()),
     )
     inBackground(() => this.#follow()).then(
@@ -210,7 +210,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
       for (const { key, value } of event.entries) values.set(key, value)
       this.#isWhole = !event.more
       if (this.#state !== 'ready') return event.unconfirmed && !event.more ? this.#begin(null) : undefined
-      // Changes were skipped and the remaining pages may take long, so clear `inTouch` meanwhile.
+      // The map is being reloaded because changes were skipped. The remaining pages may take long, so clear `inTouch`
+      // meanwhile.
       if (event.more) this.#setConfirmed(null)
       else this.#show(values)
       return

@@ -25,7 +25,10 @@ export interface State {
   readonly by: string
   /** Whether the pages are to be joined into one event. */
   readonly isSplit: boolean
-  /** Whether the changes before this state are valid. If false, they may come from a law that had to be rebuilt. */
+  /**
+   * Whether this state only replaces missing changes, so that earlier events remain valid. If false, the priest may
+   * have rebuilt its law, and they may be wrong.
+   */
   readonly followsGap: boolean
   /** Whether the changes are missing because the ledger is unreadable there, and not because it was truncated. */
   readonly isDamaged: boolean
@@ -37,7 +40,7 @@ export type Noticed =
   | { readonly is: 'seen'; readonly decree: number }
   /** A majority has confirmed that everything that had passed at `asOf` has arrived. */
   | { readonly is: 'confirmed'; readonly asOf: Moment }
-  /** The priest waits for the decree `after`, which a majority did not have a moment ago. */
+  /** The priest is waiting for the watch's starting decree, which had not passed at the last check. */
   | { readonly is: 'delayed' }
   /** The citizen has switched to another parliament, as after a restore. */
   | { readonly is: 'replaced' }
@@ -46,9 +49,12 @@ type Reply<Type> = Extract<CitizenReply, { type: Type }>
 
 /** A request for a watch at one priest. */
 export interface Asked {
-  /** Whether the subscriber needs each change from some decree on, so that a state would leave a gap. */
+  /** Whether the subscriber needs every change, so that a full state is no substitute. */
   readonly needsChanges: boolean
-  /** The capability that the first reply must prove, since older priests ignore the request fields for it. */
+  /**
+   * A capability that this watch needs. The first reply must show it, since an older priest silently serves an ordinary
+   * watch.
+   */
   readonly needs: Ability | undefined
   /** Whether the priest has already replied to this request. */
   readonly hasBegun: boolean
@@ -72,7 +78,8 @@ export function newsIn(
   const { body } = reply
   if (reply.type === 'event') return { is: 'change', decree, body }
   const { lacks = false, isSplit = false, isDamaged = false } = reply
-  // Priests before 0.6, and those with no history at all, do not set `lacks`, so infer the gap.
+  // Decide whether the priest sent this state because it lacks the wanted changes. Priests before 0.6, and those
+  // without any history, do not say so in `lacks`.
   const isGap = needsChanges && (lacks || !hasBegun || !priest.can('pace changes'))
   return { is: isGap ? 'gap' : 'state', decree, body, by, isSplit, followsGap: isGap || lacks, isDamaged }
 }

@@ -7,7 +7,10 @@ import { askedBy, type Subscriber } from './subscriber.js'
 /** A priest that is still starting may have the changes, so it is asked up to this many times, `ASK_AGAIN_MS` apart. */
 export const ASKED_MAX = 30
 const ASK_AGAIN_MS = 1_000
-/** If the majority always answers slowly, the search repeats its pass over the priests this many times. */
+/**
+ * How often to ask all priests again for the missing changes, if the majority is too slow to show that the unreachable
+ * ones are really gone.
+ */
 const CONFIRMED_MAX = 3
 
 /** The search for the changes after one decree. */
@@ -113,8 +116,9 @@ export class OtherPriests {
   }
 
   /**
-   * Runs after a pass in which no priest had the changes. An unreached priest may have come back since, so it counts as
-   * gone only if a majority answered both before it was tried and promptly afterwards.
+   * Runs when all priests were tried and none had the changes. An unreachable one may have them, and the cause may have
+   * been a brief outage. So it counts as gone only if a majority answered both before and promptly after a pass over
+   * the priests. Otherwise make another pass, up to `CONFIRMED_MAX` times.
    */
   async #confirm(search: Search): Promise<void> {
     const { clock, times } = this.#options
@@ -124,7 +128,8 @@ export class OtherPriests {
       ({ code }) => code === 'REFUSED_BY_LAW',
     )
     if (this.#searches.get(search.subscriber) !== search) return
-    // Reset `round`, so that an outage does not use up the retries meant for starting priests.
+    // No majority answers, so try again later. Reset `round`: its limited retries are meant for priests that are
+    // starting, not for an outage.
     if (!hasAnswered) return this.#end(Object.assign(search, { isOpen: true, round: 0 }))
     const needed = clock.now() - askedAt < times.firstTimeoutMs ? 1 : CONFIRMED_MAX
     if (search.lacking === search.urls.length || search.confirmed >= needed) return this.#end(search)
@@ -170,7 +175,8 @@ export class OtherPriests {
     }
     const heard = () => {
       visit.cancelSilence?.()
-      // The priest has answered before, so its silence may only mean that it has no president.
+      // The priest has answered on this connection, so if it falls silent, assume that it only lacks a president and is
+      // worth asking again.
       visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
     const owner: PriestConnectionOwner = {

@@ -30,9 +30,13 @@ export interface PastOptions {
 const LIFETIMES: Partial<Record<Life, PastEntry['lifetime']>> = { p: 'permanent', l: 'lease', b: 'lease', t: 'ttl' }
 
 /**
- * Reads a past state. The priest names its base snapshot, and sends the changes after it, then the snapshot's keys in
- * order, then an end marker. Another priest may have a different snapshot, so after a switch the read restarts and
- * skips the keys already yielded.
+ * Reads keys as they were at an earlier decree. The priest sends, in this order:
+ * 1. The decree of the snapshot that it starts from.
+ * 2. The changes after that snapshot.
+ * 3. The snapshot's keys, sorted, and an end marker.
+ *
+ * Another priest may have a different snapshot. So after a switch the read restarts, and skips the keys already
+ * yielded.
  */
 export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'change' }>> {
   readonly kind = KINDS.past

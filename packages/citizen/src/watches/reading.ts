@@ -23,8 +23,8 @@ export interface ReadingOptions {
 }
 
 /**
- * A finite watch, for `history` and `past`. It never restarts from a new state, and never ends early without an error,
- * since a partial result would look complete.
+ * A watch with an end, for `history` and `past`. Unlike a live watch, it cannot skip to a newer state. If it must stop
+ * early it throws, since a partial result would look complete.
  */
 export abstract class Reading<Item> implements Subscriber {
   abstract readonly kind: Kind

@@ -3,7 +3,7 @@ import { KEEP_STATE_MS } from '@paxon/wire'
 
 /** An event and, if it is one page of a larger state, a function that fetches the next. */
 export interface Piece<E> {
-  /** Null if a later piece includes this one. */
+  /** Null if this page is held back, to be delivered with the later pages as one event. */
   readonly event: E | null
   /** The approximate size in bytes. */
   readonly size: number

@@ -20,7 +20,8 @@ export const KINDS = {
 
 export interface Kind {
   /**
-   * Whether a state cannot replace the changes that led to it. If so, changes are sent only as fast as they are read.
+   * Whether the reader needs every change, and not just the latest state. If so, changes are sent only as fast as they
+   * are read.
    */
   readonly wantsEachChange: boolean
   /** What a majority has to confirm, since one priest may lag without knowing it. */

@@ -21,8 +21,8 @@ export interface WaitForOptions extends CallOptions {
 const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
 
 /**
- * Opens a mirror, and waits until its keys satisfy `condition`. Reusing the program's own mirror would not work: a
- * condition that throws would end it, and handling its `done` would hide its failure from the program.
+ * Opens a mirror, and waits until its keys satisfy `condition`. It does not reuse a mirror of the program's. A
+ * condition that throws would end that mirror, and awaiting its `done` here would hide its failure from the program.
  * @returns the new mirror, closed in the state that satisfies the condition
  */
 export async function waitFor<Value>(

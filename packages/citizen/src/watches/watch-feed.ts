@@ -43,8 +43,8 @@ export class WatchFeed implements Watching {
   readonly #options: SearchOptions
   readonly #main: PendingCalls
   /**
-   * The connection for the watches: `#main`, or a separate one for priests before 0.6, which would queue up to 4 MiB of
-   * changes ahead of a renewal's answer.
+   * The connection for the watches, normally `#main`. A priest before 0.6 gets a separate one: it has no flow control,
+   * so a lease renewal's answer could queue behind 4 MiB of changes.
    */
   #calls: PendingCalls
   readonly #others: OtherPriests
@@ -79,7 +79,7 @@ export class WatchFeed implements Watching {
     return this.#followed.size > 0
   }
 
-  /** Whether there are few enough `keepsPace` watches that their buffers may grow. */
+  /** Whether few enough watches have growable buffers (`keepsPace`) that these may grow. */
   get hasFewWatches(): boolean {
     let count = 0
     for (const { kind } of this.#ids.keys()) if (kind.keepsPace && ++count > GROWING_WATCHES_MAX) return false
@@ -159,7 +159,8 @@ export class WatchFeed implements Watching {
 
   connected(connection: PriestConnection): void {
     if (connection === this.#connection || !this.isWanted) return
-    // Events carry no parliament id. If the priest has not reported it yet, trigger a check, whose answer will.
+    // Before watching, we must know the priest's parliament, since events carry no parliament id. Trigger a liveness
+    // check, whose answer names it.
     if (connection.parliament === null) return this.#calls.link.touch.wake(0)
     if (this.#calls === this.#main && !connection.can('pace changes'))
       return this.#use(new PendingCalls({ ...this.#options, objectionTo }))
@@ -222,8 +223,8 @@ export class WatchFeed implements Watching {
   }
 
   /**
-   * Returns when the next check is due. A watch has no `inTouch` to report staleness, so it is checked sooner than a
-   * mirror.
+   * Returns when the watches next need a liveness check. Plain watches are checked sooner than mirrors, since they
+   * cannot tell the program that they may be stale.
    */
   dueAt(latest: Confirmation | null, everyMs: number): number {
     const moment = momentOf(this.#options.clock)

@@ -65,7 +65,10 @@ export interface LockEvent {
 export interface PlaceEvent extends LockEvent {
   /** Whether the lease waits for the lock; undefined if the priest does not report it. */
   readonly isQueued?: boolean | undefined
-  /** Whether the state came from a follower, which learns of decrees late while it has no watchers. */
+  /**
+   * Whether the event came from a follower, and may be outdated. A follower without watchers hears of new decrees with
+   * a delay.
+   */
   readonly mayBeOld?: boolean
 }
 
@@ -169,8 +172,8 @@ export class OpenWatches {
   /** Watches one lease's request for a lock: yields its current status, and then the grant. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
     const events = eventsOfLock(({ waiting, waitingCount }) => ({
-      // Below feature level 4 (no `waitingCount`), `waiting` lists the first waiters and not this lease, so `isQueued`
-      // is unknown.
+      // Normally `waiting` lists only this lease. Below feature level 4 (no `waitingCount`) it lists the first waiters
+      // instead, so `isQueued` is unknown.
       isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
       mayBeOld: !this.#options.feed.isAtPresident,
     }))
@@ -230,8 +233,10 @@ export class OpenWatches {
   }
 
   /**
-   * Turns a page of a state into a `Piece`. Renewals queue behind a page, so the next page is sized to what the
-   * connection transfers within one attempt's timeout. States that are read concurrently share the minimum size.
+   * Turns one page of a full state into an event, plus a function that fetches the next page.
+   *
+   * Lease renewals queue behind a page, so the next one is sized to arrive within one attempt's timeout. There is a
+   * minimum size, which is divided among the states being read at once.
    * @param held the earlier pages of a state that is small enough to be one event; null for a larger one
    */
   #piece(topic: Watched, page: Page, held: readonly Entry[] | null, tookMs?: number): Piece<WatchEvent> {

@@ -2,8 +2,8 @@ import { ALL_WATCHES, type CitizenRequest, EVENT_ROOM_BYTES, WINDOW_BYTES } from
 import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
- * Limits the changes in flight on one connection to what it transfers in about `aheadMs`, since a renewal's answer
- * queues behind them. The priest cannot measure that itself, because network buffers absorb megabytes.
+ * Limits the watch data in flight on one connection to about `aheadMs` of transfer time, since the answer to a lease
+ * renewal queues behind it. The client measures the speed. The priest cannot, because network buffers absorb megabytes.
  */
 export class Window {
   readonly #aheadMs: number

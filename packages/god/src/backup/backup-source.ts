@@ -23,7 +23,11 @@ export class BackupSource {
     this.pieces = this.checked(unzipped(piecesOf(file)))
   }
 
-  /** Reads the header. @throws ParliamentError USAGE */
+  /**
+   * Reads the header.
+   *
+   * @throws ParliamentError USAGE
+   */
   async head(): Promise<BackupHead> {
     while (this.check.head === null) this.first = (await this.pieces.next()).value ?? this.first
     const { level } = this.check.head
@@ -35,8 +39,9 @@ export class BackupSource {
   }
 
   /**
-   * Yields the snapshot that follows the header. @throws ParliamentError USAGE if the backup is damaged, possibly only
-   * after the last chunk
+   * Yields the snapshot that follows the header.
+   *
+   * @throws ParliamentError USAGE if the backup is damaged, possibly only after the last chunk
    */
   async *snapshot(onRead?: (bytes: number, of: number) => void): AsyncGenerator<Uint8Array, undefined> {
     const tell = () => onRead?.(this.check.length, this.check.head?.bytes ?? 0)
@@ -49,8 +54,8 @@ export class BackupSource {
   }
 
   /**
-   * Returns the error for a snapshot that cannot be decoded. Reads the rest first, because the likely cause is damage,
-   * which is only detected at the end.
+   * Returns the error for a snapshot that cannot be decoded. First reads the rest of the backup: if the file is
+   * damaged, the check at its end throws a more accurate error.
    */
   async refusalFor({ message }: RangeError): Promise<ParliamentError> {
     for await (const _ of this.pieces);

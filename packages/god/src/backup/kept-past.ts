@@ -6,8 +6,9 @@ const OR_ELSE =
   'If nothing else is left, --rewrite-past (the option rewritePast) takes what this law makes of the decrees'
 
 /**
- * Checks that the law given to `refound` reproduces the history that the old parliament agreed on. Call it for the
- * initial state and after each decree.
+ * While `refound` replays old ledgers, checks that the given law produces the same answers as the old parliament's law
+ * did. Call it for the initial state and after each decree.
+ *
  * @throws ParliamentError USAGE
  */
 export function requireSamePast(executor: LawExecutor, known: readonly Agreed[]): void {

@@ -12,8 +12,9 @@ export interface FoundDecree {
 /**
  * Merges the decrees of several ledgers in number order, skipping numbers that no ledger holds.
  *
- * Of two conflicting votes, only the one with the higher ballot can have passed: its president queried a majority, and
- * would have adopted the other decree if that had passed (condition B3).
+ * Of two conflicting votes, the one with the higher ballot wins. The other cannot have passed: the later president
+ * first queried a majority, and would have proposed that same decree (the paper's condition B3).
+ *
  * @param ledgers each sorted by number
  * @param after only higher numbers are yielded
  */

@@ -61,7 +61,11 @@ export async function requireNoMajorityRunning(old: OldParliament, access: Acces
   return { running, unreached: named('mute', 'unreached').filter(isInDoubt) }
 }
 
-/** Probes one address. @throws ParliamentError USAGE if the priest there has another secret, or TLS fails */
+/**
+ * Probes one address.
+ *
+ * @throws ParliamentError USAGE if the priest there has another secret, or TLS fails
+ */
 async function lookAt(
   { name, url }: { readonly name: Name; readonly url: string },
   parliament: string,
@@ -76,7 +80,7 @@ async function lookAt(
     throw usage(
       `a priest is running where one of this parliament was, and does not know this secret (${secretError}): give the --secret-file of the parliament, or end that priest first`,
     )
-  // A priest that was made absent does not identify itself, so assume that it votes.
+  // A priest disconnected by `parliament absent` is running, but reports no status. To be safe, count it as a voter.
   if (answer.isAbsent) return { name, state: 'voter' }
   if (welcome?.parliament === parliament) {
     const status = reply?.type === 'status' ? reply.status : null

@@ -133,7 +133,7 @@ export async function refound(wanted: RefoundOptions): Promise<Refounded> {
     bytes,
     law: { name: law.name, version: law.version },
     alpha: founding.alpha,
-    // The lost priests may have voted for up to `alpha` further decrees.
+    // The lost priests may have voted for up to `alpha` (the pipeline depth) decrees beyond the last one found.
     lastNumber: executor.number + founding.alpha,
     priests: executor.membership.seats.map(({ name }) => nameOf(name)),
   }
@@ -153,8 +153,9 @@ interface Remains {
 }
 
 /**
- * Reads a priest's ledger, and any that it set aside as untrustworthy. If every priest did that after a power failure,
- * only the set-aside ledgers hold decrees.
+ * Reads a priest's current ledger, and earlier ones that it moved aside because they might lack votes. After a power
+ * failure every priest may have done so, and then only those earlier ledgers hold decrees.
+ *
  * @throws ParliamentError USAGE unless `folder` belongs to a stopped priest with a ledger
  */
 function remainsIn(disk: Disk, folder: string): readonly Remains[] {
@@ -213,7 +214,10 @@ function lawOf({ law: { name } }: Founding, given: RefoundOptions['law']): Law {
   throw usage(`this parliament keeps the law ${name}, not ${law.name}: give that law with the option \`law\``)
 }
 
-/** Replays the merged ledgers. The returned `rolls` are those responsible for any number not known to have passed. */
+/**
+ * Replays the merged ledgers. The returned `rolls` are the final ones, plus each roll that voted on a decree whose
+ * outcome is unknown.
+ */
 function carryOutAll(
   disk: Disk,
   founding: Founding,
@@ -226,8 +230,8 @@ function carryOutAll(
   const missing: [number, number][] = []
   const deciding = new Set<RollInForce>()
   /**
-   * Marks the next number as uncertain or missing, and records its roll: only a majority of that roll can show what
-   * passed, even if a later roll is known.
+   * Adds the next decree number to `ranges` (uncertain or missing), and records the roll that voted on it. Only a
+   * majority of that roll, not of a later one, can show what passed.
    */
   const doubtNext = (ranges: [number, number][]) => {
     add(ranges, executor.number + 1)
@@ -235,7 +239,10 @@ function carryOutAll(
     if (roll !== undefined) deciding.add(roll)
   }
   const cutTo = Math.max(...remains.map(({ reading }) => reading.keptFrom)) - 1
-  /** Decrees removed by compaction did pass, and later ones depend on them, so no-ops cannot replace them. */
+  /**
+   * Refuses a gap before `next` that is due to log compaction. Such decrees did pass, and later ones depend on them, so
+   * no-ops cannot fill the gap.
+   */
   const requireNoneCut = (next: number) => {
     const from = executor.number + 1
     if (from < next && from <= cutTo)
@@ -275,7 +282,10 @@ function carryOutAll(
 const rollOf = ({ seats }: RollInForce): Roll =>
   new Roll(seats.map((seat) => ({ ...seat, name: nameOf(seat.name), birth: birthOf(seat.birth) })))
 
-/** Returns the seats whose ledgers survive intact. Call it after reading all decrees, since reading detects damage. */
+/**
+ * Returns the members of `roll` whose ledgers survive intact. Call it after reading all decrees, since damage is found
+ * only while reading.
+ */
 const seatsLeft = (roll: Roll, remains: readonly Remains[]): SeatSet =>
   remains.reduce((set, { folder, place, reading }) => {
     const { me, findings, durableState } = reading
@@ -283,7 +293,10 @@ const seatsLeft = (roll: Roll, remains: readonly Remains[]): SeatSet =>
     return me !== null && isWhole && place === folder && !isOldCopy(reading, remains) ? set | roll.seatOf(me) : set
   }, 0)
 
-/** Reports whether a ledger is an outdated copy: another ledger records a later start or batch of its priest. */
+/**
+ * Reports whether a ledger is an outdated copy. Priests record each other's restart count (`start`) and last synced
+ * batch, so another ledger may show that this one had got further.
+ */
 const isOldCopy = ({ me, start, batch }: LedgerReading, remains: readonly Remains[]): boolean =>
   remains
     .flatMap(({ reading }) => reading.durableState.peerLedgers)

@@ -89,13 +89,15 @@ export interface WrittenIsland {
 }
 
 /**
- * Versions and fencing tokens must never repeat, but the old parliament may have assigned any number of them after the
- * state was saved. So new decree numbers start at the Unix time in seconds times this factor.
+ * A restored parliament numbers its decrees from the Unix time in seconds times this factor. Key versions and fencing
+ * tokens come from decree numbers, and must never repeat. Continuing from the backup's last number could repeat those
+ * that the old parliament assigned after the backup.
  */
 const NUMBERS_PER_SECOND = 2 ** 21
 
 /**
- * Writes a new island with the state `old`.
+ * Writes the folders of a new parliament whose initial state is `old`.
+ *
  * @throws ParliamentError USAGE if `dir` is not empty or cannot be written
  * @throws RangeError if the state is not a valid snapshot
  */
@@ -141,9 +143,11 @@ export async function writeIslandWith(
 }
 
 /**
- * Runs `write` in a temporary folder, and moves the result to `dir` once complete. A new `dir` takes a single rename.
- * An existing one must keep its owner and mode, and may be a symlink or mount point, so the temporary folder goes
- * inside it and `island.json` is moved last.
+ * Runs `write` in a temporary folder, and moves the result to `dir` once complete.
+ *
+ * - If `dir` does not exist, the temporary folder is renamed to it.
+ * - An existing `dir` is kept, since it has an owner and mode, and may be a symlink or mount point. The temporary
+ *   folder is made inside it, and its contents are moved up, `island.json` last.
  */
 async function writeWhole(
   dir: string,

@@ -16,8 +16,9 @@ export interface Beginning {
 }
 
 /**
- * Writes a ledger for each priest. No priest runs yet, so the founding needs no vote: each ledger records it as passed,
- * and holds the state as an agreed snapshot. The snapshot is read once and streamed to all ledgers.
+ * Writes a ledger for each priest of a new parliament. No priest runs yet, so no vote is needed: each ledger records
+ * the founding decree as passed, and the snapshot as agreed by a majority. The snapshot is read once and streamed to
+ * all ledgers.
  */
 export async function writeLedgers(
   dir: string,
@@ -39,7 +40,8 @@ export async function writeLedgers(
     await Promise.all(writers.map((writer) => finished((done) => writer.finish((_, error) => done(error)))))
     for (const { snapshots } of ledgers) {
       snapshots.agree(decree)
-      // This read is queued behind the rename that `agree` starts, so it waits for that rename.
+      // `agree` renames the snapshot file in the background. Reads queue behind that rename, so read one byte to wait
+      // for it.
       await finished((done) => snapshots.read(decree, 0, 1, (_, error) => done(error)))
     }
   } finally {

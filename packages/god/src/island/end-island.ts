@@ -8,8 +8,8 @@ import { Island, type IslandOptions } from './island.js'
 import { readIsland } from './island-file.js'
 
 /**
- * Covers the 3 s that god gives its priests, the time a killed process takes to exit, and further waits if no god is
- * running.
+ * The default deadline for stopping all priests. It covers 3 s for a graceful exit, the time to kill those that remain,
+ * and extra waits if no god is running.
  */
 const DEADLINE_MS = 10_000
 /** The longest interval between a priest's attempts to reconnect to god. */
@@ -55,8 +55,8 @@ export async function endIsland({ deadlineMs = DEADLINE_MS, ...options }: EndIsl
 }
 
 /**
- * Rewrites UNREACHABLE for a god that is running but hung. The usual message says to start god, which `up` would
- * refuse.
+ * Improves the UNREACHABLE error when god's process exists but hangs. The usual message advises starting god, which
+ * fails while that process holds the folder's lock.
  */
 function explainHungGod(error: unknown, dir: string): unknown {
   const pid = pidOfGod(dir)

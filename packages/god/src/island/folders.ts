@@ -33,9 +33,10 @@ export function lockIsland(disk: Locks, dir: string): () => void {
 export const hasGod = (disk: Locks, dir: string): boolean => isHeld(disk, dir, GOD_LOCK)
 
 /**
- * Locks a priest's folder before its process is spawned; the process must inherit the descriptor. If god is killed
- * right after, the next god still detects that process, even before it opens its ledger. Otherwise the next god might
- * move to a port where that priest would never find it.
+ * Locks a priest's folder before its process is spawned. The process must inherit the descriptor, so that it holds the
+ * lock even before it opens its ledger. If god is killed right then, the next god still sees that the priest runs.
+ * Otherwise the next god might pick another port, where that priest would never find it.
+ *
  * @returns the descriptor, or null if another process holds the lock
  */
 export function lockForProcess(folder: string): number | null {
@@ -46,8 +47,8 @@ export function lockForProcess(folder: string): number | null {
 }
 
 /**
- * Reports whether a priest is running in `folder` (DIR/NAME). The check briefly takes the locks, which would fail a
- * priest starting at that moment, so only the god that starts these priests may call it.
+ * Reports whether a priest is running in `folder` (DIR/NAME). The check briefly takes the folder's locks, so a priest
+ * that starts at that moment would fail. Only the god that starts these priests may therefore call it.
  */
 export const hasPriest = (disk: Locks, folder: string): boolean =>
   isHeld(disk, folder, PROCESS_LOCK) || isHeld(disk, folder, LEDGER_LOCK)

@@ -23,8 +23,8 @@ export interface IslandRecord {
   readonly pid: number | null
   readonly priests: readonly IslandPriest[]
   /**
-   * The decree number of the latest membership change (made or requested) that `priests` reflects. Omitted before the
-   * first.
+   * The decree number of the latest membership change, made or requested, that `priests` reflects. Omitted if there has
+   * been none.
    */
   readonly rollAt?: number
 }
@@ -69,7 +69,11 @@ export function readIsland(dir: string): IslandRecord | null {
   }
 }
 
-/** Replaces `island.json` atomically, even across a power failure. @throws ParliamentError USAGE */
+/**
+ * Replaces `island.json` atomically, even across a power failure.
+ *
+ * @throws ParliamentError USAGE
+ */
 export function writeIsland(dir: string, record: IslandRecord): void {
   const path = join(dir, ISLAND_FILE)
   try {
@@ -101,7 +105,8 @@ export function islandIn(
   request: IslandRequest,
 ): { readonly isOld: boolean; readonly record: IslandRecord } {
   const record = readIsland(dir)
-  // Otherwise an empty parliament would be founded where the user expects the restored one.
+  // A restore into `dir` is unfinished. Going on would found an empty parliament where the user expects the restored
+  // one.
   if (record === null && existsSync(join(dir, UNFINISHED)))
     throw new ParliamentError(
       'USAGE',
@@ -154,8 +159,8 @@ export function withPort(port: number, record: IslandRecord): IslandRecord {
 }
 
 /**
- * Returns the port to listen on for `url`, or 0 (any free port) if it does not say, as with `wss`, whose port is a
- * proxy's. Avoids `URL`, which drops default ports.
+ * Returns the port of a `ws://host:port` URL. Returns 0 (any free port) for other URLs, such as `wss://`, whose port
+ * belongs to a proxy. The `URL` class is not used, since it drops port 80.
  */
 export const portOf = (url: string): number => Number(/^ws:\/\/[^/]+:(\d+)\/?$/.exec(url)?.[1] ?? 0)
 

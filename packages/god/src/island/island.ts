@@ -47,8 +47,8 @@ const ADDRESS_MS = 30_000
 /** How often locks are checked while priests start or leave. */
 const POLL_MS = 10
 /**
- * How long to wait for a process to exit after it releases its lock. Kept short, because a zombie whose parent does not
- * reap it never disappears.
+ * How long to wait for a process to disappear after it releases its lock. Kept short, because an unreaped zombie never
+ * disappears, and would use up the whole wait.
  */
 const EXIT_MS = 300
 
@@ -60,13 +60,12 @@ export interface IslandOptions extends IslandRequest, Pick<GodSecrets, 'acceptSe
   /** The folder with the chamber page, which god's port then serves; no page unless given. */
   readonly site?: string | undefined
   /**
-   * @internal Lets other machines reach the priests, which listen on `0.0.0.0` or `::` and give clients the host
-   * `advertise`. Without a secret anybody can then connect. God and `island.json` stay on loopback.
+   * @internal Lets other machines reach the priests. `listen` is the address to bind, `0.0.0.0` or `::`, and
+   * `advertise` is the host name given to clients. Without a secret, anybody can then connect. God, and the addresses
+   * in `island.json`, stay on loopback.
    */
   readonly exposure?: { readonly listen: string; readonly advertise: string } | undefined
-  /**
-   * How priests are started. Null when only shutting an island down: running priests are adopted, and none is started.
-   */
+  /** How priests are started. Null if this object is only used to stop priests that are already running. */
   readonly launch: {
     /** The script that provides the `priest` command. */
     readonly program: string
@@ -115,7 +114,10 @@ export class Island {
   private readonly isOld: boolean
   /** Whether god has ever started listening. */
   private entered = false
-  /** Resolves when the processes match the latest roll. Null until the priests in `island.json` have been started. */
+  /**
+   * The queue of tasks that start or stop priest processes when the roll changes. Null until the priests in
+   * `island.json` have been started.
+   */
   private following: Promise<void> | null = null
   private ending: Promise<void> | null = null
   private readonly founded: Promise<Founding | ParliamentError>
@@ -233,9 +235,10 @@ export class Island {
   }
 
   /**
-   * Opens god's port, adopts running priests, starts the others, and waits until a parliament is founded or discovered
-   * and the priests' addresses are known.
-   * @throws ParliamentError USAGE if that is impossible. Priests started here are then stopped; adopted ones keep
+   * Opens god's port, takes over priests that are already running, and starts the others. Then waits until a parliament
+   * is founded or discovered, and the priests' addresses are known.
+   *
+   * @throws ParliamentError USAGE if that is impossible. Priests started here are then stopped; the others keep
    * running.
    */
   async raise(): Promise<Founding> {
@@ -290,7 +293,10 @@ export class Island {
     return this.ending
   }
 
-  /** Stops god and the priests started here, after a failed start. Adopted priests keep running. */
+  /**
+   * After a failed start, stops god and the priests that this object started. Priests that were already running stay
+   * up.
+   */
   giveUp(): Promise<void> {
     this.ending ??= this.giveUpNow()
     return this.ending
@@ -373,7 +379,9 @@ export class Island {
   }
 
   /**
-   * Probes the priests' previous addresses, so it must run before `choosePorts`.
+   * Checks that these priests are not already running from a copy of this folder. It probes their previous addresses,
+   * so it must run before `choosePorts` changes them.
+   *
    * @throws ParliamentError USAGE
    */
   private async requireNoCopyRunning(parliament: string): Promise<void> {
@@ -382,7 +390,10 @@ export class Island {
     await requireNoCopyRunning({ dir: this.dir, parliament, urls, isRunningHere }, this.options)
   }
 
-  /** Warns that an adopted priest is reachable from other machines. Not an error, since it may be intentional. */
+  /**
+   * Warns that a priest that was already running is reachable from other machines. Not an error, since it may be
+   * intentional.
+   */
   private warnOfExposure(priest: Name, url: string): void {
     this.options.logger.warn(
       { event: 'priest exposed', priest, url },
@@ -391,8 +402,10 @@ export class Island {
   }
 
   /**
-   * Refuses `exposure` if a priest is already running, since its listen address cannot change. @throws ParliamentError
-   * USAGE
+   * Refuses the option `exposure` (listening for other machines) if a priest is already running, since its listen
+   * address cannot change.
+   *
+   * @throws ParliamentError USAGE
    */
   private requireNoAdoptionIfExposed(): void {
     const running = this.options.exposure && this.current.priests.find(({ name }) => this.runs(name))
@@ -404,8 +417,12 @@ export class Island {
   }
 
   /**
-   * An island keeps its ports; `--port 0` replaces only those taken by another program. Changing `--port` requires that
-   * no priest is running, since it would look for god on the old port. A restored island has no ports yet.
+   * Chooses the ports when starting from an existing folder:
+   *
+   * - By default, the recorded ports are kept. A freshly restored folder has none, and gets them here.
+   * - `--port 0` replaces only those that another program has taken.
+   * - A different `--port` is refused while a priest is running, since that priest would look for god on the old port.
+   *
    * @throws ParliamentError USAGE
    */
   private async choosePorts(): Promise<void> {
@@ -450,7 +467,11 @@ export class Island {
     await waitUntil(this.options.clock, ADDRESS_MS, POLL_MS, () => this.current.priests.every(isKnown))
   }
 
-  /** Checks that all needed ports are free before any priest is started. @throws ParliamentError USAGE */
+  /**
+   * Checks that all needed ports are free before any priest is started.
+   *
+   * @throws ParliamentError USAGE
+   */
   private async requireFreePorts(): Promise<void> {
     const { network, clock } = this.options
     for (const { name, url } of this.current.priests) {
@@ -458,13 +479,18 @@ export class Island {
       try {
         await requireFreePort(name, { network, host: ISLAND_HOST, port: portOf(url) }, clock)
       } catch (error) {
-        // The priest itself may hold the port, if it was just started by hand. It would hold its lock by now.
+        // Someone may just have started this priest by hand, which would explain the taken port. So check again whether
+        // it runs.
         if (!this.runs(name)) throw error
       }
     }
   }
 
-  /** Checks that running priests have god's secret. @throws ParliamentError USAGE */
+  /**
+   * Checks that running priests have god's secret.
+   *
+   * @throws ParliamentError USAGE
+   */
   private async requireSameSecrets(): Promise<void> {
     const running = this.current.priests.filter(({ name }) => this.runs(name))
     await Promise.all(
@@ -501,8 +527,8 @@ export class Island {
   }
 
   /**
-   * If a new island founded no parliament, also removes `island.json`, so that the next attempt is not tied to its
-   * ports.
+   * Undoes a failed start. If the folder is new and no parliament was founded, also removes `island.json`, so that the
+   * next attempt can choose other ports.
    */
   private async giveUpNow(): Promise<void> {
     for (const priest of this.priests) priest.stopRestarting()
@@ -584,8 +610,8 @@ export class Island {
       },
       onStopped: () => this.stopped.add(name),
       onExit: (code) => {
-        // A usage error would recur on restart, so fail startup. Also fail if a priest halts before the founding, which
-        // needs every priest.
+        // Decide whether this exit fails the whole startup. A usage error does, since it would recur on restart. So
+        // does a fatal error before the parliament is founded, since founding needs every priest.
         const why = `${name} could not be started: ${lastLogMessage(folder) ?? `see ${logFileIn(folder)}`}`
         const isOver =
           code === USAGE_EXIT || (isStoppedExit(code) && isUnfounded(this.options.disk, this.dir, this.current))

@@ -10,7 +10,7 @@ import { type Access, askPatiently, askPriest } from '../ask-priest.js'
 import { hasPriest, pidOfPriest } from './folders.js'
 import type { IslandRecord } from './island-file.js'
 
-/** Timeout for checking a running priest's secret. A hung priest is adopted anyway. */
+/** Timeout for checking a running priest's secret. If the priest does not answer, god supervises it anyway. */
 const leftMs = () => 1_000
 /**
  * How long a busy local priest may take to identify itself. After that, its port is assumed to be another program's.
@@ -102,8 +102,9 @@ export function parliamentObjection({ name, founding }: GodHello, parliament: st
 }
 
 /**
- * Returns a reason to reject a connecting priest that is not running in `dir`, or else null. A priest that lost its god
- * reconnects to whoever holds that port, and may even have the same parliament id if one folder is a copy of the other.
+ * Returns a reason to reject a connecting priest that is not running in `dir`, or else null. A priest from another
+ * folder may connect because its own god once had this port. Comparing parliament ids is not enough, since one folder
+ * may be a copy of the other.
  */
 export function folderObjection({ name, pid }: GodHello, disk: Disk, dir: string): string | null {
   const folder = join(dir, name)

@@ -12,7 +12,10 @@ export const RESTART_FIRST_MS = 100
 export const RESTART_MAX_MS = 5_000
 /** The log in a priest's folder, which the priest rotates. It also receives stdout and stderr. */
 const LOG_FILE = 'log.jsonl'
-/** How often the lock of an adopted priest is checked while that priest is not connected to god. */
+/**
+ * How often god checks the file lock of a priest that it did not start, to notice its exit. Not needed while that
+ * priest is connected.
+ */
 const LOCK_CHECK_MS = 100
 /** Exit codes of a broken invariant (70) and a failed ledger (74). Another start could do more damage. */
 const STOPPED_EXITS: readonly (number | null)[] = [70, 74]
@@ -34,7 +37,10 @@ export interface PriestProcessOptions {
   readonly command: () => readonly string[]
   /** Whether a process holds a lock of this priest's folder. */
   readonly isLocked: () => boolean
-  /** Returns the pid of the lock holder, or null if it cannot be verified. `known` is a candidate. */
+  /**
+   * Returns the pid of the process that holds the folder's lock, or null if that cannot be verified. `known` is the pid
+   * that the caller expects.
+   */
   readonly lockedBy: (known: number | null) => number | null
   /** Whether a priest that dies is started again. */
   readonly restarts: boolean
@@ -186,8 +192,8 @@ export class PriestProcess {
   }
 
   /**
-   * Signals the priest if it is running. An adopted priest must verifiably hold its lock, since otherwise its pid may
-   * have been reused.
+   * Signals the priest if it is running. A priest that this god did not start is signalled only while it verifiably
+   * holds its folder's lock. Otherwise its pid may by now belong to another process.
    */
   signal(signal: 'SIGTERM' | 'SIGKILL' | 'SIGSTOP' | 'SIGCONT'): void {
     this.isFrozen = signal === 'SIGSTOP'
@@ -209,8 +215,8 @@ export class PriestProcess {
   }
 
   /**
-   * Like `options.isLocked`, but false if the folder is unreadable, as on a failed disk, where no priest can write a
-   * ledger. `start` needs certainty, and calls the option directly.
+   * Like `options.isLocked`, but returns false instead of throwing if the folder is unreadable, since no priest can
+   * work on a failed disk. `start` must not guess, so it calls `options.isLocked` directly.
    */
   private isLocked(): boolean {
     try {

@@ -101,8 +101,8 @@ export function defineLaw<Commands extends LawFunctions, Questions extends LawFu
     throw new TypeError(`the law ${name} has revision ${revision}, ${needs}`)
   }
   const law = { name, version, commands, questions, makeLaw }
-  // Release 0.5.0 would ignore `revision` in a frozen definition. So above revision 1 the object is only sealed, which
-  // makes that release call `makeLaw` and fail.
+  // Release 0.5.0 knows no revisions, and would run a frozen definition on a state of the wrong revision. For an
+  // unfrozen one it calls `makeLaw`, which throws. So above revision 1 the object is sealed, not frozen.
   return revision === 1 ? Object.freeze(law) : Object.seal({ ...law, revision, ...(migrate && { migrate }) })
 }
 
@@ -127,7 +127,10 @@ function rulesOf(definition: LawDefinition<LawFunctions, LawFunctions>): Rules {
   return { name, version, revision, migrate: migrate?.bind(definition), functions }
 }
 
-/** Checks for a `makeLaw` method, since the law may come from another copy of this package. */
+/**
+ * Whether `given` was made by {@link defineLaw}. Checks only for a `makeLaw` method, since the law may come from
+ * another copy of this package.
+ */
 export const isDefinedLaw = (given: unknown): given is DefinedLaw => typeof Object(given).makeLaw === 'function'
 
 type OnThrown = (name: string, error: Error) => void
@@ -147,7 +150,10 @@ function functionsIn(field: string, given: LawFunctions): Functions {
 
 const SNAPSHOT_FORMAT = 'defineLaw 1'
 const REFUSAL_CHARS_MAX = 1_000
-/** The answer to a request that is not a call of this law. Its form lets key-value clients report the refusal. */
+/**
+ * The answer to a request that is not a call of this law, such as a key-value put. It has the format of a key-value
+ * refusal, so those clients can report it.
+ */
 const NO_CALL = { refused: 'this law was made with defineLaw, so use citizen.law() or "parliament call"' }
 /** The answer if a call throws. It omits the error's message, which can differ between priests' Node releases. */
 const THREW: Failure = { error: 'failed', why: "it threw an error, whose place is in the priests' logs" }
@@ -187,8 +193,8 @@ type Migration = { readonly kind: 'ready'; commit(): Digest } | { readonly kind:
 /** @internal Runs a `defineLaw` definition as the {@link Law} of one priest. */
 export class FunctionsLaw implements Law {
   /**
-   * Creates the law with this package's class. The definition may come from an older copy of the package, whose class
-   * does not support terms (see terms.ts).
+   * Creates the law with this class instead of `given.makeLaw`. The definition may come from an older copy of the
+   * package, whose class lacks support for enabling commands by decree.
    */
   static of(given: DefinedLaw, onThrown?: OnThrown): Law {
     // `defineLaw` returns sealed objects. An unsealed one may have a custom `makeLaw`, which must be called.
@@ -207,7 +213,10 @@ export class FunctionsLaw implements Law {
   readonly #functions: Rules['functions']
   readonly #onThrown: OnThrown
   #contents = emptyContents()
-  /** The cached result of `migrate`. No command runs before the migration, so only `restore` can invalidate it. */
+  /**
+   * The cached result of `migrate`. No command runs while a migration is pending, so only `restore` can make it
+   * outdated.
+   */
   #migration: Migration | null = null
   /** The commands in force (enabled by decree); null until a decree has listed them. */
   #inForce: ReadonlySet<string> | null = null
@@ -274,8 +283,8 @@ export class FunctionsLaw implements Law {
     if (typeof name !== 'string' || seal !== sealOf(name) || !isArguments(args)) return bytesOf(NO_CALL)
     if (this.#inForce?.has(name) === false) return bytesOf(NOT_IN_FORCE)
     const work = this.#functions.command.get(name)
-    // Another release of this law has the command, and has applied it or will. Throw, because any answer from this
-    // priest could contradict that one.
+    // The call is valid, but this priest's version of the law lacks the command. Other priests may have it and apply
+    // it, so any answer from here could differ from theirs. Throw instead.
     if (work === undefined) throw new Error(`it has no command ${name}: start the priest with a law that has it`)
     return this.#run(name, (state) => work(state, ...args), { ...this.#contents, decree, time }, 'command')
   }

@@ -11,7 +11,9 @@ export const ARGUMENTS_MAX = 1_000
 /** The nesting depth that `exactJson` allows for the arguments, plus one for the enclosing call object. */
 const DEPTH_MAX = 257
 
-/** `await` and `JSON.stringify` call these on any object, so they cannot name a call. */
+/**
+ * Names that no command or question may have, because `await` and `JSON.stringify` call these methods on any object.
+ */
 export const RESERVED_NAMES: readonly string[] = ['then', 'toJSON']
 
 export type CallKind = 'command' | 'question'
@@ -26,9 +28,9 @@ export function callBody(kind: CallKind, name: string, args: readonly unknown[])
 }
 
 /**
- * Returns the seal of a command: a checksum of its name, by which a citizen attests that it has found the name among
- * the law's {@link Names}. Every law refuses a decree without the seal, such as a handwritten one. So a later law that
- * has gained the command still replays that decree as a refusal.
+ * Returns a command's seal: a checksum of its name. A citizen adds it to a call after checking that the law has the
+ * command. A call without it, such as a handwritten one, is always refused. So even if the law gains that command
+ * later, replaying the old call still gives a refusal.
  */
 export function sealOf(name: string): string {
   const digest = new Digest()
@@ -41,7 +43,8 @@ export const namesQuestion = (): Uint8Array => encodeUtf8('{"names":true}')
 /** The answer to {@link namesQuestion}. */
 export type Names = Readonly<Record<CallKind, readonly string[]>> & {
   /**
-   * Set once a decree has listed the commands in force. The priests then refuse a command that only some of them have.
+   * Set once a decree has listed the enabled commands. From then on all priests refuse any other command, even those
+   * priests that have it.
    */
   readonly hasTerms?: boolean
 }
@@ -61,8 +64,8 @@ export const isNotInForce = (answer: Uint8Array): boolean =>
   answer.length === NOT_IN_FORCE_JSON.length && decodeUtf8(answer) === NOT_IN_FORCE_JSON
 
 /**
- * Builds a {@link NOT_IN_FORCE} answer that adds the reasons. Only one priest knows them, so the replicated answer has
- * none.
+ * Builds the refusal of a command that is not enabled, with the reasons added. The replicated answer
+ * ({@link NOT_IN_FORCE}) cannot include them, because only the replying priest knows them.
  */
 export function notInForce(call: Uint8Array, reasonsFor: (command: string) => readonly string[]): Uint8Array {
   const { command } = fieldsIn(call)

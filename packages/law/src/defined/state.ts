@@ -76,7 +76,8 @@ export function emptyContents(): Contents {
 }
 
 /**
- * Longer values are copied to compact them. Shorter ones fit an entry's accounted size however the engine stores them.
+ * Values longer than this are copied, so that V8 stores them compactly. Shorter ones stay within the memory charged for
+ * an entry even without that.
  */
 const COPIED_FROM = 128
 
@@ -95,8 +96,8 @@ export class CallFailure extends Error {
 }
 
 /**
- * Whether an error is a `Refused` or was thrown by a {@link State}. If such an error is uncaught, it came from a timer
- * or promise that a finished command left behind, and the law is intact.
+ * Whether an error is a `Refused` or was thrown by a {@link State}. During a call, such errors are always caught. So an
+ * uncaught one came from a timer or promise that outlived its command, and the law is intact.
  */
 export const isOfFinishedCall = (thrown: unknown): boolean => isRefused(thrown) || Object(thrown).name === 'CallFailure'
 
@@ -139,9 +140,9 @@ const SIZE = {
 }
 
 /**
- * One call's access to the law's contents. Its writes are buffered, and reach the tree only in {@link commit}. Writing
- * to a clone instead would copy the nodes on the path to each key, which doubles the time of a command in a large
- * state.
+ * Gives one command or question access to the law's state. Writes are buffered until {@link commit}, so a failed call
+ * changes nothing. Cloning the tree would achieve that too, but it copies the nodes on the path to each key, which
+ * doubles a command's time in a large state.
  */
 export class StateAccess {
   readonly wrote = new Digest()
@@ -154,7 +155,8 @@ export class StateAccess {
   readonly #onLateUse: (error: Error) => void
   #isOver = false
   /**
-   * The first error that a state method threw. It fails the call, as a stack overflow may have left a write half done.
+   * The first error that a state method threw. It fails the call even if the command catches it, because a stack
+   * overflow may have left a write half done.
    */
   #thrown: unknown = null
 
@@ -252,8 +254,8 @@ export class StateAccess {
       throw new CallFailure('failed', `the state is full, since its memory limit is ${contents.limit} bytes`)
     const keyJson = JSON.stringify(key)
     const bytes = encodeUtf8(keyJson + (json ?? ''))
-    // A slice of a two-byte string takes two bytes per character even if it is ASCII, and so does its JSON. A freshly
-    // decoded copy takes one.
+    // Copy long values to save memory. ASCII text sliced from a string with wide characters takes two bytes per
+    // character in V8, even after `JSON.stringify`. A freshly decoded copy takes one.
     const copy =
       json !== undefined && json.length > COPIED_FROM ? decodeUtf8(bytes.subarray(utf8Length(keyJson))) : null
     // Copy the key, since a slice of a long string would keep the whole string in memory.

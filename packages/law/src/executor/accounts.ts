@@ -5,7 +5,8 @@ import { isOwner } from './owner.js'
 // The accounts of a parliament, from feature level 9 on. docs/internals/ACCOUNTS.md has the rules.
 
 /**
- * The maximum number of accounts. It is limited because a priest checks each client's proof against all their secrets.
+ * The maximum number of accounts. A connecting client does not name its account, so a priest must try the secrets of
+ * them all.
  */
 export const ACCOUNTS_MAX = 64
 /** The maximum number of prefixes in each list of an account, or of an entry of the rights file. */
@@ -28,7 +29,8 @@ export interface AccountRights {
 }
 
 /**
- * An account's settings as a decree carries them. During a secret rotation there are two salts, the older one first.
+ * An account's settings as a decree carries them. Each salt yields one secret. While the secret is being rotated there
+ * are two salts, the older one first.
  */
 export interface AccountTerms extends AccountRights {
   readonly salts: readonly string[]
@@ -39,8 +41,8 @@ export interface Account extends AccountRights {
   /** The number of the last decree that changed the account. */
   readonly changedAt: number
   /**
-   * The secrets, older one first. Requests are stamped with the secret's `version`, which is revoked when any of its
-   * access is taken away.
+   * The secrets, older one first. Each request carries the `version` of the secret that it used. Narrowing the
+   * account's rights assigns new versions, so requests authorised before are refused.
    */
   readonly secrets: readonly { readonly salt: string; readonly version: number }[]
 }
@@ -83,7 +85,10 @@ export class Accounts {
     return this.byVersion.get(version)
   }
 
-  /** Whether a request stamped with this secret version may be served. An unstamped request is not from an account. */
+  /**
+   * Whether a request may be served. `stamp` is the version of the account secret that it used, which must not be
+   * revoked. Requests from outside accounts have none, and pass.
+   */
   admits(stamp: number | undefined): boolean {
     return stamp === undefined || this.byVersion.has(stamp)
   }
@@ -145,8 +150,8 @@ export const reachesInto = ({ write }: Pick<AccountRights, 'write'>, prefix: str
   write.some((own) => own.startsWith(prefix) || prefix.startsWith(own))
 
 /**
- * Whether `prefix` is valid in rights. Lone surrogates are refused: the keys with such a prefix are not contiguous, so
- * a range could not be checked against it.
+ * Whether `prefix` may be used in an account's rights. Lone surrogates are refused: the keys with such a prefix do not
+ * sort next to each other, so a read of a key range could not be checked against it.
  */
 export const isRightsPrefix = (prefix: unknown): prefix is string =>
   typeof prefix === 'string' && fits(prefix, KEY_BYTES_MAX) && !/\p{Cs}/u.test(prefix)

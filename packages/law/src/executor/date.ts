@@ -4,8 +4,8 @@ import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
  * From feature level 6 on, the president prefixes each decree that can change a key with its wall-clock time: the
  * envelope version, {@link DATED}, and the Unix time in ms. Only `history` reads the date. No law sees it.
  *
- * Decrees cannot share an earlier decree's date. Those of two presidents may pass interleaved, so each would have to
- * name its president's ballot, which takes no fewer bytes than a date.
+ * One date cannot serve several decrees, because the decrees of two presidents may pass interleaved. Each would have to
+ * name its president's ballot, which takes at least as many bytes as a date.
  */
 export interface DateNote {
   readonly date: number

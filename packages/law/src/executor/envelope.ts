@@ -47,16 +47,17 @@ export interface SessionEnvelope extends Owned {
   readonly kind: 'session'
   readonly time: number
   /**
-   * Unique per session, so that two citizens never mistake the same decree for their own. 0 in old ledgers that lack
-   * the field. A value of at least {@link SESSION_ID_MIN} is also the id of the session.
+   * An id chosen by the president. Without it, two citizens' requests could become identical bytes, and both would take
+   * the same decree for their own. 0 in old ledgers that lack the field. A value of at least {@link SESSION_ID_MIN} is
+   * also the id of the session.
    */
   readonly uniqueId: number
 }
 
 /**
- * The lowest random session id. From feature level 2 on, a session may have such an id, from 2^52 to 2^53 - 1, instead
- * of its decree number. Decree numbers can repeat when a whole parliament is restored from a copy. A citizen would then
- * continue in another citizen's session, and its petitions would be mistaken for retries and not applied.
+ * The lowest random session id; the highest is 2^53 - 1. From feature level 2 on, such an id can replace the number of
+ * the opening decree. That number can be reused after a whole parliament is restored from a copy. Two citizens would
+ * then share a session, and one's petitions would be dropped as retries of the other's.
  */
 export const SESSION_ID_MIN = 2 ** 52
 
@@ -65,8 +66,8 @@ export interface InquireEnvelope {
   readonly kind: 'inquire'
   readonly time: number
   /**
-   * Unique per inquiry, so that two citizens never mistake the same decree for their own. 0 in old ledgers that lack
-   * the field.
+   * An id that makes the bytes unique, so that two identical inquiries are not taken for the same decree. 0 in old
+   * ledgers that lack the field.
    */
   readonly uniqueId: number
   /** The question to the law. */
@@ -74,8 +75,8 @@ export interface InquireEnvelope {
 }
 
 /**
- * Gives a priest's seat on the roll to its new ledger, after it lost the previous one. The president proposes it on its
- * own initiative. It carries no timestamp.
+ * Lets a priest that lost its ledger vote again, by putting its new ledger on the roll. The president proposes it on
+ * its own initiative. It carries no timestamp.
  */
 export interface ReadmitEnvelope {
   readonly kind: 'readmit'
@@ -105,8 +106,8 @@ export interface SaveEnvelope {
 export type BallotNumber = readonly [round: number, name: string, incarnation: number]
 
 /**
- * A president's first decree, from feature level 3 on. It records the president's ballot, so that an earlier
- * president's {@link ExpireEnvelope} has no effect if it passes later. It carries no timestamp.
+ * A president's first decree, from feature level 3 on. It records the president's ballot. If an earlier president's
+ * decree to expire leases passes after it, that decree is ignored. It carries no timestamp.
  */
 export interface PresidesEnvelope {
   readonly kind: 'presides'
@@ -128,7 +129,7 @@ export interface ExpireEnvelope {
 
 /**
  * Advances the clock for key TTLs and deletes the expired keys, from feature level 4 on. Only a president proposes it.
- * It lists no keys, because it may pass late, after one of them was written again.
+ * It lists no keys: if it passed late, it could delete a listed key that had been rewritten meanwhile.
  */
 export interface SweepEnvelope {
   readonly kind: 'sweep'
@@ -143,7 +144,10 @@ export interface SweepEnvelope {
  */
 export interface WantEnvelope {
   readonly kind: 'want'
-  /** The last decree that changed the wanted names or the roll's names. If there is a later one, this has no effect. */
+  /**
+   * The last decree that changed the requested or actual membership, as far as the citizen knows. If there is a later
+   * one, this request is ignored.
+   */
   readonly after: number
   readonly names: readonly string[]
 }
@@ -180,8 +184,8 @@ export const EXPIRED_MAX = 1_000
 const VERSION = 1
 
 /**
- * The kind, an envelope's second byte. New kinds take the next numbers; 14 and 17 mark an owner prefix, and 32 a date
- * prefix.
+ * The kind, an envelope's second byte. New kinds take the next free numbers. 14 and 17 are taken by prefixes that name
+ * the sender (owner.ts), and 32 by the date prefix (date.ts).
  */
 const DECREE = 1
 const SESSION = 2
@@ -254,7 +258,10 @@ const NAME_AT = NAME_LENGTH_AT + 1
 const SWEEP_SHIFT = INTEGER_BYTES
 const NAME = /^[a-z][a-z0-9-]{0,30}$/
 
-/** The maximum bytes that an envelope adds to its body, excluding the owner and date prefixes. */
+/**
+ * The maximum bytes that an envelope adds to its body, excluding the optional prefixes for the sender's account and the
+ * date.
+ */
 export const ENVELOPE_HEAD_BYTES_MAX = DECREE_HEAD_BYTES
 
 /**
@@ -274,7 +281,7 @@ export function encodeEnvelope(envelope: Envelope): Uint8Array {
  */
 export const encodeEnvelopes = (envelopes: readonly Envelope[]): Uint8Array[] => encodeDated(envelopes, null)
 
-/** As {@link encodeEnvelopes}, with a date before each envelope that can change a key. */
+/** Like {@link encodeEnvelopes}, but prefixes the president's wall-clock time to each decree that can change a key. */
 export function encodeDated(envelopes: readonly Envelope[], note: DateNote | null): Uint8Array[] {
   let length = 0
   for (const envelope of envelopes) length += lengthOf(envelope) + (getsDate(envelope, note) ? DATE_BYTES : 0)

@@ -71,7 +71,10 @@ export async function firstStateInPieces(
   }
 }
 
-/** A sanity limit: rolls take about 50 bytes for each ledger that ever had a seat, so a greater length means damage. */
+/**
+ * A sanity limit on a snapshot's membership history. That takes about 50 bytes for each ledger that was ever on the
+ * roll, so a greater length means damage.
+ */
 const ROLLS_BYTES_MAX = 16 * 1024 * 1024
 
 /**

@@ -26,10 +26,10 @@ const SPARE_BYTES = 512
 const NO_BYTES = new Uint8Array(0)
 
 /**
- * The unacknowledged answers of a session, stored as records in one buffer, ordered by seq.
+ * The answers that a session keeps for retries until its client acknowledges them, ordered by sequence number (seq).
  *
- * A client that dies leaves its last answers here, and all sessions together may have a million, which as objects would
- * fill the heap. Written bytes are never modified, so a snapshot can read them while later decrees are applied.
+ * They are packed into one buffer: clients that die leave answers behind, and a million of them as objects would fill
+ * the heap. Written bytes are never modified, so a snapshot can read them while later decrees are applied.
  */
 export class KeptAnswers {
   private buffer = NO_BYTES
@@ -82,7 +82,10 @@ export class KeptAnswers {
     if (seq > this.lastSeq) this.lastSeq = seq
   }
 
-  /** Drops the answers up to seq `upTo`. Ignores a value below the current one, as late and retried petitions carry. */
+  /**
+   * Drops the answers up to sequence number `upTo`. A late or retried petition may carry an outdated `upTo`, which is
+   * ignored.
+   */
   acknowledge(upTo: number): void {
     if (upTo <= this.ackedTo) return
     this.ackedTo = upTo
@@ -93,7 +96,10 @@ export class KeptAnswers {
     if (this.buffer.length > 1.5 * (this.to - this.from) + 2 * SPARE_BYTES) this.moveWithGap(this.to, 0)
   }
 
-  /** Returns the highest seq up to which all kept answers come from decrees numbered `decree` or lower. */
+  /**
+   * Returns the seq to acknowledge in order to drop the answers given by decrees up to `decree`. Stops at the first
+   * answer from a later decree.
+   */
   answeredBy(decree: number): number {
     let seq = this.ackedTo
     for (let at = this.from; at < this.to && readInteger(this.buffer, at + NUMBER_AT) <= decree; at = this.endOf(at))

@@ -76,7 +76,7 @@ export type DecreeOutcome =
   | { readonly kind: 'full' }
   /** Not applied: a retry of a petition whose answer the citizen has acknowledged, so the answer is gone. */
   | { readonly kind: 'acknowledged' }
-  /** A priest's seat was given to its new ledger. The new roll takes effect at decree `from`. */
+  /** A priest's new ledger has replaced its lost one on the roll, with effect from decree `from`. */
   | ({ readonly kind: 'readmitted' } & RollInForce)
   /** A readmission was refused, and the roll is unchanged. */
   | { readonly kind: 'not readmitted'; readonly why: ReadmissionRefusal }
@@ -88,15 +88,21 @@ export type DecreeOutcome =
   | { readonly kind: 'settled' }
   /** An account was added, changed or removed. */
   | { readonly kind: 'account' }
-  /** Not applied, since the account's secret version was revoked. The session does not record this outcome. */
+  /**
+   * Not applied, since the sender used a revoked version of its account's secret. The session does not record this
+   * outcome, so a retry with a valid one can succeed.
+   */
   | { readonly kind: 'stale' }
-  /** A change of the roll, the law's terms or an account was based on outdated state, and had no effect. */
+  /** A change of the roll, an account or a custom law's settings was based on outdated state, and had no effect. */
   | { readonly kind: 'out of turn' }
   /** From the next decree on the parliament has this feature level. */
   | { readonly kind: 'raised'; readonly level: number }
   /** The state as of this decree is to be saved as a snapshot. Nothing has changed. */
   | { readonly kind: 'save' }
-  /** The law runs with new terms (see terms.ts). A decree that pauses or migrates it has the outcome `save` instead. */
+  /**
+   * A custom law's settings, such as its enabled commands, were changed. A decree that pauses or migrates the law has
+   * the outcome `save` instead.
+   */
   | { readonly kind: 'amended' }
   /** Not applied, since the law is paused. The session does not record this outcome, so a retry can succeed. */
   | { readonly kind: 'paused' }
@@ -126,7 +132,10 @@ export class BrokenLawError extends Error {
   }
 }
 
-/** @internal A decree needs revision `needed`, but the law has another one, or its `migrate` failed (see `cause`). */
+/**
+ * @internal A decree needs revision `needed` of a user's law. Either this priest runs another revision, or `migrate`
+ * failed (see `cause`).
+ */
 export class RevisionError extends BrokenLawError {
   readonly needed: number
 
@@ -167,8 +176,8 @@ const SNAPSHOT_VERSION = 1
 const SNAPSHOT_VERSION_WITH_LEVEL = 2
 const WORD_MAX = 0xffff_ffff
 /**
- * The original `restore`. If a program has wrapped it, on an instance or the prototype, `restoreInPieces` must call the
- * wrapper instead of streaming.
+ * The unmodified `restore`, to detect that a program has wrapped it on an instance or the prototype. `restoreInPieces`
+ * must then call the wrapper instead of streaming.
  */
 const BUILT_IN_RESTORE = KeyValueLaw.prototype.restore
 
@@ -184,7 +193,8 @@ const KIND_CODES: Readonly<Record<DecreeOutcome['kind'], number>> = {
   readmitted: 7,
   'not readmitted': 8,
   unanswered: 9,
-  // The same as `unreadable`: a priest of the first release cannot read the decree, and must reach the same digest.
+  // The same code as `unreadable`. The first release cannot decode a decree that raises the feature level, and must
+  // still reach the same checksum.
   raised: 6,
   save: 10,
   presides: 11,
@@ -225,7 +235,8 @@ export class LawExecutor {
   /** @internal The law, if it was made with `defineLaw`; otherwise null. */
   readonly defined: FunctionsLaw | null
   /**
-   * @internal The commands in force that this priest's law does not define. It must apply nothing while there are any.
+   * @internal The commands that a decree has enabled but this priest's law does not define. The priest must apply
+   * nothing while there are any.
    */
   lackedCommands: readonly string[] = []
   private readonly first: FoundingState
@@ -240,7 +251,8 @@ export class LawExecutor {
   private lastTime = 0
   private featureLevel: number
   /**
-   * A custom law's last answer to an `inquire` decree. It is left out of the digest, so that questions may be edited.
+   * A custom law's last answer to a read that passed as a decree. It is left out of the checksum, so that users can
+   * edit their queries without priests seeming to diverge.
    */
   private undigested: DecreeOutcome | null = null
   private broken: BrokenLawError | null = null
@@ -285,12 +297,14 @@ export class LawExecutor {
     return this.rollHistory.membership
   }
 
-  /** The highest ballot that a president has announced in a decree. An `expire` from a lower ballot has no effect. */
+  /**
+   * The highest ballot that a president has announced in a decree. Decrees from a lower ballot cannot expire leases.
+   */
   get namedBallot(): BallotNumber | null {
     return this.rollHistory.namedBallot
   }
 
-  /** Whether a `sweep` decree from {@link namedBallot} has been applied. */
+  /** Whether the president of {@link namedBallot} has had a sweep (the decree that deletes expired keys) applied. */
   get isSwept(): boolean {
     return this.rollHistory.isSwept
   }
@@ -316,7 +330,7 @@ export class LawExecutor {
     this.outcomeDigest.copyTo(words, at + 2)
   }
 
-  /** @internal Whether a `forget` decree with this `upTo` would drop any kept answer. */
+  /** @internal Whether sessions still keep answers for retries that a `forget` decree with this `upTo` would drop. */
   canForget(upTo: number): boolean {
     return this.featureLevel >= FORGETTING_LEVEL && this.sessions.hasAnswersUpTo(upTo)
   }
@@ -360,7 +374,7 @@ export class LawExecutor {
 
   /**
    * Runs a read-only query on the current state.
-   * @param asker the account or rights-file entry that asks; null for the shared secret
+   * @param asker the account or rights-file entry that asks; null for the parliament's main secret
    * @throws BrokenLawError if the law failed at an earlier decree
    */
   inquire(question: Uint8Array, asker: string | null = null): Answered | Unanswered {
@@ -375,8 +389,10 @@ export class LawExecutor {
 
   /**
    * Returns the bytes of {@link snapshot} as of this call, in chunks. Most are encoded lazily, and decrees may be
-   * applied meanwhile. All parts must reflect the same decree: if a later petition were in the sessions but not in the
-   * law's state, it would count as answered after a restart, and never be applied.
+   * applied meanwhile.
+   *
+   * All parts must reflect the same decree. Suppose the saved sessions included a petition that the saved state did
+   * not. After a restart it would count as answered, and never be applied.
    * @throws BrokenLawError as {@link apply} does, also during the iteration
    */
   snapshotInPieces(): Iterable<Uint8Array> {
@@ -421,7 +437,8 @@ export class LawExecutor {
    * arrival; any other law gets the whole snapshot at the end. Both `add` and `finish` may throw what `restore` throws.
    */
   restoreInPieces(length: number): Restoring {
-    // The OS commits memory only for the part that is written, which for the built-in law is about the header.
+    // Allocating the full length is cheap: the OS commits only the part that is written. For the built-in law that is
+    // about the header, since the rest is streamed.
     let gathered = new Uint8Array(length)
     let [size, nextTry] = [0, 0]
     let begun: { readonly head: Head; readonly store: Restoring } | null = null
@@ -477,8 +494,8 @@ export class LawExecutor {
   }
 
   /**
-   * Turns this state into the initial state of a new parliament, with these seats and decree numbers above `number`.
-   * Sessions are dropped: a citizen of the old parliament could otherwise continue one whose later answers are lost.
+   * Turns this state into the initial state of a new parliament, with the roll `seats` and decree numbers above
+   * `number`. Sessions are dropped: the snapshot may lack their latest answers, so old citizens must not continue them.
    * @throws RangeError if decree numbers would be reused
    */
   beginAnew(number: number, seats: readonly RollSeat[]): void {
@@ -587,8 +604,8 @@ export class LawExecutor {
   }
 
   /**
-   * Answers an `inquire` decree. A custom law's answer is left out of the digest from feature level 6 on. Below that
-   * level it is included, so it must match what older releases answer.
+   * Answers a read that passed as a decree. From feature level 6 on, a custom law's answer is left out of the checksum
+   * that priests compare. Below that level it is included, so it must match what older releases answer.
    */
   private askByDecree(number: number, question: Uint8Array): DecreeOutcome {
     if (this.featureLevel < TERMS_LEVEL || this.builtIn !== null) {
@@ -633,8 +650,9 @@ export class LawExecutor {
   }
 
   /**
-   * Applies a `presides` or `expire` decree. An earlier president's `expire` can pass much later, after its successor
-   * has renewed the lease. So it has no effect once a higher ballot has been announced.
+   * Applies a president's announcement of its ballot (`presides`), or its decree to end leases (`expire`). An old
+   * president's `expire` can pass after its successor has renewed the lease. So it has no effect once a higher ballot
+   * has been announced.
    */
   private carryOutOfPresident(number: number, envelope: PresidesEnvelope | ExpireEnvelope): DecreeOutcome {
     if (this.featureLevel < LEASES_LEVEL) return UNREADABLE
@@ -645,15 +663,16 @@ export class LawExecutor {
   }
 
   /**
-   * Applies a `sweep` decree. One from a deposed president has no effect, since its clock is unrelated to the current
-   * president's.
+   * Applies a `sweep` decree, which deletes expired keys. One from a deposed president has no effect, since its clock
+   * is unrelated to the current president's.
    */
   private sweep(number: number, { ballot, time }: SweepEnvelope): DecreeOutcome {
     const which = this.rollHistory.sweep(ballot)
     if (which === 'deposed') return { kind: 'swept', keys: 0 }
     this.advanceTime(time)
     const isFirst = which === 'first'
-    // New keys' TTLs count from `lastTime`, which an earlier president's decree may have put far ahead of `time`.
+    // An earlier president's decree may have put `lastTime` far ahead of `time`. So a ballot's first sweep counts as
+    // made at `lastTime`. Otherwise new keys would get the difference added to their TTL.
     const at = isFirst && this.featureLevel >= HISTORY_LEVEL ? this.lastTime : time
     return { kind: 'swept', keys: this.onBuiltIn(number, (law) => law.sweep(number, at, isFirst)) ?? 0 }
   }
@@ -727,8 +746,8 @@ export class LawExecutor {
 
   /**
    * Copies a custom law's input or output. Decrees are views into larger buffers, which would stay in memory if the law
-   * kept them. An answer may be such a view too, or a buffer that the law reuses while the session still keeps the
-   * answer for retries.
+   * kept them. An answer may be such a view too. The law may also reuse an answer's buffer while the session keeps it
+   * for retries.
    */
   private copied(bytes: Uint8Array): Uint8Array {
     return this.builtIn !== null ? bytes : new Uint8Array(bytes)

@@ -2,14 +2,18 @@ import { INTEGER_BYTES, readInteger, writeInteger } from '../encoding.js'
 import { isVersion } from '../operations/fields.js'
 
 /**
- * Identifies who sent a decree. The citizen's own priest checks its rights, and the law sees only the name of its
- * account or rights-file entry, as the owner of sessions and leases.
+ * Identifies who sent a decree. The citizen's own priest checks its rights. The law sees only the name of its account
+ * or rights-file entry, which owns the sessions and leases that it creates.
  *
  * The owner is encoded as a prefix of a petition or session envelope: the envelope version, {@link OWNED}, the name's
- * length, and the name in ASCII. An account has {@link STAMPED} instead of `OWNED`, and its stamp after the name.
+ * length, and the name in ASCII. For an account, {@link STAMPED} replaces `OWNED`, and the version of its secret
+ * follows the name.
  */
 export interface Owned {
-  /** The account or rights-file entry whose secret the citizen has (feature level 4). Absent for the shared secret. */
+  /**
+   * The account or rights-file entry as which the citizen authenticated (feature level 4). Absent if it used the
+   * parliament's main secret.
+   */
   readonly owner?: string
   /** If the owner is an account, the version of the secret that the citizen has proved (feature level 9). */
   readonly stamp?: number
@@ -50,7 +54,10 @@ export function writeOwner(bytes: Uint8Array, at: number, owner: string, stamp?:
   return at + ownerBytesOf(owner, stamp)
 }
 
-/** Splits a decree into its owner prefix and the `inner` envelope. Returns null if the name or stamp is invalid. */
+/**
+ * Splits a decree into the prefix that names its sender, and the `inner` envelope. Returns null if the name or the
+ * secret's version (`stamp`) is invalid.
+ */
 export function readOwned(bytes: Uint8Array): (Owned & { readonly owner: string; readonly inner: Uint8Array }) | null {
   const end = NAME_AT + (bytes[LENGTH_AT] ?? 0)
   if (last === null || !hasName(bytes, last)) {

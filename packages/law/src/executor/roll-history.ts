@@ -14,7 +14,7 @@ export interface RollSeat {
   readonly weight: number
 }
 
-/** A roll, and the number of the first decree on which its seats vote. */
+/** A roll, and the number of the first decree on which its members vote. */
 export interface RollInForce {
   readonly from: number
   readonly seats: readonly RollSeat[]
@@ -41,18 +41,18 @@ export interface Membership {
   readonly former: readonly { readonly name: string; readonly incarnation: number; readonly until: number }[]
 }
 
-/** Why a readmission (giving a priest's seat to its new ledger) was refused. */
+/** Why a readmission (putting a priest's new ledger on the roll in place of its lost one) was refused. */
 export type ReadmissionRefusal = 'no such name' | 'that birth has had a seat'
 
 /**
  * Tracks the current roll and those that take effect later (the paper, section 3.3.6): a decree can change who votes,
- * starting alpha decrees later. {@link readmit} gives a priest's seat to its new ledger. Priests are added and removed
- * in three steps: {@link want}, {@link enrol} and {@link settle}. Each step cites the previous one's decree number, so
- * a stale proposal that only a dead president had voted for has no effect if it passes much later.
+ * starting alpha decrees later. {@link readmit} replaces a priest's lost ledger with its new one.
  *
- * Incarnations are assigned here, in the replicated state. If priests chose them, two ledgers that replace the same
- * lost one could get the same incarnation, and their votes would count as one legislator's. A birth (storage id) gets a
- * seat only once.
+ * Priests are added and removed in three steps: {@link want}, {@link enrol} and {@link settle}. Each step cites the
+ * previous one's decree number. So a dead president's proposal has no effect if it passes much later.
+ *
+ * Each ledger joins the roll only once, and gets its incarnation number here, in the replicated state. If priests chose
+ * it, two replacements for one lost ledger could pick the same number, and their votes would count as one legislator's.
  */
 export class RollHistory {
   private readonly alpha: number
@@ -61,10 +61,13 @@ export class RollHistory {
   private births: Set<string>
   /** The highest ballot that a president has announced in a decree; null before feature level 3. */
   private ballot: BallotNumber | null = null
-  /** Whether a `sweep` decree from `ballot` has been applied. */
+  /** Whether a sweep (the decree that deletes expired keys) from `ballot` has been applied. */
   private hasSwept = false
   private members: Membership
-  /** The law's terms (see terms.ts), saved with the rolls. A restored parliament keeps only their revision. */
+  /**
+   * A custom law's replicated settings (terms.ts), saved with the rolls. A parliament restored from a backup keeps only
+   * their revision.
+   */
   terms = NO_TERMS
   /** The accounts are saved with the rolls too, since they exist whichever law the parliament runs. */
   accounts = Accounts.NONE
@@ -85,7 +88,10 @@ export class RollHistory {
     return this.ballot
   }
 
-  /** Whether {@link namedBallot} has had a sweep, so that the clock for key TTLs follows that president's time. */
+  /**
+   * Whether a sweep (the decree that deletes expired keys) from {@link namedBallot} has been applied. From then on the
+   * TTL clock follows that president's time.
+   */
   get isSwept(): boolean {
     return this.hasSwept
   }
@@ -103,7 +109,10 @@ export class RollHistory {
     return this.births.has(birth)
   }
 
-  /** Applies a `readmit` decree: gives the seat of `name` to the ledger with this birth, under the next incarnation. */
+  /**
+   * Applies a `readmit` decree: replaces priest `name`'s ledger on the roll with the one whose id is `birth`, under the
+   * next incarnation number.
+   */
   readmit(number: number, name: string, birth: string): RollInForce | ReadmissionRefusal {
     const { latest } = this
     const before = latest.find((seat) => seat.name === name)
@@ -132,7 +141,8 @@ export class RollHistory {
     const { wanted, former } = members
     const kept = latest.filter(({ name }) => wanted.includes(name))
     const added = newcomers.map(({ name, birth }) => {
-      // A returning name gets a new incarnation. Reusing one could give two different ballots the same number.
+      // A priest that was removed earlier gets the next incarnation number. Ballots include that number, so reusing it
+      // could make two ballots identical.
       const incarnation = (former.find((one) => one.name === name)?.incarnation ?? 0) + 1
       return { name, incarnation, birth, weight: 1 }
     })
@@ -182,8 +192,8 @@ export class RollHistory {
   }
 
   /**
-   * Records a sweep's ballot, and returns whether this is that ballot's first sweep, a later one, or a deposed
-   * president's.
+   * Records the ballot of a sweep (the decree that deletes expired keys). Returns whether this is that ballot's first
+   * sweep, a later one, or a deposed president's.
    */
   sweep(ballot: BallotNumber): 'first' | 'later' | 'deposed' {
     if (!this.preside(ballot)) return 'deposed'

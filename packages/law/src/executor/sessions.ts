@@ -23,12 +23,15 @@ export const SESSION_BYTES_MAX = 16 * 1024 * 1024
 /** The maximum size of the kept answers in all sessions. Beyond it, the least recently used sessions are evicted. */
 export const ANSWERS_BYTES_MAX = 256 * 1024 * 1024
 
-/** In a snapshot, this value in place of a session id (never 0) means that the owner follows, and then the id. */
+/**
+ * In a snapshot, marks a session that has an owner. It stands where the id (never 0) would be, and is followed by the
+ * owner's name and the id.
+ */
 export const OWNER_FOLLOWS = 0
 
 /**
- * Whether this is the final petition of a citizen that closes cleanly. It acknowledges its own seq, so every release
- * drops all answers of the session and applies nothing.
+ * Whether this is the empty petition that a citizen sends when it closes. It acknowledges its own sequence number, so
+ * even older releases just drop the session's answers and apply nothing.
  */
 export const isFarewell = ({ seq, acked, body }: Pick<DecreeEnvelope, 'seq' | 'acked' | 'body'>): boolean =>
   seq === acked && body.length === 0
@@ -37,7 +40,7 @@ export const isFarewell = ({ seq, acked, body }: Pick<DecreeEnvelope, 'seq' | 'a
 export class Session {
   /** A random id, or the number of the decree that opened the session (see `SESSION_ID_MIN`). */
   readonly id: number
-  /** The account or rights-file entry that opened the session; null for the shared secret. */
+  /** The account or rights-file entry that opened the session; null for the parliament's main secret. */
   readonly owner: string | null
   /** The answers kept for retries. Only {@link Sessions} may change them, since it tracks their total size. */
   readonly answers = new KeptAnswers()
@@ -67,8 +70,9 @@ export class Session {
   }
 
   /**
-   * Whether petition `seq` must be refused because too many answers are kept. The first unacknowledged seq is exempt
-   * from the byte limit: without its answer the citizen cannot acknowledge any of the later ones.
+   * Whether petition `seq` must be refused because too many answers are kept. The oldest unacknowledged petition is
+   * exempt from the byte limit. Acknowledgements are cumulative, so without its answer the citizen could never free the
+   * later ones.
    */
   isFullFor(seq: number): boolean {
     const { size, bytes, acked } = this.answers
@@ -107,7 +111,8 @@ export class Sessions {
 
   /**
    * Returns a session and marks it as most recently used. Returns undefined if it has ended, never existed, or has
-   * another owner: ids are easy to guess, and others could read its kept answers or use up its next seq.
+   * another owner. Ids can be guessed, so without the owner check others could read its answers or use up its sequence
+   * numbers.
    */
   use(id: number, owner: string | null = null): Session | undefined {
     const session = this.newest?.id === id ? this.newest : this.byId.get(id)

@@ -3,10 +3,13 @@ import { isWhole } from '../operations/fields.js'
 
 const MODES = ['running', 'paused', 'paused briefly'] as const
 
-/** A decree that replaces the law's {@link Terms}, from feature level 6 on. It carries no timestamp. */
+/**
+ * A decree that changes a custom law's replicated settings ({@link Terms}), from feature level 6 on. It carries no
+ * timestamp.
+ */
 export interface AmendEnvelope {
   readonly kind: 'amend'
-  /** The number of the previous `amend` decree. If a later one has taken effect, this one has none. */
+  /** The number of the previous `amend` decree. This decree is ignored if another `amend` has taken effect since. */
   readonly after: number
   /**
    * Whether the law is paused, in which case it applies no petition. The president ends a brief pause automatically.
@@ -15,7 +18,8 @@ export interface AmendEnvelope {
   /** The commands in force (enabled). Null for a law not made with `defineLaw`, and before the first `amend`. */
   readonly commands: readonly string[] | null
   /**
-   * The births (storage ids) of the priests that took part in the last change of the law. If absent, the list is kept.
+   * The ledger ids of the priests that restarted during the last change of the law, and so are taken to run the new
+   * code. If absent, the list is kept.
    */
   readonly witnesses?: readonly string[]
   /** The revision, above 1, to which the state is migrated (feature level 7). */

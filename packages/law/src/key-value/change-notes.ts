@@ -5,9 +5,11 @@ import { encodeJson } from '../plain-json.js'
 import type { Change, KeyChange } from './key-value-law.js'
 
 /**
- * A decree's note (change record) lists the keys that it changed, omitting what the decree itself shows. The note is
- * empty if nothing changed, and `=` for a put, cas or delete that took effect as written. Otherwise it is a JSON array
- * with an item per change: `[key, value]`, or the index of the put among the steps of a transaction's two branches.
+ * A note records which keys a decree changed, omitting what the decree itself shows. It is one of:
+ * - empty: nothing changed;
+ * - `=`: a put, cas or delete took effect as written;
+ * - a JSON array with an item per change. An item is `[key, value]`, or the index of a transaction's put step, counting
+ *   `then` and then `else`.
  */
 const NO_CHANGE_NOTE: Uint8Array = new Uint8Array(0)
 const AS_WRITTEN = Uint8Array.of(0x3d)
@@ -15,7 +17,7 @@ const AS_WRITTEN = Uint8Array.of(0x3d)
 type Item = number | readonly [key: string, value: string | null]
 
 /**
- * Encodes a decree's changes as a note.
+ * Encodes a decree's changes as a note, the compact record from which `changesByNote` rebuilds them.
  * @param operation the decree's operation; null if it has none, or if a subclass may have applied a different one
  */
 export function noteOf(changes: readonly Change[], operation: Operation | null): Uint8Array {
@@ -33,7 +35,10 @@ export function noteOf(changes: readonly Change[], operation: Operation | null):
   return items.length === 0 ? NO_CHANGE_NOTE : encodeJson(items)
 }
 
-/** Reconstructs a decree's changes from its note. Returns null if the note cannot belong to this decree. */
+/**
+ * Reconstructs a decree's changes from its note (the record written by `noteOf`). Returns null if the note cannot
+ * belong to this decree.
+ */
 export function changesByNote(note: Uint8Array, decree: Uint8Array, version: number): KeyChange[] | null {
   if (note.length === 0) return []
   if (note.length === AS_WRITTEN.length) {

@@ -5,8 +5,8 @@ import { type Effect, inTurn, type Life, lifeAfter } from './lifetimes.js'
 export type SavedKey = readonly [key: string, value: string, version: number, life: Life]
 
 /**
- * Sort once this many new keys, or an eighth of the sorted ones, have accumulated, so that no sort blocks the event
- * loop.
+ * Keys are sorted as they accumulate, so that no single sort blocks the event loop. A sort waits for this many new
+ * keys, or an eighth of the sorted ones if that is more.
  */
 const UNSORTED_MIN = 4_096
 
@@ -38,7 +38,8 @@ export class ChangedKeys {
   }
 
   /**
-   * Yields the later state's keys up to `saved`, the snapshot's next key. Pass null at the snapshot's end for the rest.
+   * One step of the merge: yields the changed keys that sort before `saved`, the snapshot's next key, and then `saved`
+   * with any change applied. Pass null at the snapshot's end for the rest.
    */
   *upTo(saved: SavedKey | null): Generator<SavedKey, undefined> {
     this.sort()

@@ -1,6 +1,9 @@
 import type { Reason } from '../operations/fields.js'
 
-/** Matches integers only as JavaScript prints them. Any other string may mean something else to its writer. */
+/**
+ * Matches integers only as JavaScript prints them. A string such as `007` may not be meant as a number, so it is not
+ * incremented.
+ */
 const WHOLE_NUMBER = /^(?:0|-?[1-9]\d{0,15})$/
 
 /** Returns the key's value plus `by`, or the reason for a refusal. A missing key counts as 0. */

@@ -6,7 +6,7 @@ const NODE_SIZE = 64
 
 /** The number of slots in the lookup cache `recent`; a power of two. */
 const RECENT_COUNT = 4_096
-/** The initial memory cost of a copy: its own `recent` cache. */
+/** The memory that a copy of the store costs at once, for its own lookup cache (`recent`). */
 const COPY_BYTES = 8 * RECENT_COUNT
 
 /** V8's overhead per entry, excluding the characters of its key and value (bench/scenarios/state-memory.js). */
@@ -69,7 +69,7 @@ export class Entries {
   private ending = new Tree<Expiry, undefined>(byEnd, NODE_SIZE)
   /** The highest version that was written. */
   private newest = 0
-  /** Entries up to this version may be shared with a copy. */
+  /** Entries up to this version may be shared with a copy of the store, so they must be replaced, not mutated. */
   private sharedUpTo = 0
   /** The total size of the entries that were replaced or deleted while a copy may have shared them. */
   private replacedEntryBytes = 0
@@ -77,8 +77,8 @@ export class Entries {
   private readonly recent = new Array<Entry | undefined>(RECENT_COUNT).fill(undefined)
 
   /**
-   * Returns a bulk loader, which is fastest for entries in key order. `finish` returns null for a duplicate key. It
-   * does little work per entry, since it cannot be split across event loop iterations.
+   * Returns a bulk loader, which is fastest for entries in key order. `finish` returns null for a duplicate key. Most
+   * work is done in `add`, because `finish` runs in one go and blocks the event loop.
    */
   static loading(): { add(entry: Entry): void; finish(): Entries | null } {
     const entries = new Entries()
@@ -237,8 +237,8 @@ export const bytesOf = (key: string, value: string, endsAt: number): number =>
   memoryOf(key) + memoryOf(value) + ENTRY_BYTES + (endsAt === 0 ? 0 : EXPIRY_BYTES)
 
 /**
- * Hashes a key to a cache slot. Keys often differ only in a trailing number, and up to {@link RECENT_COUNT} consecutive
- * numbers of the same length get different slots.
+ * Hashes a key to a cache slot. Keys often differ only in a trailing number, so the last characters are hashed like
+ * decimal digits. Up to {@link RECENT_COUNT} consecutive numbers of the same length then get different slots.
  */
 function placeOf(sortKey: string): number {
   let hash = sortKey.length

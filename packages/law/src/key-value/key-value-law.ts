@@ -44,7 +44,10 @@ export interface KeyChange {
   /** The number of the decree. */
   readonly version: number
 }
-/** A lock's holders after a decree. A holder whose token equals the decree number has just been granted the lock. */
+/**
+ * A lock's holders after a decree. A holder's `token` is the number of the decree that granted it the lock, so new
+ * holders have this decree's number.
+ */
 export interface LockChange {
   readonly lock: string
   readonly holders: readonly { readonly token: number; readonly value: string; readonly lease: number }[]
@@ -118,10 +121,14 @@ export class KeyValueLaw implements Law {
     this.bytesMax = level > FIRST_LEVEL ? MEMORY_MAX_DEFAULT : null
   }
 
-  /** Records that a decree raised the feature level. The limits do not change. @param time parliament time in ms */
+  /**
+   * Records that a decree raised the feature level. The limits do not change.
+   * @param time the latest decree timestamp, in ms
+   */
   raised(level: number, time = 0): void {
-    // HISTORY_LEVEL lets one sweep advance the TTL clock further. Keys written since the last sweep got their expiry
-    // under the old cap, so the next sweep must not count that interval, or they could expire early.
+    // HISTORY_LEVEL raises the cap on how far one sweep (the decree that deletes expired keys) advances the TTL clock.
+    // Keys written since the last sweep had their expiry computed under the old cap. Discard the time since that sweep,
+    // or they could expire early.
     if (this.level < HISTORY_LEVEL && level >= HISTORY_LEVEL && this.expiringCount > 0)
       this.clock = { at: this.clock.at, sweptAt: Math.max(this.clock.sweptAt, time) }
     this.level = level
@@ -129,10 +136,10 @@ export class KeyValueLaw implements Law {
 
   /**
    * Applies an operation, and returns its encoded answer.
-   * @param time parliament time in ms
-   * @param asker the sender's account or rights-file entry, to which others' leases appear ended; null for the shared
-   * secret
-   * @param earlier the session's earlier petitions, to which a chained write refers
+   * @param time the decree's timestamp on the parliament's own clock, in ms
+   * @param asker the sender's account or rights-file entry; null for the main secret. An account sees other owners'
+   * leases as ended
+   * @param earlier the session's earlier petitions, to which a transaction's conditions may refer
    */
   apply(
     decree: Uint8Array,
@@ -266,8 +273,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Checks the memory for leases and locks. A parliament founded at feature level 1 may have no memory limit; the
-   * default limit then applies to leases and locks alone.
+   * Returns a refusal if leases and locks may not grow by `moreBytes`. A parliament founded at feature level 1 may have
+   * no memory limit; the default limit then applies to leases and locks alone.
    */
   private refusalForLeases(moreBytes: number): Reason | null {
     const { bytesMax, leases } = this
@@ -303,8 +310,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Sanity-checks the running totals. A restored priest recounts them, so any drift would make priests refuse different
-   * writes.
+   * Sanity-checks the memory totals. A priest that loads a snapshot recounts them from scratch. If the running totals
+   * had drifted, it would refuse different writes than its peers.
    */
   private checkMemory(): void {
     const { units, entries } = this
@@ -442,12 +449,12 @@ export class KeyValueLaw implements Law {
     return endsAt === 0 ? { value, version } : { value, version, ttlMs: this.leftUntil(endsAt, time) }
   }
 
-  /** Returns the expiry time for a key written at `time` with this TTL; 0 for never. */
+  /** Returns the TTL clock's reading at which a key written at `time` expires; 0 for never. */
   private endAfter(ttlMs: number | undefined, time: number): number {
     return ttlMs === undefined ? 0 : readingOf(this.clock, time, this.level) + ttlMs
   }
 
-  /** Returns the remaining TTL. It is at least 1 ms, since an expired key stays readable until a sweep deletes it. */
+  /** Returns the remaining TTL. It is at least 1 ms, since an expired key stays readable until a decree deletes it. */
   private leftUntil(endsAt: number, time: number): number {
     return Math.max(1, endsAt - readingOf(this.clock, time, this.level))
   }
@@ -480,8 +487,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Ends leases that were not renewed, within one decree's work budget (`DELETED_MAX`). Any remaining budget goes to
-   * cleanup left by earlier decrees; see {@link isUnfinished}.
+   * Ends leases that were not renewed. One decree does at most the work of deleting `DELETED_MAX` keys. Within that
+   * budget it also grants freed locks and deletes the keys of ended leases, including those left by earlier decrees.
    * @returns the leases that this call ended
    */
   expire(leases: readonly number[], number: number, time: number): readonly number[] {
@@ -519,9 +526,9 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Whether a lease is alive. It belongs to the account or rights-file entry that created it, and appears ended to all
-   * others: its id is easy to guess, and ending it deletes its keys and frees its locks.
-   * @param asker as for {@link apply}. The shared secret may use any lease
+   * Whether a lease is alive and `asker` may use it. A lease appears ended to all but the account or rights-file entry
+   * that created it. Otherwise anyone could guess its id and end it, deleting its keys and freeing its locks.
+   * @param asker as for {@link apply}. The main secret may use any lease
    */
   hasLease(lease: number, asker: string | null = null): boolean {
     return asker === null ? this.leases.has(lease) : this.leases.ownerOf(lease) === asker
@@ -543,8 +550,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * Advances the TTL clock, and deletes up to `DELETED_MAX` expired keys.
-   * @param time the sweep's parliament time
+   * Applies a sweep decree: advances the TTL clock, and deletes up to `DELETED_MAX` expired keys.
+   * @param time the decree's timestamp
    * @param isFirst whether this is the first sweep of its ballot
    * @returns the number of deleted keys
    */
@@ -565,30 +572,36 @@ export class KeyValueLaw implements Law {
 
   /**
    * Returns how long ago, in ms, the earliest undeleted key expired; 0 if no key has expired.
-   * @param time a parliament time; by default that of the last sweep
+   * @param time a decree timestamp; by default that of the last decree that checked for expired keys
    */
   overdueMs(time = 0): number {
     return Math.max(0, -this.dueInMs(time))
   }
 
-  /** @internal Returns the ms from parliament time `time` until the next key expires; negative if it already has. */
+  /**
+   * @internal Returns the ms from the decree timestamp `time` until the next key expires; negative if it already has.
+   */
   dueInMs(time: number): number {
     return this.entries.firstEnd - readingOf(this.clock, time, this.level)
   }
 
-  /** @internal The parliament time from which the next sweep measures elapsed time. */
+  /** @internal The timestamp from which the next sweep (the decree that deletes expired keys) measures elapsed time. */
   get sweptAt(): number {
     return this.clock.sweptAt
   }
 
-  /** @param time parliament time in ms @param asker as for {@link apply} */
+  /**
+   * Answers a read-only question.
+   * @param time the latest decree timestamp, in ms
+   * @param asker as for {@link apply}
+   */
   query(question: Uint8Array, time = 0, asker: string | null = null): Uint8Array {
     const read = readQuestion(question, this.level)
     if (typeof read === 'string') return encodeJson({ refused: read })
     return this.answerTo(read, time, asker, isAttachedForm(question))
   }
 
-  /** @internal Like {@link query}, but limits a page of keys to `room` bytes. */
+  /** @internal Like {@link query}, but limits the answer to a list question to `room` bytes. */
   queryWithin(room: number | undefined, question: Uint8Array, time = 0): Uint8Array {
     const read = readQuestion(question, this.level)
     const isList = typeof read === 'object' && 'list' in read
@@ -620,7 +633,7 @@ export class KeyValueLaw implements Law {
 
   /**
    * Yields all keys with a prefix, in order. No decree may be applied during the iteration.
-   * @param time parliament time in ms
+   * @param time the decree timestamp from which remaining TTLs are counted, in ms
    * @internal
    */
   *storedKeys(prefix: string, time: number): Generator<StoredKey, undefined> {
@@ -632,8 +645,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * @internal Whether requests may use the attached form (attached-texts.ts). Not for a subclass, which may parse them
-   * as JSON.
+   * @internal Whether requests may have long strings as raw bytes after their JSON. False for a subclass, which may
+   * expect plain JSON.
    */
   get takesAttached(): boolean {
     return this.level >= ATTACHED_LEVEL && this.constructor === KeyValueLaw
@@ -667,8 +680,8 @@ export class KeyValueLaw implements Law {
   }
 
   /**
-   * A running total of the memory that decrees have replaced. Its growth since a copy was taken is a rough bound on the
-   * memory that only that copy retains.
+   * A running total of the memory that decrees have replaced. A {@link copy} keeps replaced data alive, so the growth
+   * of this total since the copy roughly bounds the copy's memory cost.
    */
   get replacedBytes(): number {
     return this.entries.replacedBytes + this.leases.replacedBytes
@@ -702,9 +715,8 @@ export class KeyValueLaw implements Law {
   /**
    * Serialises the state as one JSON array per line:
    *
-   * 1. A header with the law's name and version. From feature level 2 on it adds the level and the memory limit, and
-   *    after the first sweep the TTL clock. If prefixes have limits, the clock is always present, followed by
-   *    `[prefix,bytes]` for each.
+   * 1. A header with the law's name and version. From feature level 2 on it adds the level and the memory limit. The
+   *    TTL clock follows if it has started or prefixes have limits. Last comes `[prefix,bytes]` for each such limit.
    * 2. The lines of {@link Leases.lines}.
    * 3. `[key,value,version]` for each key, in UTF-8 order. A key with a lease or a TTL has the lease, or 0, as a fourth
    *    value. A key with a TTL has its expiry time as a fifth.

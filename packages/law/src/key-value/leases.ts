@@ -33,7 +33,7 @@ export const LEASE_BYTES = 100
 
 interface Lease {
   readonly ttl: number
-  /** The account or rights-file entry that created the lease; null for the shared secret. */
+  /** The account or rights-file entry that created the lease; null for the parliament's main secret. */
   readonly owner: string | null
   /** The sorted names of the locks that the lease holds or waits for. */
   locks: readonly string[]
@@ -57,7 +57,8 @@ const byLease = (a: Owned, b: Owned): number => a.lease - b.lease || compare(a.s
 export class Leases {
   private living = new Tree<number, Lease>(byNumber)
   /**
-   * A cache of live leases that were replaced since the last copy. No copy shares them, so they are mutated in place.
+   * A cache of live leases whose objects were created after the last `copy()`. No copy shares these objects, so they
+   * can be mutated in place.
    */
   private readonly unshared = new Map<number, Lease>()
   /** The leases that have ended and still have keys. */
@@ -85,14 +86,20 @@ export class Leases {
     return this.locks.count
   }
 
-  /** A running total of replaced memory. Its growth since a copy was taken bounds what that copy retains. */
+  /**
+   * A running total of replaced memory. A copy keeps replaced data alive, so the growth of this total since a `copy()`
+   * bounds that copy's memory cost.
+   */
   get replacedBytes(): number {
     const { living, ended, owned, deprived, locks } = this
     const ofTrees = living.replacedBytes + ended.replacedBytes + owned.replacedBytes + deprived.replacedBytes
     return this.droppedBytes + ofTrees + locks.replacedBytes
   }
 
-  /** Whether ended leases still have keys, or locks could be granted. {@link KeyValueLaw.expire} finishes both. */
+  /**
+   * Whether cleanup is pending: ended leases still have keys, or free locks have waiters. {@link KeyValueLaw.expire}
+   * finishes both.
+   */
   get isUnfinished(): boolean {
     return this.ended.size > 0 || this.locks.isAnyFree
   }
@@ -101,7 +108,9 @@ export class Leases {
     return this.living.has(lease)
   }
 
-  /** Returns a lease's owner: null for the shared secret, and undefined if the lease has ended. */
+  /**
+   * Returns the account that owns a lease: null for the parliament's main secret, and undefined if the lease has ended.
+   */
   ownerOf(lease: number): string | null | undefined {
     return this.living.get(lease)?.owner
   }
@@ -211,8 +220,8 @@ export class Leases {
   }
 
   /**
-   * Answers the requests that change nothing: a repeated one, and one that cannot get the lock and will not wait.
-   * Returns null for all others.
+   * Answers a lock request that changes nothing: either it is a repeat, or the lock is busy and the request will not
+   * wait. Returns null for all others.
    * @param isNew whether the lease neither holds the lock nor waits for it yet
    */
   private answerAtOnce(request: AnyLockRequest, isNew: boolean): LockAnswer | Reason | null {
@@ -224,8 +233,8 @@ export class Leases {
     // holders.
     if (request.op === 'steal') return held?.permits === 1 ? { token: held.token } : null
     if (had === undefined) return request.wait || locks.isFreeFor(lock, placeFor(request)) ? null : { token: null }
-    // Refuse a change of mode. If a reader asked again as a writer and got its old token, it would write while others
-    // read.
+    // A lease may not switch between shared and exclusive. Treated as a repeat, a reader's request to write would
+    // succeed while others still read.
     if (had.shared !== (request.op === 'share'))
       return `lease ${lease} holds the lock or waits for it in another mode: use another lease`
     return held === undefined ? { token: null, waiting: locks.positionOf(lock, lease) } : { token: held.token }
@@ -271,7 +280,8 @@ export class Leases {
   }
 
   /**
-   * Grants free locks to their waiters, within the budget `work` (see {@link costOf}). Returns the remaining budget.
+   * Grants free locks to their waiters, within the budget `work`, counted in key deletions. Returns the remaining
+   * budget.
    */
   grantFree(work: number, now: Moment): number {
     return this.locks.grantFree(work, now)
@@ -326,9 +336,9 @@ export class Leases {
   /**
    * Returns a lease's entry in the answer to a renewal; null if the lease has ended.
    *
-   * A waiter may be granted a lock and lose it again before its client learns of either. A client that does not ask for
-   * its queues would then wait forever. So for such a client, a lease that lost a lock is reported as ended, although
-   * it keeps its other locks until it really ends.
+   * A waiter may be granted a lock and have it stolen before its client hears of either. With `withQueues`, the client
+   * sees that it is no longer queued. Without, it would wait forever. So such a client is told that a lease that lost a
+   * lock has ended. The lease keeps its other locks until it really ends.
    */
   renewed(lease: number, withQueues = false): RenewedLease | null {
     const of = this.living.get(lease)

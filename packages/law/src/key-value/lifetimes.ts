@@ -1,16 +1,19 @@
 import type { Operation } from '../operations/operations.js'
 import { type StepWrite, type TransactOperation, writesOfStep } from '../operations/transactions.js'
 
-// Works out whether a key has a lease or a TTL after a past change, which the decree's note (change record) omits. The
-// decree itself shows that, but `increment` and `keepTtl` inherit from the key's previous state, and the note does not
-// say which branch of a transaction ran. So a change has an *effect*: a map from the key's previous lifetime to its new
-// one.
+// Works out whether a key has a lease or a TTL after a past change. The change history does not record that, so it is
+// derived from the decree.
+//
+// The decree alone is not always enough: `increment` and `keepTtl` inherit from the key's previous state, and either
+// branch of a transaction may have run. So each change gets an *effect*: a map from the key's previous lifetime to its
+// new one.
 
 /** A key's lifetime: absent (`-`), permanent (`p`), with a lease (`l`), a TTL (`t`) or both (`b`), or unknown (`?`). */
 export type Life = '-' | 'p' | 'l' | 't' | 'b' | '?'
 
 /**
- * The resulting {@link Life} for each previous one in {@link BEFORE}, or a single one if the change inherits nothing.
+ * How a change alters a key's {@link Life}. Character i is the result if the key's previous one was `BEFORE[i]`. A
+ * single character means that the result is always the same.
  */
 export type Effect = string
 
@@ -19,7 +22,10 @@ const BEFORE: readonly Life[] = ['-', 'p', 'l', 't', 'b']
 export const lifeOf = (hasLease: boolean, hasTtl: boolean): Life =>
   hasLease ? (hasTtl ? 'b' : 'l') : hasTtl ? 't' : 'p'
 
-/** Returns a function that gives the operation's effect on a key in which it left `value`. */
+/**
+ * Returns a function that tells how the operation changed a key's lease and TTL. It takes the key's resulting `value`,
+ * to rule out transaction branches that cannot have run.
+ */
 export function effectsOf(operation: Operation | null): (key: string, value: string) => Effect {
   if (operation === null) return () => '?'
   if (!('then' in operation)) return () => lifeOf('lease' in operation, false)
@@ -54,7 +60,8 @@ const mayLeave = (last: TransactOperation | undefined, value: string): boolean =
   last !== undefined && ('put' in last ? last.value === value : !('delete' in last))
 
 /**
- * Returns a key's lifetime after a step, mirroring `KeyValueLaw.resultsOf`. A `deletePrefix` may stop before the key.
+ * Returns whether a key has a lease or TTL after a transaction step, mirroring `KeyValueLaw.resultsOf`. After
+ * `deletePrefix` that is unknown, since it may hit its limit before reaching the key.
  */
 function afterStep(before: Life, step: TransactOperation): Life {
   if ('put' in step) {

@@ -14,7 +14,10 @@ export const PLACE_BYTES = 650
 /** The memory per array element. */
 export const REFERENCE_BYTES = 8
 
-/** Estimates the memory of one holder or waiter. The lease and the lock itself also refer to the name. */
+/**
+ * Estimates the memory of one holder or waiter of a lock. The name is counted once, since the lease and the lock share
+ * that string.
+ */
 export const placeBytes = (name: string, value: string): number => PLACE_BYTES + memoryOf(name) + memoryOf(value)
 
 /** A lock's state. It is immutable, so that copies of the law can share it. */
@@ -30,13 +33,16 @@ export interface LockHolder extends Place, Omit<Holder, 'shared'> {}
 /** The number and time of the decree being applied. */
 export interface Moment {
   readonly number: number
-  /** Parliament time in ms. */
+  /** The decree's timestamp on the parliament's own clock, in ms. */
   readonly time: number
 }
 
 const NOBODY: Lock = { holders: [], waiting: 0 }
 
-/** The size limit of `young`. Copying or listing first moves those locks into the tree, so this bounds that cost. */
+/**
+ * The most new locks that are kept unsorted, in `young`. Copying or listing must first move them into the sorted tree,
+ * so this bounds that cost.
+ */
 const YOUNG_MAX = 256
 
 /**
@@ -60,7 +66,10 @@ export class Locks {
     return this.usedBytes
   }
 
-  /** A running total of replaced memory. Its growth since a copy was taken bounds what that copy retains. */
+  /**
+   * A running total of replaced memory. A copy keeps replaced data alive, so the growth of this total since a `copy()`
+   * bounds that copy's memory cost.
+   */
   get replacedBytes(): number {
     return this.droppedBytes + this.locks.replacedBytes + this.queues.replacedBytes + this.free.replacedBytes
   }
@@ -70,7 +79,7 @@ export class Locks {
     return { locks: this.locks.size + this.young.size, waiters: this.queues.size }
   }
 
-  /** Whether {@link grantFree} has something to do. */
+  /** Whether some lock could be granted to a waiter; see {@link grantFree}. */
   get isAnyFree(): boolean {
     return this.free.size > 0
   }
@@ -149,7 +158,10 @@ export class Locks {
     return before.holders
   }
 
-  /** Grants each free lock once, within the budget `work` (see {@link costOf}). Returns the remaining budget. */
+  /**
+   * Grants each free lock to its next waiter, within the budget `work`, counted in key deletions. Returns the remaining
+   * budget.
+   */
   grantFree(work: number, now: Moment): number {
     let left = work
     for (let name = this.free.minKey(); name !== undefined && left > 0; name = this.free.nextHigherKey(name)) {
@@ -164,9 +176,9 @@ export class Locks {
    * Grants the lock to the first waiter, or to all readers at the head of the queue. Readers do not overtake a waiting
    * writer, which could otherwise starve.
    *
-   * The fencing token is the decree number, and only readers may share one. So a decree grants a lock to at most one
-   * writer, even if several permits are free, as when several leases end together or the one with the fewest permits
-   * leaves. Later decrees grant the rest, with {@link grantFree}.
+   * Each writer needs its own fencing token, which is the decree number. So one decree grants a lock to at most one
+   * writer, even if it has room for several, as when several leases end together. Later decrees grant the rest, with
+   * {@link grantFree}.
    */
   private grant(name: string, lock: Lock, now: Moment): Lock {
     const first = this.nextFor(name, lock)
@@ -195,8 +207,8 @@ export class Locks {
   }
 
   /**
-   * Returns the lock's capacity: the smallest `permits` of its holders and waiters. Waiters do not lower it for
-   * readers.
+   * Returns how many leases may hold the lock at once: the smallest `permits` of its holders and waiters. While readers
+   * hold it, this is always `PERMITS_MAX`.
    */
   private permitsOf(name: string, { holders, waiting }: Lock): number {
     if (holders[0]?.shared) return PERMITS_MAX
@@ -223,7 +235,8 @@ export class Locks {
   }
 
   /**
-   * Checks a lock's invariants. Holders are only appended, so comparing the last two after each change covers them all.
+   * Checks a lock's invariants. Comparing the last two holders is enough: new holders are only appended, so earlier
+   * pairs were checked before.
    */
   private check({ holders, waiting }: Lock): void {
     const [earlier, last] = [holders.at(-2), holders.at(-1)]
@@ -338,8 +351,8 @@ export const withoutItem = <T>(list: readonly T[], at: number): readonly T[] =>
   list.length === 1 ? NONE : list.toSpliced(at, 1)
 
 /**
- * Appends to a list that is being loaded from a snapshot, and so is not shared yet. A short list is copied instead,
- * since `push` would reserve space for 16 more items.
+ * Appends to a list that is being loaded from a snapshot. No copy shares it yet, so it may be mutated. A short list is
+ * copied anyway, since `push` would reserve space for 16 more items.
  */
 export function appended<T>(list: readonly T[], item: T): readonly T[] {
   if (list.length < 16) return list.concat([item])

@@ -54,12 +54,15 @@ export class LeaseFilter {
     return { ended, count, leases: [...leases.values()], holders }
   }
 
-  /** The number of keys seen so far. Only key lines and the header line begin with a string. */
+  /** The number of keys seen so far: the snapshot lines that begin with a string, minus the header line. */
   get keys(): number {
     return Math.max(0, this.linesWithText - 1)
   }
 
-  /** Filters the stream. Bytes that do not form lines are forwarded unchanged, since a subclass may have added them. */
+  /**
+   * Forwards a snapshot's chunks, counting the leases and, if `endsLeases` is set, dropping their lines. Bytes that do
+   * not form lines are forwarded unchanged, since a subclass of the store may have added them.
+   */
   async *pass(state: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, undefined> {
     const begun: Uint8Array[] = []
     let begunBytes = 0
@@ -108,5 +111,8 @@ export class LeaseFilter {
   }
 }
 
-/** Recognises the common line `[key,value,version]` without parsing. Only that has a string before its last field. */
+/**
+ * Recognises the common line `[key,value,version]` without parsing. Lines of keys with a lease or TTL have a number,
+ * not a string, before their last field.
+ */
 const isPlainEntry = (line: Uint8Array): boolean => line[1] === QUOTE && line[line.lastIndexOf(COMMA) - 1] === QUOTE

@@ -20,8 +20,9 @@ export function pageOfKeys(entries: Entries, range: ListRange, attaches: boolean
 }
 
 /**
- * Builds a page in the attached form. Counting a string's bytes costs as much as encoding it, so the first attempt
- * assumes one byte per character. If that page is not cut for size and fits, exact counting would give the same page.
+ * Builds one page of a key list, with long strings as raw bytes after the JSON. Counting a string's bytes costs as much
+ * as encoding it, so a first attempt assumes one byte per character. Exact counting is needed only if that attempt
+ * reaches `bytesMax`, by its estimate or once encoded.
  */
 function attachedPage(all: Iterable<ListEntry>, limit: number, bytesMax: number): Uint8Array {
   const guessed = cutPage(all, limit, bytesMax, (text) => text?.length ?? 0)

@@ -12,7 +12,7 @@ export interface PrefixUse {
 
 interface Counted extends PrefixUse {
   usedBytes: number
-  /** The limit of the longest other prefix that this prefix starts with. */
+  /** The enclosing limit, if any: for `a/b/`, that of `a/`. Of several, the one with the longest prefix. */
   readonly outer: Counted | undefined
 }
 
@@ -71,8 +71,9 @@ export class PrefixLimits {
   }
 
   /**
-   * Returns the limit with the longest prefix of `key`. Any such prefix also encloses the last limit that sorts at or
-   * before `key`, so find that one by binary search and follow `outer`.
+   * Returns the limit with the longest prefix of `key`. Binary search finds the last limit that sorts at or before
+   * `key`. If that one does not match, only limits that enclose it can, so follow `outer`. For the key `a/c`, the
+   * search may find `a/b/`, which leads to `a/`.
    */
   private innermost(key: string): Counted | undefined {
     const { limits } = this

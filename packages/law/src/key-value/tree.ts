@@ -35,8 +35,8 @@ function* leavesBelow<K>({ keys, values, children }: Node<K>): Generator<readonl
 
 /**
  * A copy-on-write sorted map that is copied in constant time, and counts the memory that copies retain. A copy shares
- * all nodes. A write replaces the shared nodes on the path to its key, and the copy keeps the old ones: about 1 KiB for
- * a write of a few bytes.
+ * all nodes. A write replaces the shared nodes on the path to its key, and the copy keeps the old ones. So even a write
+ * of a few bytes can cost about 1 KiB.
  */
 export class Tree<K, V> extends BTree<K, V> {
   /** The total size of the nodes that were replaced while a copy may have shared them. */
@@ -63,7 +63,8 @@ export class Tree<K, V> extends BTree<K, V> {
   }
 
   /**
-   * Yields the values in order, one leaf at a time. Not for a tree whose values are all undefined, which stores none.
+   * Yields the values in order, one leaf at a time. Do not use it on a tree whose values are all undefined, since
+   * sorted-btree then stores no values.
    */
   leaves(): Iterable<readonly V[]> {
     return leavesBelow(Reflect.get(this, '_root')) as Iterable<readonly V[]>

@@ -50,8 +50,8 @@ export const transactBody = (transaction: Transaction): Uint8Array =>
   encodeChecked(OPERATIONS[opFor(transaction)].read(transaction, LATEST_LEVEL))
 
 /**
- * This and the next two encoders use the form of attached-texts.ts. A put's answer has no value, so a put need not ask
- * for that form.
+ * This and the next two encoders send long strings as raw bytes after the JSON (attached-texts.ts). The next two also
+ * ask for an answer in that form. A put does not, since its answer contains no value.
  */
 export const attachedPut = (key: string, value: string, lease?: number): Uint8Array =>
   bodyOf({ op: 'put', key, value, lease }, encodeAttached)
@@ -72,7 +72,10 @@ export const lockBody = (lock: string, { lease, permits, value, wait }: Omit<Loc
   bodyOf({ op: 'lock', lock, lease, permits, value, wait })
 /** @throws RangeError if the name is over its limit, or the lease is not a positive integer */
 export const unlockBody = (lock: string, lease: number): Uint8Array => bodyOf({ op: 'unlock', lock, lease })
-/** @throws RangeError as {@link lockBody}; so do the next two */
+/**
+ * Encodes a request to hold a lock as a reader.
+ * @throws RangeError as {@link lockBody} does. So do `stealBody` and `freeBody`
+ */
 export const shareBody = (lock: string, { lease, value, wait }: Omit<ShareRequest, 'op' | 'lock'>): Uint8Array =>
   bodyOf({ op: 'share', lock, lease, value, wait })
 export const stealBody = (lock: string, lease: number, value: string): Uint8Array =>
@@ -80,6 +83,9 @@ export const stealBody = (lock: string, lease: number, value: string): Uint8Arra
 export const freeBody = (lock: string, lease: number, token: number): Uint8Array =>
   bodyOf({ op: 'free', lock, lease, token })
 
-/** Encodes an operation. The law's own parser validates the fields, and orders them as `levelOfOperation` expects. */
+/**
+ * Encodes an operation. The law's own parser validates the fields and puts `op` first, so that a priest can identify
+ * the operation from its first bytes.
+ */
 const bodyOf = (fields: Fields<Operation> & Pick<Operation, 'op'>, encode?: typeof encodeAttached): Uint8Array =>
   encodeChecked(OPERATIONS[fields.op].read(fields, LATEST_LEVEL), encode)

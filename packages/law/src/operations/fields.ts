@@ -38,7 +38,10 @@ export const isVersion = (version: unknown): version is number => Number.isSafeI
 export const fits = (text: string, bytesMax: number): boolean =>
   3 * text.length <= bytesMax || (text.length <= bytesMax && utf8Length(text) <= bytesMax)
 
-/** Parses a JSON object, with or without attached strings. Returns null if the bytes are not one. */
+/**
+ * Parses a JSON object, whose long strings may follow it as raw bytes (attached-texts.ts). Returns null if the bytes
+ * are not one.
+ */
 export function decodeFields<T>(bytes: Uint8Array): Fields<T> | null {
   const json = jsonPartOf(bytes)
   const fields = fieldsOf<T>(readPlainJson(json)) ?? parsed<T>(decodeUtf8(json) ?? '')
@@ -58,8 +61,8 @@ export function decodeUnlessCostly<T>(bytes: Uint8Array, level: number, what: st
 }
 
 /**
- * Converts a request to plain JSON, for a law that does not accept attached strings. Malformed bytes are returned
- * unchanged, for the law to refuse.
+ * Converts a request whose long strings follow the JSON as raw bytes into plain JSON, for a law that accepts only that.
+ * Malformed bytes are returned unchanged, for the law to refuse.
  */
 export function asPlainJson(bytes: Uint8Array): Uint8Array {
   const json = jsonPartOf(bytes)
@@ -72,7 +75,8 @@ function parseUnlessCostly<T>(bytes: Uint8Array, level: number, what: string): F
   const plain = fieldsOf<T>(readPlainJson(bytes))
   if (plain !== null) return plain
   const text = decodeUtf8(bytes) ?? ''
-  // Below TRANSACTIONS_LEVEL there are no transactions or renewals, so a valid request has at most 4 values.
+  // Limit the number of JSON values, so that parsing cannot block the priest. Below TRANSACTIONS_LEVEL a valid request
+  // has at most 4, so the limit can be low.
   const valuesMax = level < TRANSACTIONS_LEVEL ? 16 : 1_024
   if (!isCostlyJson(bytes, valuesMax, text)) return parsed(text) ?? 'not a JSON object in UTF-8'
   return `${what}: its JSON is over ${SHORT_JSON_BYTES} bytes long and has more than ${valuesMax} values`

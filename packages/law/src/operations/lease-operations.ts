@@ -41,8 +41,8 @@ export interface StealRequest extends Omit<LockRequest, 'op' | 'permits' | 'wait
 }
 export type AnyLockRequest = LockRequest | ShareRequest | StealRequest
 /**
- * Takes a lock from one holder on another client's request. It names the token, so that a repeated or late request does
- * not evict the next holder, and the holder's lease, since readers may share a token.
+ * Takes a lock from one holder on another client's request. The fencing `token` keeps a repeated or late request from
+ * evicting the next holder. `lease` is needed too, since readers may share a token.
  */
 export interface FreeLock {
   readonly op: 'free'
@@ -109,8 +109,8 @@ export function leaseOperationOf(op: LeaseOperation['op'], fields: Fields<LeaseO
 export const isLock = (lock: unknown): lock is string => isLockText(lock) && lock.length > 0
 
 /**
- * Checks a lock's name or value by its size as JSON, where a character takes up to six bytes. A renewal's answer lists
- * all locks of a lease, and must fit the size limit for answers.
+ * Whether a lock's name or value is short enough. It is measured as JSON, where a character takes up to six bytes. That
+ * bounds the answer to a lease renewal, which lists all locks of the lease.
  */
 const isLockText = (text: unknown): text is string =>
   typeof text === 'string' &&

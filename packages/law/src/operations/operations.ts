@@ -75,8 +75,8 @@ export interface OperationRow<T> extends Row<T> {
   /** Formats the operation as `parliament ledger` prints it. */
   text(operation: T): string
   /**
-   * By default, an operation on another owner's `lease` is refused as if that lease had ended. This is an answer to
-   * give instead, or null if the operation may use any lease.
+   * The answer if the operation names a `lease` of another owner. By default, it is refused as if that lease had ended.
+   * Null means that the operation may use any lease.
    */
   readonly ifForeignLease?: Answer | null
 }
@@ -232,13 +232,14 @@ export function readOperation(body: Uint8Array, level = LATEST_LEVEL): Operation
   if (head === undefined || head.level > level) return unknownOperation(level)
   const read = OPERATIONS[head.op].read(fields, level)
   if (typeof read === 'string' || !head.setsTtl || hasHead(body, head)) return read
-  // The president recognises a TTL write by its first bytes, and sweeps first. Without that, the key could expire too
-  // early.
+  // The president spots TTL writes by their first bytes, and updates the TTL clock before them. A write spelled
+  // differently would be missed and could expire early, so refuse it.
   return `${NO_OPERATION}: a ${head.op} begins with {"op":"${head.op}",`
 }
 
 /**
- * Returns the refusal of an unknown operation. At each feature level it must match the first release with that level.
+ * Returns the refusal of an unknown operation. Priests compare their answers, so at each feature level the text must be
+ * the same as in older releases.
  */
 function unknownOperation(level: number): Reason {
   const known = HEADS.filter((head) => head.level <= level).sort((a, b) => a.level - b.level)
@@ -249,7 +250,10 @@ function unknownOperation(level: number): Reason {
 export const nameOfOperation = (body: Uint8Array): Operation['op'] | undefined =>
   HEADS.find(({ start }) => startsWith(body, start))?.op
 
-/** A cheap check whether a body may set a TTL. The president sweeps before it proposes such a body. */
+/**
+ * A cheap check whether a request may set a TTL. Before proposing such a request, the president brings the TTL clock up
+ * to date with a `sweep` decree.
+ */
 export const maySetTtl = (body: Uint8Array): boolean => TTL_HEADS.some((head) => hasHead(body, head))
 
 /**

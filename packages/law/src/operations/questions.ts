@@ -59,7 +59,7 @@ export interface RenewQuestion {
   /** Also asks which locks the leases wait for. Ignored below feature level 4. */
   readonly queues?: true
 }
-/** The questions, keyed by the first field of each, which identifies it. */
+/** The types of the questions. Each is keyed by the name of its first field, which tells the questions apart. */
 interface Questions {
   op: GetQuestion
   lock: LockQuestion
@@ -81,7 +81,7 @@ export interface ListAnswer {
 export const getQuestion = (key: string): Uint8Array => encodeChecked(questionOf({ op: 'get', key }))
 /** @throws RangeError if a key is over its limit, or the limit is not a positive integer */
 export const listQuestion = (list: ListRange): Uint8Array => encodeChecked(questionOf({ list }))
-/** Encodes a get or a list that asks for its answer in the form of attached-texts.ts. */
+/** Encodes a get or a list whose answer may have long strings as raw bytes after its JSON (attached-texts.ts). */
 export const attachedQuestion = (question: GetQuestion | ListQuestion): Uint8Array =>
   encodeChecked(questionOf(question), encodeAsking)
 /** @throws RangeError if the name is over its limit */
@@ -164,15 +164,15 @@ const BAD_RENEWAL = `"renew" is not a list of 1 to ${RENEWED_MAX} leases, which 
 export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Question | Reason {
   const fields = decodeUnlessCostly<Question>(question, level, NO_QUESTION)
   const read = typeof fields === 'string' ? fields : questionOf(fields, level)
-  // The president recognises a renewal by its first bytes. Refuse any other spelling, or the lease would expire
-  // although its owner got a successful answer.
+  // The president extends leases only for questions that begin with `{"renew":`. Refuse any other spelling, or the
+  // lease would expire although its owner got a successful answer.
   return typeof read === 'object' && 'renew' in read && !isRenewal(question) ? NOT_AT_START : read
 }
 
 function questionOf(fields: Fields<Question>, level = LATEST_LEVEL): Question | Reason {
   for (const head of HEADS)
     if (head.level <= level && fields[head.name] !== undefined) return QUESTIONS[head.name].read(fields, level)
-  // At each feature level, this refusal must match that of the first release with that level.
+  // Priests compare their answers, so at each feature level this text must be the same as in older releases.
   return level < LEASES_LEVEL ? NOT_GET : `${NO_QUESTION}: it has neither "op":"get" nor "list", "lock" or "renew"`
 }
 

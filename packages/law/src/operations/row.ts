@@ -5,13 +5,15 @@
  */
 
 export interface Row<T> {
-  /** The feature level that introduced this row. Below it, the law treats the row's name as unknown. */
+  /**
+   * The feature level that introduced this operation, step or question. Below it, the law treats its name as unknown.
+   */
   readonly level: number
   /** Returns everything that the request reads and writes. The caller's rights must allow each access. */
   accesses(of: T): readonly Access[]
 }
 
-/** What an access's `name` refers to, in the wording of a refusal. */
+/** What kind of thing a request reads or writes, worded for the message that denies access. */
 export type Subject = 'the key' | 'the lock' | 'the keys with the prefix' | 'the locks with the prefix'
 
 export type Access =
@@ -21,13 +23,18 @@ export type Access =
   | { readonly kind: 'range'; readonly prefix: string; readonly from: string; readonly to: string }
   /** Creates a lease, which is useful only to a client that may write. */
   | { readonly kind: 'lease' }
-  /** Needs the parliament's main secret. `what` follows "may not" in the refusal. */
+  /**
+   * An administrative action, which needs the parliament's main secret. `what` completes the error message "may not …".
+   */
   | { readonly kind: 'govern'; readonly what: string }
 
 export const reads = (subject: Subject, name: string): Access[] => [{ kind: 'read', subject, name }]
 export const writes = (subject: Subject, name: string): Access[] => [{ kind: 'write', subject, name }]
 
-/** The fields that a row's `text` prints, with their types. They are validated when a messagebook (trace) is read. */
+/**
+ * The fields that are printed for an operation, with their types. They are validated when a message trace is read from
+ * a file.
+ */
 export type Shown<T> = {
   readonly [Field in T extends unknown ? keyof T : never]?: 'string' | 'number'
 }

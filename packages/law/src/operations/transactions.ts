@@ -34,15 +34,18 @@ export type Condition =
   | { readonly held: string; readonly token: number }
 
 /**
- * A condition that the key still has the value written by petition `after` (a `seq`) of the same session. It is false
- * unless the session still keeps that petition's answer. Needs {@link CHAINS_LEVEL}.
+ * A condition that the key was last written by an earlier petition of the same session, the one with sequence number
+ * `after`. It is false once the session has dropped that petition's answer. Needs {@link CHAINS_LEVEL}.
  */
 export interface ChainCondition {
   readonly key: string
   readonly after: number
 }
 
-/** The steps of a transaction, keyed by the field that identifies each. That field's value is a key. */
+/**
+ * The types of a transaction's steps. Each is keyed by the field that identifies it and holds the store key, as in `{
+ * delete: 'k' }`.
+ */
 interface Steps {
   put: TransactPut
   increment: TransactIncrement
@@ -116,7 +119,10 @@ export interface StepRow<T, Name = keyof T> extends Row<T> {
   readonly level: TransactLevel
   /** The step's other fields, each with the feature level that introduced it. */
   readonly fields: { readonly [Field in Exclude<keyof T, Name>]: TransactLevel }
-  /** Validates the fields. `key` is the value of the identifying field; it and any `ttlMs` are already validated. */
+  /**
+   * Validates a step's fields. `key` is the store key that the step names. The caller has already validated it and any
+   * `ttlMs`.
+   */
   read(key: string, fields: Fields<T>, level: number): T | Reason
   /** Formats the step for the web console. */
   text(step: T): string
@@ -222,7 +228,10 @@ export const accessesOfTransaction = ({ if: conditions, then, else: otherwise }:
   ...[...then, ...otherwise].flatMap((step) => rowOfStep(step).accesses(step)),
 ]
 
-/** The steps and fields that were added at a later feature level than `transact` or their step, each with its level. */
+/**
+ * The step names and fields that need a higher feature level than the first transactions, such as `increment` and
+ * `ttlMs`, each with its level.
+ */
 const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
   const { level, fields } = STEPS[name]
   const later = Object.entries<number>(fields).filter(([, since]) => since > level)
@@ -231,7 +240,8 @@ const LATER_FIELDS = STEP_NAMES.flatMap((name) => {
 export const TRANSACT_OPS = namesOf(TRANSACT_LEVELS)
 
 /**
- * Returns the oldest operation that supports this transaction, so that older releases can apply it where possible.
+ * Returns the oldest of `transact`, `transact2` and `transact3` that supports this transaction, so that older releases
+ * can apply it where possible.
  * @param least the feature level that its conditions need
  */
 export function opFor(
@@ -316,8 +326,8 @@ export interface EarlierPetitions {
 }
 
 /**
- * Replaces each `after` condition with the version that the petition wrote. If that is unknown, the condition stays and
- * is false.
+ * Turns each `after` condition, which names an earlier petition of the session, into a check for the version that this
+ * petition wrote. If the petition is unknown, the condition stays and evaluates to false.
  */
 export function withVersions(transact: Transact, earlier: EarlierPetitions | undefined): Transact {
   if (!transact.if.some((condition) => 'after' in condition)) return transact

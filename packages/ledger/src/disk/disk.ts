@@ -25,8 +25,8 @@ export interface Disk {
   read(path: string, offset: number, length: number, into?: Uint8Array): Uint8Array
   size(path: string): number
   /**
-   * Creates a file and opens it for writing. An existing file is unlinked first, not truncated, because a thread may
-   * still be writing to it for a ledger that was abandoned.
+   * Creates a file and opens it for writing. An existing file is unlinked first, not truncated. A write of an earlier,
+   * abandoned ledger may still be in flight, and must not land in the new file.
    */
   create(path: string): DiskFile
   /** Opens an existing file for writing, without truncating it. @throws ENOENT */
@@ -38,9 +38,9 @@ export interface Disk {
   /** Returns the free bytes available to non-root users, or Infinity if unknown. */
   freeBytes(folder: string): number
   /**
-   * Locks a file, and returns the function that unlocks it, or null if another process holds the lock. The kernel
-   * releases the lock when the process dies. `signed` writes the holder's process id into the file, and is meant for
-   * locks held for the life of a process.
+   * Locks a file. The kernel releases the lock when the process dies.
+   * @param signed also write the holder's process id into the file; meant for locks held for the life of a process
+   * @returns the function that unlocks the file, or null if another process holds the lock
    */
   lock(path: string, signed?: 'signed'): (() => void) | null
   /** Asynchronous version of {@link read}. `into` must not be used until `done` is called. */

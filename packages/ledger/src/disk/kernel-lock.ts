@@ -16,9 +16,10 @@ interface Addon {
 
 /**
  * Loads the native addon. Called at the first lock, so that programs that lock nothing also run on platforms without a
- * build. The binary is loaded by path because on Alpine the package would look for a musl build, which does not exist.
- * The standard build works with musl too, so all priests on a machine take the same kind of lock.
+ * build.
  *
+ * We load the binary by its path, because on Alpine the package's own loader would look for a musl build, which does
+ * not exist. The standard build works with musl too, so all priests on a machine take the same kind of lock.
  * @throws ParliamentError USAGE if the package is missing, or has no build for this system
  */
 function loadAddon(): Addon {
@@ -98,10 +99,10 @@ function signLock(fd: number): void {
 }
 
 /**
- * Returns the id of the process that holds a lock, or null if unknown. Call only for a lock that is held. The result is
- * safe to signal: since another container or machine may use the same id, on Linux we verify that the process has the
- * file open.
+ * Returns the id of the process that holds a lock, or null if unknown. Call only for a lock that is held.
  *
+ * The result is safe to signal. The id in the file may come from another container or machine, so on Linux we verify
+ * that our process of that id has the file open.
  * @param known a process id that the holder reported by other means, as a fallback; used on Linux only
  */
 export function lockHolder(path: string, known: number | null = null): number | null {

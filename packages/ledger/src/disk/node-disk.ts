@@ -144,8 +144,9 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Returns the unit of `bavail` in bytes. That is `frsize`, which Node 20 does not report. `bsize` is the same on
-   * local disks with small blocks, but can be 256 times as large on network and FUSE file systems.
+   * Returns the size in bytes of the blocks that statfs counts in `bavail`. The right field is `frsize`, but Node 20
+   * reports only `bsize`. A small `bsize` is the same. A large one can be 256 times too large on network and FUSE file
+   * systems, so we then ask the `stat` command.
    */
   private unitBytes(path: string, { bsize, frsize }: fs.StatsFs & { readonly frsize?: number }): number {
     if (frsize !== undefined) return frsize

@@ -374,8 +374,8 @@ export class SimulatedDisk implements Disk {
   }
 
   /**
-   * Returns a random predicate that selects sectors. Its probability is itself random, so that selecting all or none is
-   * likely too.
+   * Returns a predicate that is true at random, to select sectors. Each predicate has its own random probability, so
+   * that selecting all sectors or none is likely too.
    */
   private someOf(): () => boolean {
     const share = this.random()

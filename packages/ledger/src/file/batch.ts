@@ -31,14 +31,17 @@ const HEAD_BYTES = 64
 const CHAIN_BYTES = 32
 
 /**
- * Records that are committed together, with one seal (commit record) and one fsync. Encoded as a fixed-length head
- * {batch, bytes}, the records, and padding.
+ * Records that are made durable together, with one fsync. Encoded as a fixed-length head {batch, bytes}, the records,
+ * and padding.
  */
 export interface Batch {
-  /** The sequence number. Restarts at 1 when the ledger gets a new birth (storage id). */
+  /** The batch's sequence number. It restarts at 1 when a ledger is discarded and begun anew. */
   readonly number: number
   readonly bytes: Buffer
-  /** Whether the chain hash covers only the start of each record, which includes the checksum of the rest. */
+  /**
+   * Whether the hash chain over the batches covers only the first bytes of each record here. That is enough, since
+   * those bytes include the record's checksum.
+   */
   readonly hasShortChain: boolean
   readonly records: readonly PlacedRecord[]
 }
@@ -86,8 +89,8 @@ export class BatchBuilder {
   build(number: number, format = FIRST_LEVEL): Batch {
     this.encode()
     const { length } = this.buffer
-    // Store the kind of chain in the batch itself, because opening a ledger copies its last batch into a new page,
-    // whose format may be newer.
+    // Record in the batch itself how it is hashed. The page's format would not tell us: opening a ledger copies its
+    // last batch into a new page, whose format may be newer.
     const hasShortChain = format >= SHORT_CHAIN_LEVEL
     const head = `{"batch":${number},"bytes":${length - HEAD_BYTES}${hasShortChain ? ',"v":2' : ''}}`
     this.buffer.put(0, head.padEnd(HEAD_BYTES - FRAME_HEAD_BYTES))
@@ -151,8 +154,8 @@ export function* recordsFrom(bytes: Buffer, at: number): Generator<LedgerRecord>
 const isBatchHead = (frame: Frame): boolean => frame.head.startsWith('{"batch":')
 
 /**
- * A position in the hash chain over batches. `chain` is the first 128 bits, in hex, of the SHA-256 of the previous
- * `chain` and this batch. Equal links therefore imply that all batches up to there are equal.
+ * A position in the hash chain over all batches. `chain` is the SHA-256 of the previous `chain` and this batch, cut to
+ * 128 bits, in hex. If two links are equal, so are all batches up to there.
  */
 export interface ChainLink {
   readonly batch: number

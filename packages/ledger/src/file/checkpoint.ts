@@ -36,8 +36,9 @@ import {
 } from './record.js'
 
 /**
- * Encodes the checkpoint that begins each page: the ledger's state before the page's first batch. It makes the page
- * usable even if earlier pages are damaged. The page header and docs/internals/LEDGER.md call it the `restatement`.
+ * Encodes the checkpoint that begins each page (log segment file): the ledger's state before the page's first batch of
+ * records. It makes the page usable even if earlier pages are damaged. The page header and docs/internals/LEDGER.md
+ * call it the `restatement`.
  *
  * The first frame holds everything but the votes. Those follow as ordinary `Voted` and `Learnt` records, so that they
  * are read back like any other. Padding fills the last sector, as in a batch.

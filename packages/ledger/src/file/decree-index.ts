@@ -9,7 +9,7 @@ import {
 import { type Batch, recordsFrom } from './batch.js'
 import { nullIfMalformed } from './checksummed-frame.js'
 
-/** An in-memory index from decree numbers to their locations in the ledger's pages. */
+/** An in-memory index from decree numbers to their locations in the ledger's pages (log segment files). */
 
 /**
  * The location of decrees `from` to `to`: consecutive records in `page`, between the byte offsets `offset` and `end`.
@@ -29,18 +29,18 @@ export interface DecreeRange {
 export const RANGE_BYTES_MAX = 256 * 1024
 
 /**
- * Maps decree numbers to locations. {@link forEachReplaced} decides whether a later record for the same number
- * supersedes an earlier one.
+ * Maps decree numbers to byte ranges in the ledger's files.
  *
- * The records in a range may contain a number twice. A reader scans them in order, and takes the first occurrence of
- * the number that it needs next. {@link add} starts a new range where that would yield the wrong decree.
+ * Several records may have the same decree number, and {@link forEachReplaced} decides which one counts. A reader scans
+ * a range in order, and takes the first record that has the number it needs. So where a later record must win,
+ * {@link add} starts a new range.
  */
 export class DecreeIndex {
   /** Sorted by decree number, without overlaps. */
   private ranges: DecreeRange[] = []
   /**
-   * The range that the next record may extend. Null if there is none, as when the last record ended with decrees that
-   * were not indexed.
+   * The latest range, which the next record may extend. Null if the next record must start a new range, as when the
+   * last one ended with decrees that were not indexed.
    */
   private open: DecreeRange | null = null
 
@@ -69,7 +69,10 @@ export class DecreeIndex {
     this.used.set(range.page, range.end)
   }
 
-  /** Returns how many bytes of a page are in use. Each restart begins a new page, so a page may be nearly empty. */
+  /**
+   * Returns how many bytes of a page are in use. This may be far less than the file's size, since each restart leaves
+   * its page unfinished and begins a new one.
+   */
   usedBytesOf(page: number): number {
     return this.used.get(page) ?? 0
   }

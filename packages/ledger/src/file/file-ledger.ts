@@ -25,7 +25,7 @@ import { encodeSeal, type Kept, pageName, type Seal, sealOffset } from './page.j
 /** What `openLedger` passes to the `FileLedger` after recovery. */
 export interface FileLedgerOptions {
   readonly disk: Disk
-  /** The folder of the pages. */
+  /** The folder of the pages (log segment files). */
   readonly folder: string
   readonly snapshotsFolder: string
   /** The complete snapshots found on disk. */
@@ -69,8 +69,8 @@ type Stage =
   /** The next page is being written with the batch in it, and is about to be renamed into place. */
   | { readonly kind: 'making page'; readonly since: number }
   /**
-   * A write or fsync failed, and nothing more is written: a retried fsync could report success although the data is
-   * lost.
+   * A write or fsync failed, and nothing more is written. We must not retry: a second fsync could report success
+   * although the data is lost.
    */
   | { readonly kind: 'failed' }
   /** Nothing more is written. The files are closed after the last operation on them, and then the lock is released. */
@@ -80,7 +80,7 @@ type Stage =
   | { readonly kind: 'abandoning' }
   | { readonly kind: 'abandoned' }
 
-/** The maximum number of index ranges, each one disk read, that one `read` call combines. */
+/** How many index ranges one `read` call may combine. Each range costs one disk read. */
 const RANGES_MAX = 64
 /**
  * Once a `read` has collected this many bytes it reads no further range, since a large reply is slow on a slow link.
@@ -111,12 +111,15 @@ export class FileLedger implements Ledger {
   private end: number
   private link: ChainLink
   private readonly pageSizes: Map<number, number>
-  /** The arguments of the latest {@link cut} call, applied when the next page begins. */
+  /** The arguments of the latest {@link cut} call. The truncation happens only when the next page file begins. */
   private wishedCut = { before: 1, historyBytes: 0 }
   /** The state after all batches written to the current page, including one whose fsync is in flight. */
   private readonly state: DurableState
   private owner: Owner
-  /** Whether the next batch must begin a new page even if it fits. Set by `raiseFormat` and `cutNow`. */
+  /**
+   * Whether the next batch must begin a new page file, even if it fits into the current one. Set by `raiseFormat` and
+   * `cutNow`.
+   */
   private mustTurnPage = false
   /** The durable commit index as of the last synced batch. `read` returns no decree above it. */
   private syncedHeldTo: number
@@ -126,7 +129,7 @@ export class FileLedger implements Ledger {
   private currentBatch = new BatchBuilder()
   /** How many records were appended, including those ignored because the ledger was closing or had failed. */
   private appended = 0
-  /** The position of the last record that `append` accepted for writing. */
+  /** The value of `appended` after the last record that was not ignored. */
   private acceptedTo = 0
 
   constructor(options: FileLedgerOptions) {
@@ -190,8 +193,8 @@ export class FileLedger implements Ledger {
   cutNow(freeBytes: number): void {
     if (this.closers !== null) return
     this.snapshots.removeSuperseded()
-    // Truncating needs a new page. If there is no space for one, a restart can still help, since it begins with a small
-    // page.
+    // A truncation takes effect only with a new page file, so we need disk space for one. Without that space, a restart
+    // can still help, since it begins with a small page.
     const hasRoom = freeBytes >= 2 * this.preallocator.sizeAfter(this.page.size)
     if (!hasRoom || this.keptByNextPage() === this.owner.kept) return
     this.mustTurnPage = true
@@ -226,8 +229,8 @@ export class FileLedger implements Ledger {
       for (const record of records) this.nextBatch.add(record)
       this.acceptedTo = this.appended
     }
-    // If an fsync is in flight, use the wait to encode. Otherwise leave encoding to `flush`, so that it does not delay
-    // messages to other priests.
+    // If an fsync is in flight, we have to wait anyway, so encode the records now. Otherwise leave that to `flush`, so
+    // that encoding does not delay this priest's outgoing messages.
     if (this.syncingSince !== null) this.nextBatch.encode()
     return this.appended
   }
@@ -260,8 +263,9 @@ export class FileLedger implements Ledger {
   }
 
   /**
-   * Extends `run` with the decrees of the following index ranges. Votes that arrived out of order leave ranges of a
-   * single decree, and without this a distant peer would need a round trip for each.
+   * Extends `run` with the decrees that follow it, reading one index range at a time. If votes arrived out of order,
+   * each range may have just one decree. Returning a single range would then cost a peer that is catching up one round
+   * trip per decree.
    */
   private readOn(
     run: Run,
@@ -330,7 +334,7 @@ export class FileLedger implements Ledger {
     this.preallocator.written(batch.bytes.length)
   }
 
-  /** Begins the next page with `batch` as its first batch. Both become durable together. */
+  /** Begins the next page (log segment file) with `batch` as its first batch. Both become durable together. */
   private turnPage(batch: Batch, since: number, position: number): void {
     const { disk, folder } = this.options
     const owner = { ...this.owner, kept: this.keptByNextPage() }
@@ -362,8 +366,9 @@ export class FileLedger implements Ledger {
   }
 
   /**
-   * Returns the truncation point to record in the next page's header. Older pages are removed only after that page is
-   * durable, so recovery can tell from the last header whether a missing page was truncated or lost.
+   * Returns the truncation point to record in the next page's header: the first page and decree to keep. Older pages
+   * are removed only after that header is durable. So if a page is missing, recovery can tell whether it was removed on
+   * purpose or lost.
    */
   private keptByNextPage(): Kept | null {
     const { kept, format } = this.owner
@@ -394,8 +399,8 @@ export class FileLedger implements Ledger {
   }
 
   /**
-   * Removes the pages before `kept.page`, and obsolete snapshots and notes. If removing a page fails, the next open
-   * retries.
+   * Removes the pages before `kept.page`, and the snapshots and change records (`notes`) that are now obsolete. If
+   * removing a page fails, the next open retries.
    */
   private removeCutPages(kept: Kept): void {
     const { disk, folder, index } = this.options
@@ -449,7 +454,7 @@ export class FileLedger implements Ledger {
     if (stage.kind !== 'idle' && !('since' in stage)) return
     this.stage = { kind: 'failed' }
     const { disk, folder, owner, later } = this.options
-    // Free the preallocated file first: on a full disk, `noteFailedSync` needs that space.
+    // Delete the preallocated next page first. On a full disk, `noteFailedSync` needs that space for its marker file.
     this.preallocator.close()
     removePreallocatedFile(disk, folder)
     if (stage.kind === 'writing') noteFailedSync(disk, folder, { page: this.page.page, start: owner.start }, stage.seal)

@@ -32,11 +32,11 @@ export interface Header {
   /** How many times the ledger had been opened when the page was made. */
   readonly start: number
   /**
-   * The first page written under the current birth (storage id). Earlier pages belong to a ledger that was discarded as
-   * untrustworthy.
+   * The number of this ledger's first page. Pages with lower numbers belong to an earlier ledger, which was discarded
+   * as untrustworthy.
    */
   readonly since: number
-  /** Why the previous ledger was discarded and a new birth generated; null for the first birth. */
+  /** Why the priest's previous ledger was discarded; null if this is its first ledger. */
   readonly doubt: string | null
   /** The last batch before this page's first. The checkpoint holds the state after that batch. */
   readonly before: ChainLink
@@ -127,8 +127,8 @@ export function encodeSeal({ batch, chain, from, end, zeros, boot }: Seal): Buff
 }
 
 /**
- * Returns the offset of a batch's seal. Batches alternate between two slots, so that the previous seal survives if
- * writing the new one fails.
+ * Returns the offset of a batch's seal (commit record). Batches alternate between two slots, so that the previous seal
+ * survives if writing the new one fails.
  */
 export const sealOffset = (batch: number): number => BLOCK_BYTES * (1 + (batch % 2))
 

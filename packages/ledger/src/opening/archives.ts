@@ -1,8 +1,9 @@
 import type { Disk } from '../disk/disk.js'
 
 /**
- * A priest that keeps all history may still have to skip ahead to a peer's snapshot. Its earlier files then become an
- * archive: a folder with `ledger` and `snapshots`, like the priest's own, that is never written again.
+ * A read-only folder with a priest's earlier `ledger` and `snapshots`. A priest that has fallen far behind must skip
+ * ahead to a peer's snapshot. If it is set to keep all history, its old files then move to an archive instead of being
+ * deleted.
  */
 export interface Archive {
   readonly folder: string

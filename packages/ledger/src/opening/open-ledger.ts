@@ -34,7 +34,7 @@ export interface OpenOptions {
   readonly folder: string
   readonly name: Name
   /**
-   * Generates a birth (storage id) of 64 random bits. Called if the folder is empty or the ledger in it cannot be
+   * Generates the random 64-bit id (birth) of a new ledger. Called if the folder is empty or the ledger in it cannot be
    * trusted.
    */
   readonly drawBirth: () => Identity['birth']
@@ -48,7 +48,7 @@ export interface OpenOptions {
   /** The size of a page; {@link PAGE_BYTES} by default. */
   readonly pageBytes?: number
   /**
-   * Polled between pages during recovery. Once it returns false, the lock is released and `openLedger` fails with
+   * Polled between the steps of recovery. Once it returns false, the lock is released and `openLedger` fails with
    * ABORTED.
    */
   readonly isWanted?: () => boolean
@@ -78,9 +78,9 @@ export type OpenResult =
 /**
  * Opens and recovers a priest's ledger, or creates one in an empty folder.
  *
- * Opening always ends by writing and syncing a fresh page, with a checkpoint of the durable state and a copy of the
- * last batch. Only then may the priest answer anything: a last batch that is readable may exist only in the OS cache,
- * and after a failed fsync no later fsync of the same file makes it durable.
+ * The last batch of records that we read may exist only in the OS cache. Syncing its file again is not enough: after a
+ * failed fsync, no later one makes the data durable. So opening always writes and syncs a fresh page (log segment
+ * file), with a checkpoint of the state and a copy of that batch. Only then may the priest answer anything.
  */
 export function openLedger(options: OpenOptions, done: (result: OpenResult) => void): void {
   new LedgerOpening(options, done).begin()
@@ -148,8 +148,8 @@ class LedgerOpening {
   }
 
   /**
-   * Fsyncs the snapshot folder before the fresh page is written, because that page may drop decrees that the chosen
-   * snapshot covers. The previous process may have died between renaming the snapshot and fsyncing the folder.
+   * Fsyncs the snapshot folder. The previous process may have died after renaming the chosen snapshot, before the name
+   * was durable. It must be durable before we write the new page, which may drop the decrees that the snapshot covers.
    */
   private syncSnapshots(opening: Opening): void {
     const { disk } = this.options
@@ -169,8 +169,8 @@ class LedgerOpening {
   }
 
   /**
-   * Creates the archive, if one is needed, before the fresh page. After a crash, its folder tells the next open to
-   * archive the truncated pages instead of removing them.
+   * Creates the archive folder for old pages, if one is needed. This comes before the new page that truncates them: if
+   * we crash later, the next open sees the folder, and archives those pages instead of deleting them.
    */
   private beginArchive(opening: Opening): void {
     const { disk, keepsAll } = this.options
@@ -202,8 +202,11 @@ class LedgerOpening {
   }
 
   /**
-   * Cleans up once the fresh page is durable. Removes the failed-fsync marker, and removes or archives truncated files.
-   * Moves the pages and snapshots of an untrusted (doubted) ledger into their own folder, where they can still be read.
+   * Cleans up once the new page is durable:
+   * - Removes the marker file of a failed fsync.
+   * - Removes or archives truncated files.
+   * - Moves the files of a discarded (doubted) ledger into their own folder, where they can still be read.
+   *
    * After a crash, the next open finishes the job.
    */
   private tidyUp(opening: Opening, done: (error: Error | null) => void): void {

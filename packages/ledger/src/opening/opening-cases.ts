@@ -35,7 +35,10 @@ import type { PendingBatch } from './torn-write.js'
  * Nothing is written here: open-ledger.ts executes the plan.
  */
 
-/** The recovery plan: what was found, and the contents of the fresh page that every open writes. */
+/**
+ * The recovery plan. Every open writes one fresh page (log segment file); this has what was found on disk, and what
+ * goes into that page.
+ */
 export interface Opening {
   readonly case: OpeningCase
   readonly findings: readonly string[]
@@ -45,8 +48,8 @@ export interface Opening {
   readonly index: DecreeIndex
   readonly before: ChainLink
   /**
-   * The first batch of the fresh page, a copy of the last batch found. The original may not be durable: the process may
-   * have died between write and fsync, and the old file may never be synced again.
+   * The first batch of the new page: a copy of the last batch found on disk. The original may not be durable, since the
+   * process may have died before its fsync. The old file may never be synced again.
    */
   readonly batch: Batch
   /** The number of the fresh page: a new one, or that of the last page, which it then replaces. */
@@ -65,11 +68,11 @@ export interface Opening {
   readonly snapshots: SnapshotFolder
   /** The snapshot from which the law starts. */
   readonly chosen: SnapshotInfo | null
-  /** Whether the ledger lacks decrees that `chosen` covers, and so skips ahead to that snapshot. */
+  /** Whether the ledger lacks some of the decrees up to the `chosen` snapshot, and so skips ahead to that snapshot. */
   readonly goesOnFromSnapshot: boolean
   /**
-   * If skipping ahead drops stored decrees: the retained pages that may hold the last of them, which an archive must
-   * copy. Otherwise null.
+   * Set if skipping ahead to the snapshot drops stored decrees; otherwise null. It lists the pages that stay in the
+   * ledger but may also hold dropped decrees. An archive needs copies of those pages.
    */
   readonly sharedPages: readonly number[] | null
 }
@@ -94,8 +97,8 @@ export interface LedgerOpener {
 }
 
 /**
- * The length limit for the reason why a ledger is in doubt. It is stored in page headers, which must fit into one
- * block.
+ * The maximum length of the text that says why a ledger was discarded. It is stored in page headers, which must fit
+ * into one block.
  */
 const DOUBT_CHARACTERS_MAX = 500
 
@@ -181,8 +184,8 @@ const newLedger = (opener: LedgerOpener): Begun => ({
 })
 
 /**
- * Cases "whole", "torn" and "damaged, restated": no promise or vote was lost, so the ledger continues under the same
- * birth (storage id).
+ * Plans the recovery of a ledger that has lost no promise or vote, and so keeps its identity. These are the cases
+ * "whole", "torn" and "damaged, restated".
  */
 function continued(
   found: LedgerFolder,
@@ -228,15 +231,15 @@ function continued(
     snapshots,
     chosen,
     goesOnFromSnapshot,
-    // If the ledger reaches the snapshot despite a damaged gap, share only the first retained page: any number of
-    // others may hold only later decrees.
+    // If the ledger ends before the snapshot, an archive copies all remaining pages. If it only has a damaged gap, copy
+    // just the first: there may be any number of others, with only later decrees.
     sharedPages: leavesDecrees ? staying.slice(0, whole.writtenTo < chosen.number ? undefined : 1) : null,
   }
 }
 
 /**
- * Whether the last page holds exactly what the fresh page would, in which case the fresh page replaces it. Otherwise a
- * priest that is repeatedly killed while replaying its ledger would fill its disk with one page per start.
+ * Whether the last page holds exactly what the new page of this open would. The new page then replaces it. Without
+ * this, a priest that is killed again and again during startup would fill its disk with one page per start.
  */
 function repeatsLastPage(found: LedgerFolder, scanned: ScanResult, last: PendingBatch, header: Header): boolean {
   const { state, torn } = scanned
@@ -247,9 +250,10 @@ function repeatsLastPage(found: LedgerFolder, scanned: ScanResult, last: Pending
 }
 
 /**
- * Case "in doubt": the ledger may have lost a promise or vote, so it restarts empty under a new birth (storage id).
- * That birth is on no roll, so the priest is a learner and neither promises nor votes. It keeps only the founding and
- * the addresses, to find its parliament, and the recorded progress of its peers' ledgers.
+ * Plans the recovery of a ledger that may have lost a promise or vote (case "in doubt"). It restarts empty, under a new
+ * random id (birth). No roll has that id, so the priest is a learner and neither promises nor votes.
+ *
+ * We keep only the founding and the addresses, to find the parliament, and what the priest knew of its peers' ledgers.
  */
 function inDoubt(found: LedgerFolder, scanned: ScanResult | null, opener: LedgerOpener, why: string): Begun {
   const { lastHeader, pages, nextPage } = found
@@ -289,13 +293,13 @@ function inDoubt(found: LedgerFolder, scanned: ScanResult | null, opener: Ledger
 const withSeatedIncarnation = (me: Identity, { incarnation }: DurableState): Identity =>
   incarnation === null ? me : { ...me, incarnation }
 
-/** Returns why the pages do not form one ledger, even if each is intact, or null if they do. */
+/** Returns the reason why the pages, even if each is intact, do not form one ledger. Null if they do form one. */
 export const doubtOfPages = (found: LedgerFolder, lastHeader: Header): string | null =>
   newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader)
 
 /**
- * Detects that the newest ledger's pages are gone, while pages of a discarded ledger remain because a crash interrupted
- * moving them. Those may be intact, but lack the promises made since.
+ * Detects that only pages of an earlier, discarded ledger are left: a crash interrupted moving them aside, and the
+ * newer ledger's pages were lost later. The old pages may be intact, but lack the promises made since.
  */
 const newestPagesGone = (found: LedgerFolder, lastHeader: Header): string | null =>
   found.lastBirthAt > lastHeader.since ? PAGES_GONE : null
@@ -307,8 +311,9 @@ function mixedBirths(found: LedgerFolder, lastHeader: Header): string | null {
 }
 
 /**
- * Returns the reason in a new `Doubted` record, or null. That record bars the ledger from voting, because a peer
- * remembers more of it than it holds, or its seat on the roll went to another ledger.
+ * Returns the reason in a `Doubted` record that was written since this ledger began, or null. A priest writes such a
+ * record when it must not vote with this ledger again: a peer remembers more of the ledger than it holds, or another
+ * ledger has taken its place on the roll.
  */
 function recordedDoubt(scanned: ScanResult, lastHeader: Header): string | null {
   const { doubted } = stateWithLastBatch(scanned)

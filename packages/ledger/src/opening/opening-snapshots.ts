@@ -48,7 +48,8 @@ export function readSnapshotFolder(disk: Disk, folder: string, birth: Birth | nu
     if (file.kind === 'writing' || isDamaged) continue
     const { number, digest, bytes } = header
     if (header.birth !== birth) ofOthers.push(name)
-    // A crash can leave a snapshot under both its `saved` and its `agreed` name. Prefer the agreed one.
+    // A snapshot's file is renamed once a majority has agreed on it, and a crash can leave both names. Prefer the
+    // agreed one.
     else if (list.find(number)?.agreed !== true) list.put({ number, digest, bytes, agreed: file.kind === 'agreed' })
   }
   const findings = withBadHeader.map((name) => `${name}: its header is damaged`)
@@ -91,10 +92,9 @@ export function* chooseSnapshot(
 
 /**
  * Advances `state` and `index` to a snapshot that covers decrees missing from the ledger. The covered decrees have
- * passed, so votes for them are dropped. The ledger is truncated up to the last missing one. Returns `owner` with that
- * truncation point.
- *
+ * passed, so votes for them are dropped. The ledger is truncated up to the last missing decree.
  * @param freshPage the number of the page that this open will write
+ * @returns `owner` with the new truncation point
  */
 export function goOnFrom(
   { number }: SnapshotInfo,
@@ -117,8 +117,9 @@ export function goOnFrom(
 }
 
 /**
- * Marks files as useless: snapshots that the retained decrees do not follow without a gap, since the law cannot start
- * from them, and partial downloads that are not newer than the chosen snapshot.
+ * Marks two kinds of file for deletion:
+ * - Snapshots that end before the ledger's first decree with a gap, since the law cannot start from them.
+ * - Partial downloads that are not newer than the chosen snapshot.
  */
 export function withoutOutdated({ snapshots: folder, chosen }: SnapshotChoice, keptFrom: number): SnapshotFolder {
   const isOutdated = ({ number }: SnapshotInfo): boolean => number + 1 < keptFrom

@@ -46,8 +46,8 @@ export interface LedgerReading {
   readonly snapshots: readonly SnapshotInfo[]
   readonly durableState: DurableState
   /**
-   * Why the priest's next start would distrust this ledger (case "in doubt" in docs/internals/LEDGER.md), or null.
-   * Ignores `Doubted` records; see `durableState` for those.
+   * Why the priest's next start would discard this ledger as untrustworthy (case "in doubt" in
+   * docs/internals/LEDGER.md), or null. It ignores `Doubted` records, which show in `durableState.doubted`.
    */
   readonly doubt: string | null
   /**
@@ -233,13 +233,12 @@ export function* readRecords(
 }
 
 /**
- * A lazy {@link readLedger} for iterating over decrees in order. Initially it reads only the last page, whose
- * checkpoint has everything but the passed decrees; other pages are read as iteration reaches them. `findings` is
- * complete after iteration. Accessing it earlier reads the whole ledger.
+ * A lazy {@link readLedger} for iterating over decrees in order. At first it reads only the last page (log segment
+ * file), whose checkpoint has everything but the passed decrees. Other pages are read as iteration reaches them.
  *
- * A ledger with known damage is read completely up front. If a page has damage that the priest has not noticed yet,
- * `durableState` still counts its decrees as held.
- *
+ * - `findings` is complete after iteration. Accessing it earlier reads the whole ledger.
+ * - A ledger with known damage is read completely up front.
+ * - If a page has damage that the priest has not noticed yet, `durableState` still counts its decrees as held.
  * @returns null if there is no ledger
  * @throws the same errors as {@link readLedger}
  */
@@ -281,8 +280,8 @@ export function openReading(disk: Disk, folder: string): LedgerReading | null {
       for (const place of pages.keys()) {
         const lying = indexOf(place)
         if (lying === null) {
-          // This page is damaged. Its lost decrees may have been learnt again into any later page, so fall back to
-          // reading the whole ledger.
+          // This page is damaged. The priest may have fetched the lost decrees again and written them to any later
+          // page, so fall back to reading the whole ledger.
           const whole = readLedger(disk, folder)
           for (const held of whole?.decrees() ?? []) if (held.number > taken) yield held
           findings = whole?.findings ?? []
@@ -388,8 +387,8 @@ function readingOf(
 ): LedgerReading {
   const { state, index, last, damaged } = scanned
   const met: Met = { findings: [...damaged, ...(doubt === null ? [] : [doubt])], wasCutSince: false }
-  // An inaccessible last page does not put the ledger in doubt: the priest refuses to start, and continues normally
-  // once the page is readable.
+  // If the OS only denies access to the last page, the ledger is not discarded. The priest refuses to start, and
+  // continues normally once the page is readable.
   const isRefused = typeof found.currentPages.at(-1)?.refusal === 'string'
   if (last !== null) {
     onBatch(last.batch, last.page, last.offset)

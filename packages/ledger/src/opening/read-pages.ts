@@ -37,16 +37,16 @@ export type ScanResult = Verdict & {
   /** The recovered state, with every trusted batch applied except `last`. */
   readonly state: DurableState
   readonly index: DecreeIndex
-  /** Descriptions of tolerable damage: a later page's checkpoint preserves the promises and votes. */
+  /** Descriptions of damage that lost no promise or vote, because a later page's checkpoint repeats them. */
   readonly damaged: readonly string[]
   /**
-   * Descriptions of discarded writes that were never acknowledged: bytes after the last seal, or a batch whose fsync
-   * never completed.
+   * Descriptions of discarded writes that were never acknowledged: bytes after the last committed batch, or a batch
+   * whose fsync never completed.
    */
   readonly torn: readonly string[]
   /**
-   * Pages whose successor is lost. After a failed fsync their last batch or directory entry may exist only in the OS
-   * cache, so they must be rewritten before anything depends on them.
+   * Pages whose next page is lost. That page may have had the only durable copy of their last batch: after a failed
+   * fsync, the batch or the file's name may exist only in the OS cache. So they must be rewritten before use.
    */
   readonly pagesToRewrite: readonly IntactPage[]
   /** The first decree number from which no vote was lost to truncation. */
@@ -63,8 +63,10 @@ export type OnBatch = (batch: Batch, page: number, offset: number) => void
 
 /**
  * Replays the batches of one ledger's pages in order. Yields before each page, so that the caller can let other work
- * run. A page is read up to the batch named in the next intact header; anything after that was discarded or is repeated
- * in the next page.
+ * run.
+ *
+ * Each page header names the last batch before that page. We read a page only up to the batch that the next intact
+ * header names; later ones were discarded, or are repeated in the next page.
  */
 export function* scanPages(
   disk: Disk,
@@ -81,8 +83,8 @@ export function* scanPages(
 }
 
 /**
- * Replays only `pages[place]`. The state is complete, because the page's checkpoint replaces the earlier pages. The
- * index covers only this page, and `holes` comes from the checkpoint.
+ * Replays only `pages[place]`. The resulting state is still complete, because the page begins with a checkpoint of all
+ * earlier pages. But the index covers only this page, and `state.holes` is taken from the checkpoint.
  */
 export function scanPage(disk: Disk, folder: string, pages: readonly PageSummary[], place: number): ScanResult {
   const scan = new PageScanner(disk.bootId, () => {}, keptOf(pages), place === 0)
@@ -103,8 +105,8 @@ function scanPlace(scan: PageScanner, disk: Disk, folder: string, pages: readonl
   const isLast = place === pages.length - 1
   const following = pages[place + 1]
   const isFollowed = following?.page === page + 1 && following.header !== null
-  // A page without an intact successor may be rewritten, so it must be read whole or not at all. Skipping bad sectors
-  // would make a transient read error permanent.
+  // If the next page is lost, we may rewrite this page from the bytes read here. In that case read it whole or not at
+  // all: rewriting it with bad sectors skipped would make a transient read error permanent.
   const read = isLast || isFollowed ? readSkippingBadSectors : readOrNull
   const bytes = header && read(disk, `${folder}/${pageName(page)}`, 0, size)
   if (header === null || bytes === null || !hasIntactCheckpoint(header, bytes)) {
@@ -152,16 +154,16 @@ class PageScanner {
   }
 
   /**
-   * Replays a page other than the last. Drops decrees above `writtenTo` from the index: if the page is damaged, a lost
-   * record may have replaced them.
+   * Replays a page other than the last. Afterwards, decrees above `state.writtenTo` are dropped from the index: if the
+   * page is damaged, a lost record may have replaced them.
    *
    * @param next the header of the next page that has an intact one
-   * @param isFollowed whether `next` belongs to the very next page. If not, the lost page in between may have repeated
-   * this page's last batch, which was not known to be synced (seed 10407363)
+   * @param isFollowed whether `next` belongs to the very next page. If not, this page's last batch may never have been
+   * synced here, but only as a copy in the lost page (simulation seed 10407363)
    */
   page(header: Header, bytes: Buffer, next: Header | null, isFollowed: boolean): void {
-    // Do not replay a batch that was written but never sealed. The very next page's header excludes such a batch; if
-    // that page is lost, rely on this page's seals (seed 10453253).
+    // Do not replay a batch that was written but never got its seal (commit record). Normally the next page's header
+    // names the last valid batch. If that page is lost, use this page's own seals (simulation seed 10453253).
     const upTo = Math.min(
       next?.before.batch ?? Number.POSITIVE_INFINITY,
       isFollowed ? Number.POSITIVE_INFINITY : sealedTo(bytes),
@@ -169,8 +171,8 @@ class PageScanner {
     const { pending, link, offset } = this.readBatches(header, bytes, upTo)
     if (pending !== null) {
       this.apply(pending)
-      // A batch is written only after the previous one was synced. Unless another batch follows, the last one read may
-      // not be durable, so rewrite the page.
+      // The next page is lost, so is our last batch durable? It is if another batch follows, since a batch is written
+      // only after the previous one was synced. Otherwise rewrite the page.
       if (!isFollowed && batchAt(bytes, offset, link.batch + 1) === null)
         this.pagesToRewrite.push({ page: header.page, bytes })
     }
@@ -274,8 +276,8 @@ export interface LedgerFolder {
   /** Pages of earlier, discarded ledgers that a crash kept from being moved into their own folder. */
   readonly doubtedPages: readonly PageSummary[]
   /**
-   * The page number at which the ledger last restarted empty, taken from the `doubted-N` folder names; 0 if there is
-   * none.
+   * The first page number of the ledger that replaced the last discarded one: the highest N of the `doubted-N` folders,
+   * or 0 if there are none.
    */
   readonly lastBirthAt: number
   /** A page number that was never used, not even in a `doubted-N` folder. */

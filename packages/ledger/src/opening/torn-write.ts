@@ -28,7 +28,10 @@ export interface BatchesRead {
 }
 
 export type Verdict =
-  /** The ledger can be trusted. `last` is its last sealed batch, which may or may not have been synced. */
+  /**
+   * The ledger can be trusted. `last` is its last batch with a seal (commit record). That batch may or may not have
+   * been synced.
+   */
   | { readonly doubt: null; readonly last: PendingBatch }
   /** The ledger cannot be trusted: committed data is damaged or missing, and no later checkpoint covers it. */
   | { readonly doubt: string; readonly last: null }
@@ -51,8 +54,8 @@ export function sealsOf(page: Buffer): Seals | null {
 }
 
 /**
- * Returns the highest batch number that may have been sealed in a page. If only one seal is intact, the other may have
- * been for the next batch.
+ * Returns the highest batch number that may have a seal (commit record) in this page. A page has two seals, for
+ * consecutive batches. If only one is intact, the other may have been for the next batch.
  */
 export function sealedTo(page: Buffer): number {
   const [even, odd] = [readSeal(page, sealOffset(0)), readSeal(page, sealOffset(1))]
@@ -62,9 +65,8 @@ export function sealedTo(page: Buffer): number {
 }
 
 /**
- * Decides whether the last page can be trusted: every sealed batch must be intact, except a final one that was never
- * synced.
- *
+ * Decides whether the ledger's last page can be trusted. Every batch with a seal (commit record) must be intact, except
+ * a final one that was never synced.
  * @param read what could be read of the page, up to its newest seal
  * @param where the location to name in the `doubt` message
  * @param isFailedSyncNoted whether the fsync of the batch with this seal is known to have failed
@@ -94,10 +96,11 @@ export function judgeLastPage(
 const inDoubt = (where: string, what: string): Verdict => ({ doubt: `${where}: ${what}`, last: null })
 
 /**
- * Whether a batch was torn: its seal reached the disk but some of its sectors are still zeros, so its fsync never
- * completed and it was never acknowledged. Zeros prove this only if the machine has rebooted since (the boot id
- * differs) or the fsync is recorded as failed. Otherwise the OS would have kept everything written, so zeros mean
- * damage.
+ * Whether a batch was torn: its fsync never completed, so it was never acknowledged. The sign is that its seal (commit
+ * record) is on disk, while some of its sectors are still zeros.
+ *
+ * Unsynced sectors can only vanish through a reboot or a failed fsync. So we require another boot id, or a record of
+ * that failure. Without either, the zeros are damage.
  */
 function wasTorn(page: Buffer, seal: Seal, bootId: string | null, isFailedSyncNoted: (seal: Seal) => boolean): boolean {
   if (seal.end > page.length || zeroSectors(page.subarray(seal.from, seal.end)) <= seal.zeros) return false

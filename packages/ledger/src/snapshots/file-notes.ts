@@ -3,7 +3,8 @@ import { FrameBuffer, frameAt } from '../file/checksummed-frame.js'
 import type { FileOperationQueue } from '../file/next-page.js'
 
 /**
- * Identifies the law's state after decree `number`. The digests show whether stored notes belong to the same history.
+ * Identifies the law's state after decree `number`. The digests show whether stored notes (change records) were written
+ * for the same sequence of decrees.
  */
 export interface NotedLaw {
   readonly number: number
@@ -14,8 +15,8 @@ export interface NotedLaw {
 export interface FileNotesOptions {
   readonly disk: Disk
   /**
-   * The snapshot folder. Sharing it means that the folder fsync for a snapshot also makes earlier note files' names
-   * durable.
+   * The folder for the files of notes (change records). It is the snapshot folder, so that the folder fsync for a
+   * snapshot also makes the names of earlier note files durable.
    */
   readonly folder: string
   /** Shared with the snapshots, so that notes are synced before a snapshot that is begun after them. */
@@ -43,9 +44,11 @@ const placeOf = ({ number, decreesDigest, digest }: NotedLaw): string =>
 const NAME = /^notes-(\d+\.[0-9a-f]{16})-(\d+\.[0-9a-f]{16})$/
 
 /**
- * Stores a short note (change record) for each applied decree, so that watches can replay the history. Each file's name
- * has the law's digests before and after its decrees. Only an unbroken chain of names that ends at the current state is
- * used. A missing or foreign file therefore shortens the history, and is never mistaken for "nothing changed".
+ * Stores a short note (change record) for each applied decree, so that watches can replay the history.
+ *
+ * Each file's name has digests of the law's state before and after its decrees. So the files form a chain, in which
+ * each begins where the previous one ends. We use only the unbroken chain that ends at the current state. A missing or
+ * foreign file therefore shortens the history, and is never mistaken for "nothing changed".
  */
 export class FileNotes {
   /** Called when a file could not be written or read, so that the notes only begin after decree `to`. */
@@ -69,8 +72,8 @@ export class FileNotes {
   }
 
   /**
-   * Resumes from the state `law`, keeping only the chain of files that ends there. Later notes are removed, and written
-   * again as the law replays its decrees.
+   * Resumes from the state `law`. Keeps only the files that lead up to that state without a gap. Notes of later decrees
+   * are removed, and written again as the law replays those decrees.
    */
   goOnFrom(law: NotedLaw): void {
     const names = new Set([...this.namesOnDisk(), ...this.parts.map(({ name }) => name)])
@@ -183,8 +186,9 @@ export class FileNotes {
   }
 
   /**
-   * Queues a file operation on `part`. After a failure, a part that is still in memory is kept for a retry, up to a
-   * limit. Otherwise it is lost, and all earlier parts are dropped with it.
+   * Queues a read or write of one file of notes. If it fails:
+   * - Notes that are still in memory are kept for a retry, up to `UNWRITTEN_MAX` files.
+   * - Otherwise they are lost. All earlier files are dropped too, since the history must have no gap.
    */
   private run(part: Part, operation: (end: (error: unknown) => void) => void, done?: () => void): void {
     this.options.fileOperations.run((finished) => {

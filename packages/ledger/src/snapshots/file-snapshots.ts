@@ -38,7 +38,8 @@ export interface FileSnapshotsOptions {
   readonly now: () => number
   readonly later: (call: () => void) => void
   /**
-   * The queue shared with the ledger, so that together they run at most one file operation besides the batch in flight.
+   * The ledger's queue of file operations. Sharing it ensures that only one background operation at a time competes
+   * with the ledger's own writes.
    */
   readonly fileOperations: FileOperationQueue
   readonly birth: Birth
@@ -123,14 +124,16 @@ export class FileSnapshots implements SnapshotStore {
       const buffer = this.spare ?? frameBuffer()
       this.spare = null
       const arrived = (error: Error | null, bytes: Uint8Array): void => {
-        // `finished` may start the next read synchronously, so `buffer` must not go back into `spare` before this call.
+        // `finished` may start the next read synchronously. That read must not reuse `buffer` while we still need its
+        // bytes, so `buffer` goes back into `spare` only at the end.
         finished()
         const piece = error === null ? readPiece(asBuffer(bytes), pieceAt, info.bytes) : null
         if (piece === null) answer(null, error?.message ?? 'its bytes are damaged there', error)
         else answer(piece.subarray(offset - pieceAt, offset - pieceAt + maxBytes))
         this.spare = buffer
       }
-      // Look up the path only when the read starts, since the file is renamed when the snapshot is agreed.
+      // Look up the path only when the read starts, since the file is renamed once a majority has agreed on the
+      // snapshot.
       disk.readLater(this.pathOf(info.number), frameOffset(offset), PIECE_FRAME_BYTES, arrived, buffer)
     })
   }
@@ -292,9 +295,10 @@ interface WritingOptions {
 }
 
 /**
- * Writes one snapshot file, a frame at a time. A received frame is synced before the next is written, since a transfer
- * resumes after a crash. This priest's own unfinished snapshot is deleted after a crash, so its frames may share an
- * fsync.
+ * Writes one snapshot file, a frame (checksummed chunk) at a time.
+ * - A snapshot from another priest: each frame is synced before the next is written, so that the transfer can resume
+ *   after a crash.
+ * - This priest's own: several frames may share an fsync, since an unfinished file is deleted after a crash.
  */
 class FileWriter implements SnapshotWriter {
   readonly offset: number
@@ -377,7 +381,7 @@ class FileWriter implements SnapshotWriter {
 
   private writeFrame(file: DiskFile): void {
     const { disk, folder } = this.options
-    // Leave the disk reserve for promises and votes, which matter more than a snapshot.
+    // Keep `DISK_RESERVE_BYTES` free for promises and votes, which matter more than a snapshot.
     if (disk.freeBytes(folder) < DISK_RESERVE_BYTES + PIECE_FRAME_BYTES) throw noSpaceError()
     const piece = this.piece.subarray(0, this.gathered)
     writeAll(file, encodePiece(this.frames, this.writtenTo, piece), frameOffset(this.writtenTo))

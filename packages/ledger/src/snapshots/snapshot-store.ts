@@ -75,7 +75,8 @@ export interface SnapshotWriter {
 /** The inputs that decide which older snapshots are retained for replaying history. */
 export interface KeptHistory {
   /**
-   * The configured history size. At least half this many bytes of the ledger should follow the oldest retained state.
+   * The configured history size. At least half this many bytes of the ledger should remain replayable from the oldest
+   * retained snapshot.
    */
   readonly bytes: number
   readonly keptFrom: number
@@ -124,8 +125,8 @@ export class SnapshotList {
   }
 
   /**
-   * Makes the holds that block truncation pin only their snapshots, not the decrees after them. Returns whether there
-   * were any.
+   * Stops holds from blocking truncation: they go on pinning their snapshots, but no longer the decrees after them.
+   * Returns whether any hold was blocking it.
    */
   giveUpHeldDecrees(history: KeptHistory): boolean {
     const first = this.firstOwnNeeded(history)
@@ -135,8 +136,11 @@ export class SnapshotList {
   }
 
   /**
-   * Returns the snapshots that may be deleted. Retains the last two agreed snapshots, the last two unagreed ones
-   * (unless older than both agreed ones), held snapshots, and those from which history is replayed.
+   * Returns the snapshots that may be deleted. We retain:
+   * - the last two that a majority has agreed on;
+   * - the last two others, unless they are older than both of those;
+   * - those pinned by {@link hold};
+   * - those from which history is replayed.
    */
   superseded(history: KeptHistory): readonly SnapshotInfo[] {
     const oldest = this.agreed.at(-KEPT)?.number ?? 0
@@ -152,9 +156,9 @@ export class SnapshotList {
   }
 
   /**
-   * Like `firstNeeded`, but ignoring holds. Returns the decree after the older of the last two agreed snapshots, so
-   * that a priest can start even if the newer one is damaged. Uses an earlier snapshot if that would leave too little
-   * history.
+   * Like `firstNeeded`, but ignoring holds. We keep the decrees after the second-newest agreed snapshot, so that a
+   * priest can start even if the newest is damaged. If that would leave too little history, we keep those after an
+   * earlier snapshot.
    */
   private firstOwnNeeded(history: KeptHistory): number {
     const older = this.agreed.at(-KEPT)
@@ -165,9 +169,11 @@ export class SnapshotList {
   }
 
   /**
-   * Returns the snapshots (0 for the empty state) from which history is replayed, now or after later truncations, with
-   * the ledger bytes that follow each. They are at least half the history size apart, so there are at most three,
-   * however many backups are made.
+   * Returns the snapshots to keep as starting points for replaying history, each with the ledger bytes that follow it.
+   * Number 0 is the empty state. The first is needed now, the others after later truncations.
+   *
+   * They are at least half the history size apart. So there are at most three, however many snapshots are taken for
+   * backups.
    */
   private startsOf({ bytes: wanted, keptFrom, bytesAfter }: KeptHistory) {
     let starts: { readonly number: number; readonly bytes: number }[] = []

@@ -22,13 +22,20 @@ interface Failed {
   knocking: Promise<void> | null
 }
 
-/** The timeout of an HTTP probe. A probe outlives the dial that started it, so the next dial can use a slow answer. */
+/**
+ * The timeout of an HTTP probe, which checks whether a priest is back. The probe continues after its dial has timed
+ * out, so a slow answer still helps the next dial.
+ */
 const KNOCK_MS = 4_000
-/** The initial backoff before opening a socket without a successful probe. It doubles as such sockets fail. */
+/**
+ * If an address's HTTP probes go unanswered, a WebSocket is tried anyway after this pause. The pause doubles as those
+ * WebSockets fail.
+ */
 const BLIND_MS_MIN = 1_000
 /**
- * How many sockets may fail, across all failed addresses, before the backoff grows. A page whose probes are blocked
- * thus recovers quickly from a short outage. Unused in Firefox, the only browser that penalizes so few failures.
+ * How many WebSockets may fail, across all failed addresses, before the pause between attempts starts doubling. A page
+ * that cannot probe over HTTP thus still reconnects quickly after a short outage. Firefox gets no such allowance, since
+ * it alone delays new sockets after so few failures.
  */
 const FREE_SOCKETS = 9
 /** The maximum backoff. Firefox forgets a failure after two minutes at most. */
@@ -37,12 +44,16 @@ const BLIND_MS_MAX = 128_000
 const PUNISHED = { failures: 8, withinMs: 240_000, heldBackMs: 5_000 }
 
 /**
- * Avoids the delays that browsers impose after failed WebSockets. Chromium delays all of the page's later ones by up to
- * 5 s. Firefox delays those to the same port by up to a minute, and all others to that host wait behind them. HTTP
- * requests are not penalized, so a failed address is redialled once it answers an HTTP probe, called a knock.
+ * Avoids the delays that browsers impose after failed WebSockets:
+ *
+ * - Chromium delays all of the page's later WebSockets by up to 5 s.
+ * - Firefox delays those to the same port by up to a minute, and all others to that host wait behind them.
+ *
+ * Failed HTTP requests cause no delay. So a failed address is probed over HTTP (a knock), and redialled once it
+ * answers.
  *
  * An extension, a service worker or a header may silently block just the probes. A failed address is therefore also
- * redialled after a backoff that grows faster than the browser's penalty.
+ * redialled after a backoff that grows faster than the browser's delay.
  */
 export class Knocks {
   private readonly page: Page
@@ -66,7 +77,8 @@ export class Knocks {
   allowsSocket(url: string): boolean {
     const failed = this.failedAt(url)
     if (failed === undefined || failed.outcome === 'answered') return true
-    // Chromium counts failures across addresses, so the backoff scales with the number of failed addresses.
+    // Chromium's delay grows with the failures at all addresses together. So the more addresses have failed, the longer
+    // each must pause.
     const addresses = this.failed.size
     const free = this.page.isFirefox ? 0 : Math.floor(FREE_SOCKETS / addresses)
     const doublings = failed.sockets - Math.max(free, 1)
@@ -88,8 +100,8 @@ export class Knocks {
   }
 
   /**
-   * Returns the extra dial time that allows for Chromium's delay. An unresponsive address gets none, since in Firefox a
-   * hanging socket blocks others.
+   * Returns how many ms to add to the dial timeout, because Chromium may delay the socket after many failures. Returns
+   * 0 if the address ignored its HTTP probe: the socket would probably hang, and in Firefox that blocks other sockets.
    */
   heldBackMs(url: string): number {
     const outcome = this.failedAt(url)?.outcome
@@ -151,13 +163,16 @@ interface Globals extends Pick<Page, 'addEventListener'> {
 }
 
 /**
- * Returns the `Knocks` that all citizens of a page share, since browsers penalize per page. Null if probing is unsafe.
+ * Returns the `Knocks` that all citizens of a web page share, since browsers count failed WebSockets per page. Null if
+ * the page cannot safely send HTTP probes.
  */
 export function knocksOfThisPage(global: object = globalThis): Knocks | null {
   const page = global as Globals
-  // Probe only if the field is false: it is undefined outside browsers, and if true the browser blocks the responses.
+  // Outside browsers `crossOriginIsolated` is undefined, and no probes are needed. If it is true, the browser would
+  // block the probes' responses.
   if (page.crossOriginIsolated !== false) return null
-  // Require the native `fetch`: a page's wrapper may throw on an unreadable response, or log the user out after a 401.
+  // Probe only with the native `fetch`. A wrapper installed by the page might throw on the probe's unreadable response,
+  // or log the user out after a 401.
   if (shared === null && /^function fetch\(\) \{\s*\[native code\]/.test(String(page.fetch))) {
     const [fetch, addEventListener] = [page.fetch.bind(page), page.addEventListener.bind(page)]
     const isFirefox = page.navigator.userAgent.includes('Firefox/')

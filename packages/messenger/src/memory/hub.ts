@@ -3,15 +3,17 @@ import type { MemoryListener } from './listener.js'
 
 export interface MemoryHubOptions {
   /**
-   * Schedules callbacks, and must never run one synchronously. It alone determines their order: the hub has no
-   * randomness.
+   * Schedules all callbacks of the network, and must never run one synchronously. The hub has no randomness, so this
+   * function alone determines the order of events.
    */
   readonly later: Later
   /** Returns the one-way latency in ms (≥ 0) of a frame of this size. Called for each frame. Default: 0. */
   readonly delayMs?: (from: string, to: string, bytes: number) => number
   /** With more bytes in flight, a connection's `send` returns false. Default: 1 MiB. */
   readonly highWaterBytes?: number
-  /** The throughput of each connection in one direction, and the clock of `later`. By default it has no limit. */
+  /**
+   * Limits each connection's throughput, per direction. `now` must read the clock that `later` uses. Default: no limit.
+   */
   readonly rate?: { now(): number; bytesPerMs(from: string, to: string): number }
   /** The simulated kernel buffer: this many bytes in flight per connection do not count as buffered. Default: 0. */
   readonly kernelBytes?: number

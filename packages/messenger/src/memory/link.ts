@@ -31,7 +31,10 @@ export interface Way {
   readonly kernelBytes: number
 }
 
-/** A long frame arrives in parts of at least one TLS record. On a fast path they are larger, which saves callbacks. */
+/**
+ * With limited bandwidth, a long frame arrives in parts. Each has at least this many bytes (one TLS record), and takes
+ * at least `PART_MS_MIN`, so that a fast path needs few callbacks.
+ */
 const PART_BYTES_MIN = 16 * 1024
 const PART_MS_MIN = 50
 
@@ -98,8 +101,8 @@ class Direction {
   }
 
   /**
-   * Drops the packets in flight and all later ones. Nothing counts as buffered, since a real kernel would still accept
-   * it.
+   * Drops the packets in flight and all later ones. The sender sees an empty buffer, since a real kernel also accepts
+   * data for a dead connection.
    */
   becomeBlackHole(): void {
     this.isBlackHole = true

@@ -9,20 +9,28 @@ import { type CloseReason, type Connection, NETWORK_CLOSE } from '../network.js'
 
 /** The first peer protocol version with receipts (acknowledgements of received bytes). */
 export const RECEIPTS_VERSION = 6
-/** A receipt is an empty frame acknowledging at least this many more bytes, so light traffic causes few receipts. */
+/**
+ * The receiver sends a receipt (an empty frame, as acknowledgement) only after this many more bytes have arrived. Light
+ * traffic thus causes few receipts.
+ */
 const RECEIPT_BYTES = 8 * 1024
 const RECEIPT_MS_MIN = 100
 /** The least time between two pings. */
 const PING_MS_MIN = 50
-/** The number of liveness checks per `silentMs`. */
+/** How many times per `silentMs` (the pong timeout) the sender checks whether its ping was answered. */
 const CHECKS = 5
-/** The assumed rate (160 kbit/s) to a peer that sends no receipts. Its pong timeout grows by the transfer time. */
+/**
+ * An older peer does not acknowledge bytes as they arrive, so a long transfer looks like silence. Its pong timeout is
+ * extended by the time that the bytes take at this rate (160 kbit/s).
+ */
 const UNSEEN_BYTES_PER_MS = 20
-/** The cap on that extra time: what the largest value takes on the slowest supported link. */
+/**
+ * The most by which the pong timeout is extended: the time that the largest value takes on the slowest supported link.
+ */
 const UNSEEN_MS_MAX = 17_000
 /**
- * A delivered payload still counts as in transit for as long as its delivery took, up to this limit. The peer can thus
- * answer before a costly retransmission.
+ * After decrees or forwarded bytes are delivered, they count as in transit a little longer, so that the peer can answer
+ * before they are resent. This grace period is as long as the delivery took, up to this limit.
  */
 const ANSWER_MS_MAX = 400
 
@@ -42,12 +50,19 @@ interface Stretch {
 }
 
 /**
- * Tracks delivery to one peer. A pong confirms everything sent before its ping, and a receipt shows that bytes are
- * moving. With neither for too long, the connection is dead. The silence is counted in checks rather than ms, so that a
- * long pause of this process counts as a single check.
+ * Tracks delivery to one peer, which gives two signs:
+ *
+ * - A pong confirms everything sent before its ping.
+ * - A receipt (an empty frame) shows that bytes are still arriving.
+ *
+ * With neither for too long, the connection is dead. The silence is measured by counting periodic checks, not ms. If
+ * this process is paused for long, only one check is counted against the peer.
  */
 export class Delivery {
-  /** When the latest receipt, or the pong that followed it, arrived. */
+  /**
+   * When the peer last acknowledged data: with a receipt (an empty frame), or with the pong that ended a transfer with
+   * receipts.
+   */
   takenAt = Number.NEGATIVE_INFINITY
   private readonly options: DeliveryOptions
   private unpinged: Stretch = { bytes: 0, payloadAt: null }
@@ -63,7 +78,10 @@ export class Delivery {
     this.options = options
   }
 
-  /** The send time of the oldest payload that is in transit or only just delivered; null if there is none. */
+  /**
+   * When the oldest decrees or forwarded bytes that are in transit, or only just delivered, were sent; null if there
+   * are none.
+   */
   get oldestSentAt(): number | null {
     const { answering } = this
     if (answering !== null && this.options.clock.now() < answering.until) return answering.payloadAt
@@ -76,13 +94,16 @@ export class Delivery {
     this.unpinged.payloadAt ??= this.lastPayloadAt
   }
 
-  /** Must be called after each flush. Pings are sent only here, so that none overtakes a payload queued before it. */
+  /**
+   * Must be called after each flush of the send queue. Pings are sent only here: one sent earlier could overtake queued
+   * data, and its pong would falsely confirm that data.
+   */
   flushed(bytes: number): void {
     const { unpinged, options } = this
     unpinged.bytes += bytes
     if (this.pinged !== null) return
-    // Small payloads postpone the ping: they are answered long before their delivery matters, and each ping wakes both
-    // sides.
+    // While little data is unconfirmed, count the pause before a ping from the latest payload. The peer answers small
+    // payloads promptly anyway, and each ping costs both sides a wake-up.
     const since = unpinged.bytes < RECEIPT_BYTES ? Math.max(this.pingedAt, this.lastPayloadAt) : this.pingedAt
     const isDue = unpinged.payloadAt !== null && options.clock.now() - since >= PING_MS_MIN
     if (!isDue && (unpinged.bytes === 0 || this.cancelCheck !== null)) return

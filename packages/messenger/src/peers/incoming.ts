@@ -35,14 +35,18 @@ interface IncomingPeer {
   readonly hello: PeerHello
   readonly connection: Connection
   readonly arrival: Arrival
-  /** The `life` (id of a process run) of the latest other process that used this name while one was connected. */
+  /**
+   * Set when two processes have dialled in under this name: the `life` (random process id) of the one that was last
+   * refused or replaced.
+   */
   rival: string | null
   /** When the `rival` process last reconnected, which proves that two live processes share the name. */
   doubledAt: number
 }
 
 /**
- * How long a name is reported as used by two processes. A refused or replaced process redials well within this time.
+ * How long a name is reported as used by two processes. If both keep running, the one without a connection redials well
+ * within this time, which renews the report.
  */
 const DOUBLED_MS = 5_000
 
@@ -166,8 +170,9 @@ export class IncomingPeers implements Door {
   }
 
   /**
-   * Handles a peer that meant to reach another priest, perhaps a removed one that had this address: identifies this
-   * priest and closes. If accepted, each such attempt would replace the peer's proper connection to this priest.
+   * Handles a peer that meant to reach another priest, such as a removed one that had this address. Sends our hello, so
+   * that the peer sees who is here, and closes. Accepting the connection would replace the one that the peer has
+   * rightly opened to this priest.
    */
   private answerMisdialled(connection: Connection): void {
     this.endGreeting(connection)

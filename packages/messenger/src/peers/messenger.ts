@@ -20,17 +20,17 @@ export interface MessengerOptions {
   /** Returns this priest's handshake message. Called for each handshake. */
   readonly hello: () => PeerHello
   /**
-   * Returns the reason to reject a peer's hello, or null to accept it. `heard` is the already connected peer of the
-   * same name. If its `birth` (storage id) differs, two processes use one name, and accepting the new one disconnects
-   * the other.
+   * Returns the reason to reject a peer's hello (handshake), or null to accept it. `heard` is the peer that is already
+   * connected under the same name, if any. If the two differ in `birth` (storage id), they are two processes with one
+   * name, and accepting the hello disconnects `heard`.
    */
   readonly refusalOf: (hello: PeerHello, heard: Identity | null) => CloseReason | null
   /** Called after a handshake: this priest can then send to the peer (`out`), or receive from it (`in`). */
   readonly onConnected: (hello: PeerHello, direction: Direction) => void
   /**
-   * Called when the outgoing connection to a peer is lost or a dial fails, but not again for the same state, nor if
-   * this priest closed it on purpose. `refused` means that nothing listens at the address, so the peer's process is
-   * gone.
+   * Called when the outgoing connection to a peer is lost, or a dial fails. Repeated failures of the same kind are
+   * reported once, and a deliberate close is not reported. `refused` means that nothing listens at the address, so the
+   * peer's process is gone.
    */
   readonly onLost: (name: Name, refused: boolean) => void
   /** Receives a peer's frames in the order sent. Throwing `BadFrame` for invalid content closes the connection. */
@@ -183,7 +183,10 @@ export class Messenger {
     }
   }
 
-  /** Redials all peers to repeat the handshake, after founding or readmission has changed this priest's hello. */
+  /**
+   * Redials all peers, so that they get a fresh hello (handshake). Call it when the hello's content has changed, as
+   * after the parliament's founding.
+   */
   reconnectAll(): void {
     this.closeAllOutgoing(RECONNECTING)
     this.dialMissing()

@@ -62,8 +62,8 @@ export class OutgoingPeer {
   private readonly redialer: Redialer
   private state: State = { kind: 'disconnected' }
   /**
-   * The peer's state as last reported to the priest, to suppress repeats. Reset to null when a disconnected peer dials
-   * in.
+   * What the priest was last told about this peer, so that `onLost` is not repeated. Reset to null if the peer dials
+   * this priest while this connection is down.
    */
   private told: 'met' | 'lost' | 'refused' | null = null
   /** Whether a secret mismatch has been reported. Dialling continues, but further mismatches are not reported. */
@@ -171,7 +171,8 @@ export class OutgoingPeer {
   }
 
   /**
-   * Handles another priest answering at the peer's address. The peer counts as unreachable, not as having rejected us.
+   * Handles another priest answering at the peer's address. The failure is recorded as `unreachable` rather than
+   * `rejected`, since the intended peer was never reached.
    */
   private foundAnother(connection: Connection, name: Name): void {
     const reason = `${name} answers at the address of ${this.options.peer}`

@@ -14,7 +14,7 @@ import { type CloseReason, type Connection, NETWORK_CLOSE } from '../network.js'
 import { Delivery } from './delivery.js'
 import type { MessengerLimits } from './limits.js'
 
-/** How many messages and forwarded parts were not sent, by reason. */
+/** How many messages and forwarded payloads were not sent, by reason. */
 export interface Dropped {
   /** The peer was not connected yet, or the connection was lost. */
   unconnected: number
@@ -230,7 +230,10 @@ const fitsAlone = (size: Size, bytesMax: number): boolean =>
 
 /** An upper bound on the JSON of any message, excluding its lists. */
 const MESSAGE_BYTES = 384
-/** An upper bound on the JSON of a run of decrees with its ballot, excluding the decree lengths. */
+/**
+ * An upper bound on the JSON that describes a range of consecutive decrees, including its ballot but not the decrees'
+ * lengths.
+ */
 const RUN_BYTES = 128
 /** The longest JSON of one quorum member: `"<31 letters>.999999999",` */
 const LEGISLATOR_BYTES = 44

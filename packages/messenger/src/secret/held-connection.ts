@@ -8,8 +8,9 @@ import type { AcceptedSecret } from './keyring.js'
 export const SECRET_REPLACED: CloseReason = { code: CLOSE.GOING, reason: 'the secret of this connection was replaced' }
 
 /**
- * Wraps a dialled connection to close it when its secret is revoked. A wrapper is needed to release the secret on
- * close, since a network reports the close only to the connection's owner.
+ * Wraps a dialled connection, and closes it when its secret is revoked. The connection must be unregistered from the
+ * secret when it closes. That takes a wrapper, since `onClose` holds only one handler, which the connection's owner
+ * sets.
  */
 export class HeldConnection implements Connection {
   onFrame: (frame: Uint8Array) => void = () => {}

@@ -3,11 +3,11 @@ import { type Mac, type Secret, SecretProofs, secretText, secretWeakness } from 
 /** A secret that is accepted in addition to this process's own, and never used to dial. */
 export interface OtherSecret {
   readonly secret: Secret
-  /** The access-rights entry or account that the secret authenticates; null for a main secret, which has all rights. */
+  /** Whose secret this is: an account, or an entry in the rights file. Null for a main secret, which has all rights. */
   readonly name: string | null
   /** For an account: the account version assigned to connections that use this secret. */
   readonly version?: number
-  /** Its entry or account has a newer secret. */
+  /** Whether the secret's owner (`name`) also has a newer secret. */
   readonly isOlder?: boolean
   /** Whether the secret derives from a main secret other than this process's own. */
   readonly isOfOtherMain?: boolean
@@ -15,7 +15,10 @@ export interface OtherSecret {
   readonly derivedFrom?: Secret
 }
 
-/** An account's salt. Combined with each main secret, it yields one secret of the account. */
+/**
+ * An account's salt. The account's secret is derived from this salt and a main (all-rights) secret, so there is one for
+ * each accepted main secret.
+ */
 export interface AccountSalt {
   readonly name: string
   readonly salt: string
@@ -30,11 +33,14 @@ export class AcceptedSecret {
   /** `isOlder` and `isOfOtherMain` are as in {@link OtherSecret}, and may change while connections use the secret. */
   isOlder = false
   isOfOtherMain = false
-  /** The main secret that this secret is, or derives from. */
+  /**
+   * The main (all-rights) secret behind this one: the secret itself, or the one from which an account's secret derives.
+   */
   main: AcceptedSecret | undefined
   readonly proofs: SecretProofs
   /**
-   * Variants of the secret with LF and CRLF swapped, as by Windows or git. They grant no access, only a better error.
+   * The secret with its line ends converted to LF or CRLF, as Windows or git may do. A dialler with such a variant is
+   * refused, with an error that names the cause.
    */
   readonly withOtherLineEnds: readonly SecretProofs[]
   private readonly holders = new Set<{ readonly end: () => void }>()
@@ -101,8 +107,9 @@ export class Keyring {
   }
 
   /**
-   * The secret that outgoing connections use. It is revoked as soon as this process's own secret changes, so they
-   * redial with the new one, and {@link connectionsOnOthers} counts only clients that have not switched yet.
+   * The secret that outgoing connections use. When this process's own secret changes, this object is revoked, even if
+   * the old secret is still accepted. Those connections then close and redial with the new secret. Thus
+   * {@link connectionsOnOthers} counts only clients that have not switched yet.
    */
   get dialling(): AcceptedSecret {
     return this.ownForDialling
@@ -118,13 +125,19 @@ export class Keyring {
     return this.byIdentity.get(identityOf({ secret, name: null }))
   }
 
-  /** How many connections use a main secret other than this process's own, or a secret derived from such a one. */
+  /**
+   * How many connections use a main (all-rights) secret other than this process's own, directly or through an account's
+   * secret derived from it.
+   */
   get connectionsOnOthers(): number {
     const others = this.accepted.slice(1).filter(({ name, isOfOtherMain }) => name === null || isOfOtherMain)
     return others.reduce((sum, { connections }) => sum + connections, 0)
   }
 
-  /** Replaces the accounts, as {@link replace} does with other secrets. Requires a synchronous `Mac`. */
+  /**
+   * Replaces the accounts, and closes the connections whose account secret is no longer accepted. Requires a
+   * synchronous `Mac`.
+   */
   setAccounts(salts: readonly AccountSalt[]): void {
     this.salts = salts
     this.replace(...this.given)

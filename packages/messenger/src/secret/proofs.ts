@@ -1,8 +1,8 @@
 import { accountSecretText, decoded, doorKeyText, ParliamentError, type ProofFacts, proofText, utf8 } from '@paxon/wire'
 
 /**
- * The minimum length of a secret, in UTF-8 bytes. A dialler sends its proof first, so a fake listener could brute-force
- * a short secret offline.
+ * The minimum length of a secret, in UTF-8 bytes. A dialler sends an HMAC made with the secret before the listener has
+ * authenticated. From that HMAC, a fake listener could brute-force a short secret offline.
  */
 export const SECRET_BYTES_MIN = 16
 

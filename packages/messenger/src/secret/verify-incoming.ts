@@ -20,14 +20,15 @@ export const UNPROVED_BYTES_MAX = 1_024
 /** Unauthenticated connections per endpoint. One more evicts the oldest, so idle ones cannot lock out valid clients. */
 export const UNPROVED_MAX = 64
 /**
- * A large endpoint raises `UNPROVED_MAX` to an eighth of its connection limit, up to this cap. Otherwise many clients
- * connecting together would evict each other.
+ * An endpoint admits as many unauthenticated connections as an eighth of its connection limit: at least `UNPROVED_MAX`,
+ * and at most this. Otherwise a large fleet of clients connecting together would evict each other.
  */
 export const UNPROVED_OF_FLEET_MAX = 1_024
 /** The authentication timeout at the default round-trip time. */
 export const UNPROVED_MS = 3_000
 /**
- * How many bytes may still arrive after a rejection. The dialler may be sending its hello before it reads the reason.
+ * How many bytes may still arrive after a rejection. The dialler may already be sending its first message, and cutting
+ * it off would hide the reason for the rejection.
  */
 const REFUSED_BYTES_MAX = 64 * 1_024
 
@@ -93,7 +94,8 @@ export class VerifyingDoor implements Door {
       UNPROVED_OF_FLEET_MAX,
       Math.max(UNPROVED_MAX, Math.floor(options.door.maxConnections / 8)),
     )
-    // Allow twice `unprovedMax`, because an evicted connection may still count for a moment.
+    // Add room for the unauthenticated connections. It is doubled because an evicted connection still counts until its
+    // socket has closed.
     this.maxConnections = options.door.maxConnections + 2 * this.unprovedMax
   }
 
@@ -146,7 +148,8 @@ export class VerifyingDoor implements Door {
   }
 
   /**
-   * The close reason for a wrong secret. If accounts exist, it omits secret files, since their clients only have a URL.
+   * The close reason for a wrong secret. If accounts exist, the text does not advise comparing secret files, since an
+   * account's client has its secret in a URL.
    */
   private get wrongSecret(): CloseReason {
     return this.options.keyring.accepted.some(({ version }) => version !== undefined) ? UNKNOWN_SECRET : WRONG_SECRET
@@ -217,8 +220,8 @@ export class VerifyingDoor implements Door {
 }
 
 /**
- * Finds the first item that passes `test`. Synchronous callbacks are handled in a loop, since recursing over 1,000
- * items would overflow the stack.
+ * Finds the first item that passes `test`, which may call back synchronously or later. After a synchronous failure the
+ * loop continues, since recursing for each of 1,000 items would overflow the stack.
  */
 function findFirst<T>(
   items: readonly T[],

@@ -4,9 +4,9 @@ import { ParliamentError, showInvisible } from '@paxon/wire'
 import type { Pem, TlsIdentity, TlsOptions } from './option-types.js'
 import { certificatesIn, privateKeyIn, unusable } from './pem.js'
 
-// Rejects certificates that diallers would reject. Open connections survive a certificate change, so a bad one would
-// otherwise be noticed only once all priests have it and one restarts. These checks are synchronous, as `setTls`
-// requires. try-certificates.ts makes the definitive check with OpenSSL.
+// Rejects a certificate for this process that diallers would reject. A bad new certificate could otherwise go
+// unnoticed, since open connections keep working: it might reach all priests before a restart reveals it. These checks
+// are synchronous, as `setTls` requires. try-certificates.ts makes the definitive check with OpenSSL.
 
 /** Certificates that were found usable. */
 export interface Credentials {
@@ -53,8 +53,9 @@ export function credentialsFrom(options: TlsOptions, urls: readonly string[], no
   const signers = signersOf(own, chain, trusted ?? [], now)
   if (trusted !== undefined && !signers.some((each) => isRootIn(trusted, each)))
     throw unusable(ofCert, `is not signed by an authority in ${ofCa}: add its root there, and intermediates after it`)
-  // Without `ca`, skip invalid certificates above the direct issuer: a built-in root may end the path before an expired
-  // cross-signed one.
+  // Choose the certificates whose dates must be valid. Without `ca`, clients use Node's built-in roots, and may reach
+  // one before the end of the chain. So an expired certificate above the direct issuer, such as an old cross-signed
+  // root, is ignored.
   const path = signers.filter((each, at) => trusted !== undefined || at < 2 || whyNotValid(each, now) === null)
   for (const each of path) {
     const why = whyNotValid(each, now)

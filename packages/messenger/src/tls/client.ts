@@ -13,8 +13,8 @@ export function dialTls(socket: Duplex, host: string, authorities: readonly stri
     socket,
     host,
     servername: isIP(host) === 0 ? host : '',
-    // Verify even with NODE_TLS_REJECT_UNAUTHORIZED=0. The proof of the secret is not bound to the TLS session, so a
-    // man in the middle could relay it and then act as a priest.
+    // Verify the certificate even with NODE_TLS_REJECT_UNAUTHORIZED=0. The shared secret is no substitute: a man in the
+    // middle could relay its challenge and response between two TLS sessions, and then act as a priest.
     rejectUnauthorized: true,
     ...(authorities === undefined ? {} : { secureContext: contextOf(authorities) }),
   })
@@ -39,8 +39,8 @@ const CAUSE_LENGTH_MAX = 300
  */
 export function tlsFailureText(error: TlsError, socket?: TLSSocket): string | null {
   const { code = '', reason, message } = error
-  // Sanitize the text, since the remote side chooses the names in it. Prefer the bare reason, since OpenSSL's full
-  // messages contain varying numbers.
+  // The remote side chooses the host names in this text, so truncate and escape it. Prefer `reason` to OpenSSL's full
+  // message, which contains varying numbers.
   const cause = showInvisible((reason ?? openSslReason(message) ?? message).slice(0, CAUSE_LENGTH_MAX))
   if (tlsCauseOf(error) === 'plain port')
     return 'this port has no TLS: start its process with --tls-cert and --tls-key, or dial it with ws://'

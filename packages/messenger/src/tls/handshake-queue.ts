@@ -2,15 +2,18 @@ import { hostOf } from '../connection-rate-limit.js'
 import { realTime } from '../real-time.js'
 
 /**
- * Handshakes started per event loop iteration. Each takes 1 to 4 ms of CPU. Node accepts one connection per iteration,
- * so two drain a backlog.
+ * How many handshakes start per event loop iteration. Each takes 1 to 4 ms of CPU. Node accepts one connection per
+ * iteration, so starting two makes the queue shrink.
  */
 const HANDSHAKES_IN_A_TURN = 2
-/** A scheduling round ends after this many event loop iterations or ms, even if connections keep arriving. */
+/**
+ * In a round, each host may start one handshake. A round ends after this many event loop iterations (`turns`) or ms,
+ * even if connections keep arriving.
+ */
 const ROUND = { turns: 16, ms: 50 }
 /**
- * An event loop iteration this long that starts no handshake earns an extra one at the round's end; a shorter one earns
- * a fraction.
+ * An event loop iteration that starts no handshake earns the queue an extra one, to be started later. It earns a whole
+ * one if it took this long, and otherwise a proportional fraction.
  */
 const LONG_TURN_MS = 4
 /** The queue length beyond which connections are left in the kernel's backlog, where they cost this process nothing. */
@@ -27,10 +30,14 @@ export interface HandshakeRoom {
  * Starts a few TLS handshakes per event loop iteration, round-robin across hosts. Otherwise hundreds arriving together
  * would stall heartbeats and open connections for a second, and their next messages would arrive together too.
  *
- * The kernel's backlog is not fair between hosts, so a burst must wait here instead. Each host therefore gets one
- * handshake per round, and a round lasts while connections are being accepted, so that its short iterations drain the
- * backlog. Iterations prolonged by other work earn extra handshakes at the round's end, or a busy process would fall
- * behind a steadily connecting host.
+ * One host's burst can fill the kernel's accept backlog and delay all other hosts. So connections are moved quickly
+ * into this queue, which works in rounds:
+ *
+ * - Each host may start one handshake per round.
+ * - A round continues while connections are being accepted. Most of its iterations start no handshake, so they are
+ *   short and drain the backlog quickly.
+ * - If other work makes those iterations long, extra handshakes start at the round's end. Otherwise a busy process
+ *   would fall behind a host that connects steadily.
  */
 export class HandshakeQueue {
   /** How many handshakes wait. */
@@ -110,8 +117,8 @@ export class HandshakeQueue {
   }
 
   private get isRoundOver(): boolean {
-    // End the round when the queue is full: accepting more would evict connections that could have waited in the
-    // kernel.
+    // Without new connections, or with a full queue, stop favouring accepts over handshakes. Accepting into a full
+    // queue would evict connections, while new ones can wait in the kernel.
     if (!this.hasAccepted || this.size >= Math.min(HANDSHAKES_WAITING, this.room.freeSockets())) return true
     return this.round.turns >= ROUND.turns || realTime().performance.now() - this.round.begunAt >= ROUND.ms
   }

@@ -166,8 +166,8 @@ function checked(options: TlsOptions): TlsOptions {
 }
 
 /**
- * Drops `cert` and `key`: a client presents no certificate, but may be given the options of a priest in the same
- * program.
+ * Returns only the options that say whom a client trusts. A client presents no certificate, so `cert` and `key` are
+ * dropped: a program may pass the same options to its priest and its client.
  */
 export function onlyTrust(trust: TlsTrust | undefined): TlsOptions {
   const { ca, origins } = checked(trust || {})

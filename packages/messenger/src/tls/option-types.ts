@@ -52,8 +52,9 @@ export interface ListenTls {
 export const withTls = (url: string): string => url.replace(/^ws:/, 'wss:')
 
 /**
- * Returns the URL to dial for an address that a client learnt from a priest. If all `given` addresses use TLS, it does
- * too. Otherwise the client could follow a president that advertises `ws://`, and send its values in the clear.
+ * Returns the URL to dial for an address that a client learnt from a priest. If all the client's configured addresses
+ * (`given`) use TLS, `url` is upgraded to `wss://`. Otherwise the client could follow a president that advertises
+ * `ws://`, and send its values in the clear.
  */
 export const learntAddress = (given: readonly string[], url: string): string =>
   given.every((each) => each.startsWith('wss:')) ? withTls(url) : url

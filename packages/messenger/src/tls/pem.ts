@@ -9,7 +9,10 @@ import { PEM_BYTES_MAX, type Pem } from './option-types.js'
 export const unusable = (origin: string, why: string): ParliamentError =>
   new ParliamentError('USAGE', `${origin} ${why}`)
 
-/** @returns at least one certificate, in file order @throws ParliamentError USAGE */
+/**
+ * @returns at least one certificate, in file order
+ * @throws ParliamentError USAGE
+ */
 export function certificatesIn(pem: Pem, origin: string): [X509Certificate, ...X509Certificate[]] {
   const blocks = blocksIn(pem, origin)
   const [first, ...others] = blocks
@@ -30,7 +33,8 @@ export function privateKeyIn(pem: Pem, origin: string): KeyObject {
   const blocks = blocksIn(pem, origin)
   const block = blocks.find(({ label }) => label.endsWith('PRIVATE KEY'))
   if (block === undefined) throw lacking('private key', blocks, origin)
-  // The legacy key format marks encryption in a header. Base64 has no comma, so the key data cannot match.
+  // A key in the legacy format is marked by a header that ends in `,ENCRYPTED`. The key's base64 data has no commas, so
+  // it cannot match by chance.
   if (block.label.startsWith('ENCRYPTED') || block.text.includes(',ENCRYPTED'))
     throw unusable(origin, 'has a key with a passphrase: remove that with "openssl pkey -in FILE -out NEW"')
   try {

@@ -24,8 +24,9 @@ export interface Acceptor {
 }
 
 /**
- * Lets an HTTP server serve TLS and plain connections on one port. `server` remains the listener, since a server that
- * is only handed sockets enforces none of its timeouts. Call this before adding other `connection` listeners.
+ * Lets an HTTP server serve TLS and plain connections on one port. `server` itself must listen on the port, since Node
+ * enforces an HTTP server's timeouts only then. Call this before adding other `connection` listeners.
+ *
  * @param limitMs how long a client may take to begin its handshake, and then to complete it
  * @param onSecured called after the handshake, with the TLS socket that replaces the TCP socket
  */
@@ -39,7 +40,10 @@ export function acceptTls(
   const httpListeners = server.listeners('connection')
   let identity = tls.identity()
   const tlsServer = createServer(identity)
-  /** Keyed by remote and local address, the only way to get from a TLS socket to its underlying TCP socket. */
+  /**
+   * The connections not yet handed to the HTTP server. They are keyed by remote and local address, since a TLS socket
+   * does not expose its underlying TCP socket.
+   */
   const arrivals = new Map<string, Arrival>()
 
   server.removeAllListeners('connection').on('connection', arrived)
@@ -134,8 +138,9 @@ export function acceptTls(
 }
 
 /**
- * Buffers what a client sends while its handshake is queued. A socket emits `end` only once everything is read, so the
- * queue would otherwise waste handshakes on disconnected clients.
+ * Reads and buffers what a client sends while its handshake is queued. Node reports a client's disconnect only after
+ * all its bytes have been read. Without reading, the queue would waste handshakes on clients that have left.
+ *
  * @returns a function that puts the bytes back for the handshake
  */
 function holdHello(socket: Socket, arrival: Arrival): () => void {

@@ -26,7 +26,8 @@ export async function handshakeFailure({ identity, authorities }: Credentials): 
   const why = await new Promise<string | null>((resolve) => {
     dialler.on('secureConnect', () => resolve(null))
     dialler.on('error', (error: NodeJS.ErrnoException) => {
-      // A name mismatch counts as success, since Node compares names only after OpenSSL has accepted the chain.
+      // This test dials `localhost`, so a name mismatch is expected. It counts as success: Node compares names only
+      // after OpenSSL has accepted the chain.
       if (error.code === 'ERR_TLS_CERT_ALTNAME_INVALID') resolve(null)
       else resolve(tlsFailureText(error, dialler) ?? error.message)
     })

@@ -3,8 +3,8 @@ import { connect, isIP, type Socket } from 'node:net'
 import { lookUp } from './name-lookup.js'
 
 /**
- * The delay before also trying a host's next address (RFC 8305). A host 300 ms away is then still reached at its second
- * address within a priest's 1 s dial timeout.
+ * If a host has several IP addresses, the next is tried after this delay (RFC 8305). It is short enough that a host 300
+ * ms away, with a dead first address, is reached within the 1 s dial timeout.
  */
 const NEXT_ADDRESS_MS = 150
 
@@ -17,9 +17,11 @@ export interface DialError extends Error {
 type Connected = (error: DialError | null, socket: Socket | null) => void
 
 /**
- * Connects to the first address of a host that answers. Earlier attempts continue while later addresses are tried.
- * Node's own logic aborts each after 250 ms, so it never reaches a more distant host.
- * @param record which address to begin with. A frozen process still accepts connections, so a caller must vary it.
+ * Connects to the first IP address of a host that answers. Earlier attempts continue while later addresses are tried.
+ * Node's built-in fallback aborts each attempt after 250 ms, so it never reaches a host with a longer round trip.
+ *
+ * @param record the index of the address to try first. Vary it between retries: a frozen process still accepts
+ * connections, so its address would win every time.
  * @returns a function that cancels without calling `done`. Call it after a failure too.
  */
 export function connectToHost(host: string, port: number, record: number, done: Connected): () => void {
@@ -66,15 +68,17 @@ export function connectToHost(host: string, port: number, record: number, done: 
     tryNext()
   }
   const family = isIP(host)
-  // Skip our own lookup in Deno, whose permission for HOST:PORT covers a lookup only as part of connecting.
+  // Under Deno, let `connect` resolve the name. Deno's network permission for HOST:PORT does not allow a separate
+  // lookup.
   if (family === 0 && !('Deno' in globalThis)) endLookup = lookUp(host, found)
   else found(null, [{ address: host, family }])
   return end
 }
 
 /**
- * Interleaves IPv6 and IPv4 addresses, starting with the family of the first, since a whole family may be unreachable.
- * Each family is sorted, because a name server that rotates its answers could undo the rotation by `record`.
+ * Orders a host's addresses for dialling. IPv6 and IPv4 alternate, since a whole family may be unreachable; the first
+ * address's family leads. Each family is sorted, then rotated by `record`. Without sorting, a name server that rotates
+ * its answers could cancel that rotation.
  */
 function byTurns(addresses: readonly LookupAddress[], record: number): LookupAddress[] {
   const sorted = [...addresses].sort((a, b) => Number(a.address > b.address) - Number(a.address < b.address))

@@ -39,8 +39,9 @@ export class WebSocketConnection implements Connection {
   private readonly socket: Socket
   private readonly side: 'dialled' | 'accepted'
   /**
-   * Whether to mask frames randomly, which keeps a proxy from mistaking them for HTTP requests (RFC 6455, section
-   * 10.3). Masking costs more than all other work on a frame, so the mask is zero under TLS and on loopback.
+   * Whether outgoing frames get a random mask, which keeps a proxy from mistaking them for HTTP requests (RFC 6455,
+   * section 10.3). Masking costs more than all other work on a frame. Under TLS and on loopback it is unnecessary, so
+   * an all-zero mask is used.
    */
   private readonly needsMask: boolean
   private readonly highWaterBytes: number
@@ -104,11 +105,13 @@ export class WebSocketConnection implements Connection {
   send(parts: FrameParts): boolean {
     if (this.webSocket.readyState !== WebSocket.OPEN) return true
     const length = bytesOf(parts)
-    // The callback is only needed if this frame may fill the buffer.
+    // `written` detects that a full buffer has drained. Skip that callback unless this frame may take the buffer above
+    // half its limit.
     const mayFill = this.bufferedBytes + HEAD_BYTES_MAX + length > this.highWaterBytes / 2
     const written = mayFill ? this.written : undefined
     if (this.needsMask) this.webSocket.send(Buffer.concat(parts, length), written)
-    // Bypass the `ws` library. Order is preserved, since it queues nothing when compression is off.
+    // Write directly to the socket, which is faster than the `ws` library. This cannot overtake frames sent through
+    // `ws`, which queues nothing when compression is off.
     else writeMessage(this.socket, parts, length, this.side === 'dialled', written)
     if (this.bufferedBytes > this.highWaterBytes) this.isFull = true
     return !this.isFull
@@ -173,7 +176,10 @@ export class WebSocketConnection implements Connection {
     this.onFrame(new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length))
   }
 
-  /** A ping or pong may come between two fragments of a frame, and does not complete the frame. */
+  /**
+   * Counts the bytes of a ping or pong as complete, so that they do not look like an unfinished frame. Only those bytes
+   * count, since a ping may arrive between the fragments of a data frame.
+   */
   private readonly receivedControl = (data: Buffer): void => {
     this.completeTo = Math.min(this.socket.bytesRead, this.completeTo + CONTROL_HEAD_BYTES + data.length)
   }
@@ -189,8 +195,8 @@ export class WebSocketConnection implements Connection {
   }
 
   /**
-   * Terminates when the remote side half-closes: either it sent a close frame and nothing is left to send, or it is
-   * gone. Otherwise a client that half-closes and never reads could hold the connection forever.
+   * Terminates the connection when the remote side half-closes its socket. By then the remote side has either sent its
+   * close frame, or is gone. Otherwise a client that half-closes and never reads could hold the connection forever.
    */
   private readonly otherSideEnded = (): void => {
     this.webSocket.terminate()

@@ -19,8 +19,11 @@ const waiting = new Set<Turn>()
  * Starts a dial as soon as fewer than {@link DIALS_AT_ONCE} others are in flight. If a process with a thousand clients
  * started all handshakes together, all would time out and start over.
  *
- * When a dial fails, those queued for the same URL fail too, so all clients move on from an unresponsive host after a
- * single timeout. Until then that host may occupy every slot, so one dial per URL is always allowed.
+ * Two rules limit the harm of an unresponsive host:
+ *
+ * - When a dial fails, those queued for the same URL fail too. All clients thus move on after a single timeout.
+ * - A URL with no dial in flight may always start one, even if dials to that host fill every slot.
+ *
  * @param dial calls back once, asynchronously; returns a function that cancels the dial
  * @returns a function that cancels the dial, whether it has started or not
  */

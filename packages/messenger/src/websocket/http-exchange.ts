@@ -3,8 +3,8 @@ import type { Socket } from 'node:net'
 import type { HttpConnection, HttpExchange, HttpService } from '../http-service.js'
 
 /**
- * The idle timeout. Proxies keep connections for a minute, and must close first: otherwise they would not know the
- * outcome of a request sent just as we close.
+ * How long an idle HTTP connection stays open. It exceeds the minute after which proxies close theirs. If we closed
+ * first, a proxy might be sending a request just then, and would not learn its outcome.
  */
 const HTTP_IDLE_MS = 75_000
 
@@ -20,8 +20,9 @@ const targetOf = ({ url = '' }: IncomingMessage): string => url.replace(AUTHORIT
 export const pathOf = (request: IncomingMessage): string => targetOf(request).split('?', 1)[0] ?? ''
 
 /**
- * Returns a request class that ignores upgrade offers except at `paths`. Java's client and `curl --http2` offer an
- * HTTP/2 upgrade with each request, which Node would treat like a WebSocket request. Node 20 has no option to decline.
+ * Returns a request class that ignores the `Upgrade` header except at `paths`. Java's client and `curl --http2` offer
+ * an HTTP/2 upgrade with each request. Node would pass those requests to the WebSocket handler, and Node 20 has no
+ * option to prevent that.
  */
 export function requestClassFor(paths: readonly string[]): typeof IncomingMessage {
   return class extends IncomingMessage {
@@ -59,7 +60,8 @@ export function hasRoomFor({ socket }: IncomingMessage, response: ServerResponse
 
 /**
  * Configures `server` for `service`.
- * @param onKept called when the service exempts a socket from eviction
+ *
+ * @param onKept called when the service asks that a socket not be closed to make room for new ones
  * @returns a function that passes a request to the service, or returns false if its prefix does not match
  */
 export function serveHttp(

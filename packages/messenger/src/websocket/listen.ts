@@ -30,8 +30,8 @@ import { SpareSockets } from './spare-sockets.js'
  */
 const HEADER_BYTES_MAX = 64 * 1024
 /**
- * The limit on sockets without a WebSocket: unfinished, GET and rejected requests. Beyond it, the host with the most
- * loses its oldest. Sockets queued for a TLS handshake are counted separately.
+ * The limit on sockets that carry no WebSocket, such as those of unfinished, GET and rejected requests. Beyond it, the
+ * host with the most such sockets has its oldest one closed. Sockets queued for a TLS handshake are counted separately.
  */
 export const SPARE_SOCKETS = 1_024
 
@@ -58,7 +58,8 @@ export function listenForWebSockets(
   let sockets = 0
   const handshakes = new HandshakeQueue({ freeSockets: () => socketsMax - sockets, onBegun: makeRoom })
   const arriving = new ArrivingFrames(settings.arrivingBytesMax)
-  // Allow twice `SPARE_SOCKETS`, because a closed socket may still count for a moment.
+  // The server's socket limit, to which each endpoint's limit is added below. `SPARE_SOCKETS` (sockets without a
+  // WebSocket) counts twice, because an evicted socket takes a moment to close.
   let maxConnections = 2 * SPARE_SOCKETS + HANDSHAKES_WAITING
   for (const name of DOOR_NAMES) {
     const door = options.doors[name]
@@ -101,8 +102,8 @@ export function listenForWebSockets(
   }
 
   /**
-   * Periodically closes connections with a stalled frame. The clock fires after pending I/O is read, so our own delays
-   * do not count.
+   * Periodically closes connections on which a frame has stopped arriving midway. `systemClock` calls back only after
+   * pending I/O is read, so a client is not blamed when this process was busy.
    */
   function checkUnfinished(): void {
     cancelCheck = systemClock.after(settings.frameTimeoutMs, () => {
@@ -181,7 +182,8 @@ export function listenForWebSockets(
   }
 
   function accept({ name, door, connections }: OpenDoor, webSocket: WebSocket, request: IncomingMessage): void {
-    // Register this before the connection's own close handler, so that the slot is already free when `onClose` runs.
+    // Register this handler before `WebSocketConnection` adds its own. The connection then no longer counts towards the
+    // endpoint's limit when its `onClose` runs.
     webSocket.once('close', () => {
       connections.delete(connection)
       arriving.forget(connection)

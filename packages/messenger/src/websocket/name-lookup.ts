@@ -2,9 +2,9 @@ import { lookup, promises } from 'node:dns'
 import { readFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 
-// Resolves host names. The system's lookup cannot be cancelled: while a name server is silent, it blocks one of Node's
-// two lookup threads, and the process cannot exit. On Linux the name servers are therefore queried directly, which
-// needs no thread, and the system is used only where it will answer promptly.
+// Resolves host names. The system resolver cannot be cancelled: while a name server is silent, the lookup blocks one of
+// Node's two lookup threads, and the process cannot exit. On Linux this file therefore queries the name servers
+// directly, which needs no thread. It uses the system resolver only for names that will resolve or fail promptly.
 
 /** A name server that has not answered after this time is asked again, or the next one is. The time then doubles. */
 const RETRY_MS = 500
@@ -12,12 +12,16 @@ const TRIES = 4
 /** If a lookup takes longer than this, the dial proceeds with the name's cached addresses. */
 const FRESH_MS = 150
 /**
- * Pending lookups are aborted once no dial has needed any for this long. It exceeds the longest backoff between dials.
+ * Pending DNS lookups are aborted after this long without any dial in progress. This exceeds the longest pause between
+ * redials, so a slow lookup survives until the next attempt.
  */
 const UNWANTED_MS = 1_600
 const REMEMBERED_MAX = 1_024
 
-/** As in `node:dns`. The package's types name no module of Node, since projects for browsers compile them too. */
+/**
+ * A copy of the type in `node:dns`. Browser projects also compile this package's declarations, so those must not import
+ * from Node.
+ */
 type LookupAddress = { readonly address: string; readonly family: number }
 type Found = (error: Error | null, addresses: readonly LookupAddress[]) => void
 
@@ -109,7 +113,10 @@ async function addressesOf(name: string, signal: AbortSignal): Promise<readonly 
   )
 }
 
-/** Queries IPv4 and IPv6 addresses. `isDenied` is false if a query failed for any reason but "no such address". */
+/**
+ * Queries the IPv4 and IPv6 addresses of `name`. In the result, `isDenied` means that every failed query got the
+ * definite answer "no such address", rather than a timeout or another error.
+ */
 async function askNameServers(name: string, signal: AbortSignal) {
   // A new resolver rereads the list of servers, and has no cache.
   const resolver = new promises.Resolver({ timeout: RETRY_MS, tries: TRIES })

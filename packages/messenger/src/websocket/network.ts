@@ -145,7 +145,7 @@ function clientOptions({
   authorities,
 }: DialOptions): WebSocket.ClientOptions & { closeTimeout: number; tls: object } {
   return {
-    // Only Bun 1.3 reads this, since it makes the connection itself.
+    // Only Bun 1.3 reads `tls`. Its replacement for the `ws` library connects by itself, bypassing our TLS setup.
     tls: definedOf({ ca: authorities, rejectUnauthorized: true }),
     perMessageDeflate: false,
     maxPayload: maxFrameBytes,

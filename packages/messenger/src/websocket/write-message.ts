@@ -13,8 +13,11 @@ const LENGTH_IN_EIGHT_BYTES = 127
 const COPIED_BYTES_MAX = 4_096
 
 /**
- * Writes a binary WebSocket message (RFC 6455, section 5.2). The `ws` library would write a short one as two buffers,
- * costing a twentieth of a single decree's total time, and would need a long one's parts joined first.
+ * Writes a binary WebSocket message (RFC 6455, section 5.2) directly to the socket. The `ws` library is slower:
+ *
+ * - It writes a short message as two buffers, which costs a twentieth of the time to pass a single decree.
+ * - It needs a long message's parts joined first.
+ *
  * @param length the total length of `parts`
  * @param isMasked true for a client's messages, which get an all-zero mask
  * @param written called when the kernel has accepted the whole message

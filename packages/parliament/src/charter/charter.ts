@@ -55,8 +55,9 @@ export function readCharter(dir: string): Charter {
 }
 
 /**
- * Returns the charter and the names of the priests for which `restore` and `refound` write data folders. The names must
- * match the charter's founders, or the founders would start with empty folders.
+ * Returns the charter, and the names of the priests for which `restore` and `refound` write data folders. With a
+ * charter, these must be the names of its founding priests: a founder with another name would start with an empty
+ * folder.
  * @throws ParliamentError USAGE
  */
 export function restoredFor(values: { readonly charter: string | null; readonly priests: readonly string[] | null }) {
@@ -70,7 +71,10 @@ export function restoredFor(values: { readonly charter: string | null; readonly 
   return { charter, priests: priests ?? undefined }
 }
 
-/** Also returns true if permission is denied, so that the later error names the unreadable file. */
+/**
+ * Whether `dir` is a folder. Also true if permission is denied, so that the caller goes on and fails with an error that
+ * names the unreadable file.
+ */
 function isFolder(dir: string): boolean {
   try {
     return statSync(dir).isDirectory()

@@ -20,7 +20,10 @@ export interface Authority {
 const DAY_MS = 86_400_000
 const AUTHORITY_MS = 20 * 365.25 * DAY_MS
 
-/** Creates a CA with a unique name, since OpenSSL looks CAs up by name and two are trusted during a rotation. */
+/**
+ * Creates a CA with a unique name. OpenSSL looks CAs up by name, so it could confuse the old and the new CA while both
+ * are trusted during a rotation.
+ */
 export function newAuthority(now: number): Issued {
   return issue(`Paxon charter ${randomBytes(4).toString('hex')}`, null, now, AUTHORITY_MS, [
     extension(x509.id_ce_basicConstraints, new x509.BasicConstraints({ cA: true, pathLenConstraint: 0 }), true),

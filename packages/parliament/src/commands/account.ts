@@ -17,7 +17,7 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Reader, type Setting, type Settings, type Values, value } from '../settings/settings.js'
 import { keyTtl as daysOrLess, wholeNumber } from '../settings/value-parsers.js'
 
-// Defines `--read` or `--write`. A config file cannot set them, since it is not specific to one account.
+// Defines the flag `--read` or `--write`. Neither can be set in a config file, where it would apply to every account.
 
 const prefixes = (what: string): Setting<readonly string[] | null> => ({
   kind: 'list',

@@ -191,8 +191,8 @@ export function askStatus(
 }
 
 /**
- * Whether an attempt is final. Only slow failures are retried, since a priest aborts a handshake that takes seconds, as
- * it may on a busy machine.
+ * Whether to stop retrying a request. A failure that came at once (`isAtOnce`) is final. A slow one is retried: on a
+ * busy machine the handshake can take seconds, and the priest then aborts it.
  */
 export const isAnswered = (answer: PriestAnswer, isAtOnce: boolean): boolean =>
   isAtOnce || answer.reply !== null || answer.isAbsent || isShutOut(answer)
@@ -215,7 +215,8 @@ export async function surveyPriests(
 ): Promise<StatusLine[]> {
   const secretErrors = new Map<string, string>()
   const unsure = new Set<string>()
-  // Reread the id each time: the local cluster may be deleted and founded again during `status --watch`.
+  // Reread the parliament id from the data folder each time. During `status --watch`, the user may delete the local
+  // parliament and found a new one.
   const { parliament } = (addresses.folder === null ? null : readIsland(addresses.folder)) ?? addresses
   const slowLookups = new Map<string, string | null>()
   const lines = await survey(addresses, async (url) => {

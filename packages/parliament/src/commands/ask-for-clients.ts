@@ -46,8 +46,8 @@ export async function askForClients(values: Where, question: ClientsQuestion, ms
 const PATIENCE = 3
 
 /**
- * Adds to each lock holder and waiter the client that renews its lease.
- * @returns null if the caller has a team's secret and the priests are too old to list a team's clients
+ * Looks up which client is behind each lock holder and waiter, by who renews its lease.
+ * @returns null if the caller's secret has limited rights and the priests are too old to list clients for such a secret
  */
 export async function nameClients<L extends HeldAndAwaited>(
   values: Where,

@@ -46,8 +46,8 @@ async function isDamaged(file: string): Promise<boolean> {
 }
 
 /**
- * Returns the status of the most up-to-date priest that has a president; one without may have missed a restore. Status
- * requests are cheap: they need no decree or snapshot.
+ * Returns the status of the most up-to-date priest that knows a president. A priest without a president may still
+ * belong to the old parliament after a restore. Status requests are cheap: they need no decree or snapshot.
  */
 async function workingPriest(values: Values<typeof citizenSettings>) {
   const addresses = await priestAddresses(values)

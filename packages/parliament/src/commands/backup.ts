@@ -60,8 +60,8 @@ export const backup = command({
         'USAGE',
         'a backup cannot be printed on a terminal: write it to a file, as with --to island.backup',
       )
-    // Preset a failure code: if the reader of stdout quits early, the process exits with it, since the backup is
-    // partial.
+    // Set a failure code in advance. If the reader of stdout quits early, the process exits at once with this code,
+    // which shows that the backup is incomplete.
     process.exitCode = EXIT.NOT_DONE
     const { parliament, decree, bytes, digest, added } = await asCitizen(values, async (citizen, signal) => {
       const check = new BackupCheck()

@@ -50,8 +50,9 @@ export const clients = command({
     if ((await priestAddresses(values)).guessed) sayGuessed()
     const forbidden = asked.untold.find(({ why }) => why === 'forbidden')
     if (forbidden !== undefined && asked.clients.length === 0) throw new ParliamentError('FORBIDDEN', forbidden.message)
-    // A full list would include this command with a null `entry`; otherwise the secret is a team's. Fail then, so that
-    // a script given the wrong secret file does not mistake one team's clients for all.
+    // Detect a team's secret, which sees only that team's clients. With the main secret, the list would include this
+    // very command, with a null `entry`. We fail below, so that a script with the wrong secret file does not mistake
+    // one team's clients for all.
     const isOfTeam =
       asked.clients.length > 0 && asked.leftOut === 0 && asked.clients.every(({ entry }) => entry !== null)
     if (isOfTeam && values.url === null)

@@ -91,8 +91,9 @@ async function putKeepingLease(citizen: Citizen, key: string, text: string, sign
 }
 
 /**
- * Runs `write`, and warns if it detached the key from its lease. The write's result does not show that, so the key is
- * read while the write waits for its session to open. This adds no latency, and a failed read only loses the warning.
+ * Runs `write`, and warns if it detached the key from its lease. The write's result does not show that, so we also read
+ * the key first. The read adds no latency, because the write must wait for its client session to open anyway. If the
+ * read fails, only the warning is lost.
  */
 async function warningOfLease<Result extends { readonly decree: number; readonly ok?: boolean }>(
   citizen: Citizen,

@@ -9,7 +9,7 @@ const LOOK_AGAIN_MS = 1_000
 const CHECKS_MAX = 300
 
 interface Greeting {
-  /** Whether all priests with a seat are connected to god. Before that a check cannot succeed. */
+  /** Whether all priests on the roll are connected to god. Until then a health check cannot succeed. */
   readonly areAllHere: () => boolean
   readonly check: () => Promise<Pick<HealthReport, 'health' | 'president'>>
   readonly log: Pick<Logger, 'info'>

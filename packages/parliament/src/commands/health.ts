@@ -15,7 +15,10 @@ import { parliamentUrl } from '../settings/url.js'
 import { duration } from '../settings/value-parsers.js'
 import { accessWith, askStatus, isAnswered, isOver, statusIn, surveyPriests } from './ask-all-priests.js'
 
-/** The fraction of the deadline after which, without a result, the test decree is also sent to the next priest. */
+/**
+ * A health check passes a test decree through one priest. If there is no result after this fraction of the deadline, it
+ * also tries the next priest.
+ */
 const TURN_SHARE = 1 / 5
 /** Polling interval for a priest that has not applied the test decree yet. It learns of it with the next heartbeat. */
 const ASK_AGAIN_MS = 100
@@ -87,8 +90,8 @@ async function untilAtWork(look: () => Promise<HealthReport>, leftMs: () => numb
 }
 
 /**
- * Runs one health check: collects all statuses and tries to pass a test decree. Each priest has until the deadline to
- * answer, so the decree is tried concurrently and a frozen priest does not delay it.
+ * Runs one health check: collects all statuses and tries to pass a test decree. Both happen concurrently, because
+ * waiting for the status of a frozen priest would use up the whole deadline.
  */
 export async function examine(
   addresses: PriestAddresses,
@@ -110,7 +113,10 @@ export async function examine(
   const passed = new Promise<Trial>((resolve) => {
     pass = resolve
   })
-  /** Tries priests in sequence, starting the next after at most `turnMs` without cancelling the slow attempt. */
+  /**
+   * Queues an attempt to pass the test decree through `url`. It starts when the previous attempt has ended or has run
+   * for `turnMs`. A slow attempt is not cancelled.
+   */
   const tryInTurn = (url: string) => {
     const attempt = lastTurn.then(async () => {
       const trial = hasPassed || isOver(leftMs) ? null : await passDecree(url, addresses.parliament, access, leftMs)
@@ -148,8 +154,11 @@ const NOBODY: Trial = { passed: false, code: 'UNREACHABLE', why: 'no priest answ
 const TOO_LATE: Trial = { passed: false, code: 'NO_MAJORITY', why: 'no decree passed in time' }
 
 /**
- * Passes the test decree by opening a session, as each client does before its first write. That takes a decree under
- * every law and release, needs the disks of a majority, is refused like any write if they are full, and changes no key.
+ * Passes a test decree by opening a client session, as each client does before its first write. This is a good test,
+ * because it:
+ * - takes a decree under every law and release;
+ * - needs the disks of a majority, and is refused like any write if they are full;
+ * - changes no key.
  * @returns null if the priest does not answer
  */
 async function passDecree(

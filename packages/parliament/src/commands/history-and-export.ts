@@ -171,8 +171,8 @@ export const exportKeys = command({
     const [first = '', second = ''] = all
     const hasAddress = (['url', 'charter', 'at', 'dir'] as const).some((name) => origins[name] === `--${name}`)
     const isSure = all.length === 0 || (hasAddress && (first === '' || first.endsWith('/')))
-    // An argument that is not a local path may be a misspelt backup name. Treat it as a key prefix only if something
-    // else suggests so, or the typo would look like an empty export.
+    // An argument that is not an existing path is either a key prefix or a misspelt backup name. Take it as a prefix
+    // only if a flag or a trailing slash suggests so. Otherwise a typo would look like an empty export.
     const asksPriest = !namesSource(all) && (isSure || hasAddress || first.endsWith('/') || values.before !== null)
     const prefix = utf8Argument('the prefix', asksPriest ? first : second, 'leave its last character out')
     await withProgress(json, (progress) =>
@@ -235,9 +235,9 @@ const exportFromPriest = (values: ExportValues, prefix: string, isSure: boolean,
   })
 
 /**
- * Detects whether decree `before` may be in the middle of a prefix deletion that took several decrees. This is a guess,
- * since the history API, unlike a ledger, does not show which decrees belong to one call.
- * @returns the first decree of the run of prefix deletions just before `before`, if `before` is one too; otherwise null
+ * Deleting a prefix can take several decrees. This detects whether decree `before` is in the middle of such a deletion.
+ * It is a guess, since the history API does not show which decrees belong to one call.
+ * @returns the decree at which that deletion seems to have begun, or null
  */
 async function deletionAround(citizen: Citizen, prefix: string, before: number, signal: AbortSignal) {
   let isDeletion = false
@@ -297,7 +297,10 @@ async function exportFromSource(
     )
 }
 
-/** Keys between progress updates. A shorter export shows none, which would get in the way of a pager. */
+/**
+ * The number of keys between progress updates. A shorter export shows no progress line, so that none gets in the way of
+ * a pager.
+ */
 const SHOWN_EVERY = 50_000
 const PIECE_CHARS = 64 * 1024
 

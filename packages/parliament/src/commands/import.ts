@@ -156,8 +156,9 @@ function documentsFrom(text: string): number[] {
 }
 
 /**
- * Returns the keys' common prefix for the suggested `undo` command, since a client with limited rights may not undo
- * over all keys. It is cut before any character that cannot be passed as an argument.
+ * Returns the keys' common prefix, for the `undo` command that we suggest after an import. An undo of all keys would be
+ * refused for a client with limited rights. The prefix ends before any character that cannot be passed on a command
+ * line.
  */
 const sharedPrefix = (entries: ReadonlyMap<string, string>): string =>
   commonPrefix(entries.keys()).split(/[\p{Cc}\uFFFD]/u, 1)[0] ?? ''

@@ -46,8 +46,9 @@ const revisionIn = (law: PriestStatus['ownLaw']): number | null =>
   law === undefined ? null : (law.revisionInForce ?? 1)
 
 /**
- * Returns the law's revision once the priest has applied `decree`; a follower may still be migrating. Returns null
- * rather than failing if no answer comes, since the law is already resumed.
+ * Returns the law's revision once the connected priest has applied `decree`. We must wait for that, since a follower
+ * may still be migrating its state. If no answer comes, returns null instead of failing, since the law is already
+ * resumed.
  */
 async function revisionAsOf(
   decree: number,

@@ -87,9 +87,11 @@ interface Level {
 }
 
 /**
- * Yields the keys and folders directly under a prefix, page by page from the current state. If a page ends inside a
- * folder, the next one skips the rest of that folder. Each page requests twice as many keys as the previous one
- * produced lines, so wasted reads are proportional to the output, however large the folders are.
+ * Yields the keys and folders directly under a prefix. Each page of keys is read from the current state. If a page ends
+ * inside a folder, the next page skips the rest of that folder.
+ *
+ * All keys of a folder make just one line, so large pages could be mostly wasted. The page size is therefore twice the
+ * number of lines from the previous page, which keeps the reads proportional to the output.
  */
 export async function* oneLevel(
   citizen: Pick<Citizen, 'page'>,

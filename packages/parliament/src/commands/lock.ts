@@ -57,18 +57,19 @@ export const lock = command({
 })
 
 /**
- * The time that the command gets to exit by itself, as a fraction of the TTL. It fits into the fifth of the TTL between
- * the lock's signal aborting and another client being able to acquire the lock.
+ * How long the command gets to exit by itself when the lock is lost, as a fraction of the TTL. The lock's signal aborts
+ * at 0.8 of the TTL, and another client may get the lock at 1.0, so this must stay below 0.2.
  */
 const GRACE_PART = 0.15
 /**
- * The lease age, as a fraction of the TTL, at which the guard process stops the command, so that the grace period ends
- * before the lease. The lock's signal aborts at 0.8, so the guard acts only if this process cannot.
+ * A separate guard process stops the command once the lease has not been renewed for this fraction of the TTL. That
+ * leaves `GRACE_PART` before the lease expires. This process itself stops the command at 0.8, so the guard acts only if
+ * this process cannot.
  */
 const GUARD_PART = 0.82
 /**
- * The guard process also stops the command if this process pauses for this fraction of the TTL, even with a fresh
- * lease.
+ * The guard process also stops the command if this process is frozen for this fraction of the TTL, even if the lease
+ * was just renewed.
  */
 const STALL_PART = 0.52
 const EXIT_OF_SIGINT = 128 + constants.signals.SIGINT

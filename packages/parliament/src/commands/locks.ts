@@ -30,8 +30,8 @@ export const locks = command({
 })
 
 /**
- * Groups locks into batches of at most `LEASES_NAMED_MAX` holders and waiters, the limit of one query to the priests. A
- * single lock may exceed it.
+ * Groups locks into batches of at most `LEASES_NAMED_MAX` holders and waiters, the most that one query to the priests
+ * may name. A lock with more than that gets a batch of its own.
  */
 async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readonly ListedLock[]> {
   let batch: ListedLock[] = []
@@ -52,7 +52,8 @@ async function* inBatches(all: AsyncIterable<ListedLock>): AsyncGenerator<readon
 /** Formats one line per holder and waiter. Clients choose the names and values, so tabs and newlines are escaped. */
 function linesOf({ name, holders, waiting }: ListedLock): string[] {
   const line = (...parts: readonly string[]) => [name, ...parts].map((part) => withoutControls(part)).join('\t')
-  // Append the client to an existing column: scripts read columns by position, also counting from the end.
+  // Append the client to an existing column. A new column would break scripts, which count columns from either end of
+  // the line.
   const by = ({ client }: LockWaiter & { readonly client?: ClientIdentity | null }) =>
     client === undefined ? '' : ` by ${client === null ? 'a program that is not known' : keeperLabel(client)}`
   return [

@@ -2,8 +2,8 @@ import type { Citizen, RollStatus } from '@paxon/citizen'
 import type { Clock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 
-// A roll change completes with a majority of the new roll, which need not include the added priests. Until those vote,
-// the parliament tolerates fewer failures than its size suggests.
+// How long to wait for added priests to start voting. A roll change completes with a majority of the new roll, which
+// need not include them. Until they vote, the parliament tolerates fewer failures than its size suggests.
 
 const VOTE_WAIT_MS = 30_000
 const ASK_AGAIN_MS = 100

@@ -92,8 +92,8 @@ export async function runPriest(
   const leftovers = values.law === null ? null : reportedLeftovers(log)
   const broken = (error: unknown, promise?: object): void => {
     const origin = leftovers?.originOf(error, promise)
-    // An error from async work that a law's command left running is logged, not fatal. Otherwise one careless command
-    // would crash all priests, and again at each restart.
+    // If the error comes from async work that a command of the user's law left running, only log it. Every priest runs
+    // that command, so it would otherwise crash all of them, and again at each restart.
     if (origin)
       return log.error(
         { event: 'late error', ...origin, err: error },

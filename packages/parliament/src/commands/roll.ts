@@ -93,8 +93,8 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
   const tell = waitingTeller()
   const newcomers = wish.add ?? []
   const founders = await founderNames(values)
-  // The user may be running `parliament god` separately, unless `serve` or `up`, which have it built in, runs the
-  // priests.
+  // Whether the user may be running `parliament god` as a separate process. With a charter (`serve`) or a local data
+  // folder (`up`), god is built in.
   const mayRunGod = values.charter === null && (await priestAddresses(values)).folder === null
   const reaching = { ...values, deadline: Math.min(values.deadline, timesOf(values).reachMs) }
   const roll = await asCitizen(reaching, async (citizen, signal) => {
@@ -131,8 +131,8 @@ async function change({ values, json }: Call<typeof changeSettings>, wish: RollW
 }
 
 /**
- * After a disk loss plus a network partition, a god still given the old names with `--found` would found a second
- * parliament.
+ * Advice after priests are added. If god still had the old names in `--found`, a lost disk plus a network partition
+ * could make it found a second parliament.
  */
 const DROP_FOUND = 'if you run "parliament god" yourself, start it without --found from now on'
 

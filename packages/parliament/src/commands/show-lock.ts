@@ -13,7 +13,9 @@ type Named<P> = P & { readonly client?: ClientIdentity | null }
 
 interface Shown extends LockStatus {
   readonly holders: readonly Named<LockHolder>[]
-  /** The waiters in detail, read slightly later than `waiting`, which has only their values. */
+  /**
+   * The waiters with their leases and clients. They come from a later read than `waiting`, which has only their values.
+   */
   readonly waiters?: readonly Named<LockWaiter>[] | undefined
 }
 

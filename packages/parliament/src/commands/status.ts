@@ -29,7 +29,8 @@ import { accessWith, askStatus, type StatusLine, surveyPriests } from './ask-all
 
 const WATCH_MS = 1_000
 /**
- * The width to assume if it is unknown. It applies to pipes too, which reach a terminal under `ssh` or `kubectl exec`.
+ * The terminal width to assume if it is unknown. It is also used when stdout is a pipe, since under `ssh` or `kubectl
+ * exec` a pipe ends at a terminal.
  */
 const COLUMNS = 80
 /** Clears the terminal. */

@@ -9,7 +9,10 @@ import { asCitizen, citizenSettings } from '../settings/priests.js'
 import { flag, type Settings, type Values, value } from '../settings/settings.js'
 import { fileBytes, keyArgument, path, wholeNumber } from '../settings/value-parsers.js'
 
-/** Large enough to list the decrees of the largest import, even if none of them are consecutive. */
+/**
+ * The size limit of `--decrees-file`. It is enough to list the decrees of the largest import, even if none of them are
+ * consecutive.
+ */
 export const DECREES_FILE_BYTES_MAX = 32 * 1024 * 1024
 
 const settings = {
@@ -40,8 +43,8 @@ export const undo = command({
     return await asCitizen(values, async (citizen, signal, onServed) => {
       const plan = await planShown(citizen, topic, decrees, signal, json).catch((error: unknown) => {
         if (!(topic.key === undefined && error instanceof ParliamentError && error.code === 'FORBIDDEN')) throw error
-        // An import without `--prefix` suggests an undo for its keys' common prefix, which may exceed the caller's
-        // rights.
+        // The user may have copied the undo command that `import` printed. That command names the common prefix of all
+        // imported keys, which may be wider than the user's rights.
         const instead = 'If the keys have several of your prefixes, give each with --prefix, one after the other.'
         throw new ParliamentError(error.code, `${error.message.replace(/\.?$/, '.')} ${instead}`, 'none', {
           cause: error,

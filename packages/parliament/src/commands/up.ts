@@ -183,7 +183,10 @@ async function pauseLaw(
 const WHAT_IT_LACKS =
   'If a majority has lost its ledgers for good, "parliament refound" founds another parliament from those that are left; "parliament status" says what each priest lacks.'
 
-/** Errors from the law itself. They count as answers, since the law is queried only once a president has a majority. */
+/**
+ * Errors that come from the law itself. They prove that the parliament works, since a read reaches the law only once a
+ * president has a majority.
+ */
 const ANSWERED: readonly ErrorCode[] = ['TOO_LARGE', 'REFUSED_BY_LAW']
 
 /**

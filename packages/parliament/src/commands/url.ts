@@ -61,8 +61,8 @@ export const url = command({
     ['url --charter charter --present', 'after a change of the roll'],
   ],
   run: async ({ values, origins, json }) => {
-    // Ignore `published-at` if a higher-priority source, such as a flag over a variable, selects the parliament: it may
-    // be another one.
+    // `published-at` describes one particular parliament. If it comes from an environment variable, say, while a flag
+    // selects the parliament, the two may not match. So ignore it if its source has the lower priority.
     const isOutranked = [origins.at, origins.dir, origins.charter].some(
       (of) => rankOf(of) > rankOf(origins['published-at']),
     )

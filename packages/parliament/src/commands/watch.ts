@@ -82,7 +82,8 @@ async function* keepingPlace(
         `parliament: the changes after ${shown(String(place))} are not in the history, so the state as of decree ${event.decree} comes instead\n`,
       )
     yield event
-    // Do not advance the cursor after an interrupted command or an incomplete state: the event is not handled yet.
+    // Do not advance the cursor if the command was interrupted, or if more chunks of a full state follow. The event is
+    // then not completely handled.
     if (signal.aborted || (event.kind === 'state' && event.more)) continue
     place = event.cursor
     file?.store(place)
@@ -115,8 +116,8 @@ async function runForEach(
   signal: AbortSignal,
   onServed: () => void,
 ): Promise<void> {
-  // Share the terminal session so that sudo and ssh can prompt. Unlike in `lock`, no lock depends on killing the
-  // command.
+  // Run the command in our terminal session, so that sudo and ssh can prompt. That makes it harder to kill reliably,
+  // which matters for `lock` but not here.
   const runner = new CommandRunner({ graceMs: GRACE_MS, sharesSession: hasTerminal() })
   signal.addEventListener('abort', () => runner.signal('SIGTERM'))
   let input: Buffer[] = []
@@ -126,7 +127,7 @@ async function runForEach(
       if (event.kind === 'seen' || signal.aborted) continue
       if (event.kind === 'change') input = [Buffer.from(`${jsonLine(event)}\n`)]
       else {
-        // The state may restart from its first chunk before it is complete.
+        // A large state comes in chunks, and may start over before it is complete. Drop the earlier chunks then.
         if (event.first) input = []
         addState(input, event)
       }

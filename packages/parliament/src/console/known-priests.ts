@@ -3,7 +3,7 @@ import { askEachPriest, learntAddress } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
 import { noPriestFound, type PriestAddresses } from '../settings/priests.js'
 
-/** The minimum pause between two searches, since each costs every priest a handshake. */
+/** The minimum pause between two searches for priests, since each search costs every priest a handshake. */
 const SEARCH_PAUSE_MS = 5_000
 
 type Answers = ReadonlyMap<string, PriestAnswer>
@@ -71,8 +71,9 @@ export class KnownPriests {
     const needed = new Set([...named.map(([name]) => name), ...seats.map(({ name }) => name)])
     const kept = [...this.urls].filter(([name]) => needed.has(name))
     const confirmed = named.filter(([name, url]) => answers.get(url)?.welcome?.name === name)
-    // Later entries win. A priest's advertised address may be unreachable from here, but one given by the user may be a
-    // load balancer, so a verified advertised address is best.
+    // Choose each priest's address; later entries win. The address that a priest advertises (`named`) may be
+    // unreachable from here. One at which it answered (`reached`) may be a load balancer. So the best is an advertised
+    // address at which that priest answered (`confirmed`).
     const best = new Map([...named, ...kept, ...reached, ...confirmed])
     this.urls = new Map([...best].sort(([a], [b]) => a.localeCompare(b)))
   }

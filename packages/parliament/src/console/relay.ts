@@ -17,9 +17,11 @@ export interface RelayOptions {
 }
 
 /**
- * Relays a browser's WebSocket to a priest's `/citizen` endpoint. The browser's socket is accepted before connecting to
- * the priest, because a browser does one handshake per host at a time, so a frozen priest would block the others. An
- * empty frame then signals that the priest is connected, and a close frame says why not.
+ * Relays a browser's WebSocket to a priest's `/citizen` endpoint.
+ *
+ * A browser does only one handshake per host at a time. If its handshake had to wait for a frozen priest, the
+ * connections to all other priests would wait too. So `page` is already accepted here. We send it an empty frame once
+ * the priest is connected, or close it with the reason for the failure.
  */
 export function relay(page: WebSocket, url: string, { priests, network, dialMs }: RelayOptions): void {
   let priest: Connection | null = null

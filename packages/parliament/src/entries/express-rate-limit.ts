@@ -108,9 +108,9 @@ export class PaxonStore {
   }
 
   /**
-   * Handles an increment that was refused because the prefix is at its memory limit and the counter needs another
-   * digit. It blocks the client, even below the rate limit: with `passOnStoreError`, an error would let all its
-   * requests through.
+   * Handles a failed increment. At the prefix's memory limit, a counter cannot grow by a digit, as from 9 to 10. We
+   * then block the client, even if it is below the rate limit. Throwing would be worse: with `passOnStoreError`, all
+   * its requests would be let through.
    */
   async #uncounted(key: string, error: ParliamentError): Promise<Counter> {
     if (error.code !== 'REFUSED_BY_LAW') throw error

@@ -66,7 +66,10 @@ interface Judging {
   readonly isRefused?: boolean
 }
 
-/** Writes the plan, and prints what has changed and how to undo that. @returns the exit code */
+/**
+ * Applies the planned key changes, and prints what has changed and how to undo that.
+ * @returns the exit code
+ */
 export async function carryOut(
   citizen: Citizen,
   job: Job,

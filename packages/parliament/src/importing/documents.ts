@@ -1,4 +1,5 @@
-// YAML and .properties files may have several documents. Spring overlays a profile's documents on the shared ones.
+// A YAML or .properties file may consist of several documents. In Spring, some of them apply only to one profile, and
+// override the shared ones.
 
 /** A document that has settings. */
 export interface Document {

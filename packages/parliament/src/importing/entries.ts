@@ -7,7 +7,7 @@ export const IMPORT_KEYS_MAX = 1_000_000
 
 export const IMPORT_BYTES_MAX = 128 * 1024 * 1024
 
-/** JSON needs up to six bytes for a code unit, so shorter values certainly fit into a decree. */
+/** A value up to this length certainly fits into a decree, since JSON needs at most six bytes per UTF-16 code unit. */
 export const SHORT_CHARS = BODY_BYTES_MAX / 8
 
 /**
@@ -47,8 +47,9 @@ export class ImportEntries {
   }
 
   /**
-   * Adds one entry. @param setting the unit that a later document replaces: the outermost enclosing list, or else
-   * `name`
+   * Adds one entry.
+   * @param setting what a later document of the file overrides as a whole: the name of the outermost list that contains
+   * the entry, or else `name`
    */
   add(name: string, value: string, offset: number, ifTwice: 'refuse' | 'replace' = 'refuse', setting = name): void {
     if (!name.startsWith(this.stripped)) {

@@ -6,7 +6,7 @@ import type { ImportEntries } from './entries.js'
 // Parses .env files. The usual libraries silently skip broken lines, keep the last of duplicate keys, and report no
 // positions, so part of a file could be lost unnoticed.
 
-/** Blank space between entries. It includes byte order marks, which concatenated files have there. */
+/** Blank space between entries. It includes byte order marks, which end up there when files are concatenated. */
 const BLANKS = /[\s\u200B-\u200D\u2060]*/y
 const REST_OF_LINE = /[^\r\n]*/y
 /** Matches an entry's name, up to and including the equals sign. */
@@ -16,7 +16,10 @@ const CLOSING: Readonly<Record<string, string>> = { '"': '"', "'": "'", '`': '`'
 const ESCAPES: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$' }
 /** A drive, and then a single backslash that would be read as an escape, as in `C:\temp` and `D:\logs\new`. */
 const WINDOWS_PATH = /^[A-Za-z]:\\(?!\\)(?:[nrt]|.*\\[nrt])/
-/** The beginning of `${NAME}` or `${NAME:-default}`, and the escapes of dotenv-expand and Compose, which hide one. */
+/**
+ * Matches the start of `${NAME}` or `${NAME:-default}`. It also matches the escapes of dotenv-expand and Compose, so
+ * that `\${NAME}` and `$${NAME}` are skipped.
+ */
 const REFERENCE_OR_ESCAPE = /(\$\{[A-Za-z_])|\\[\\$]|\$\$/g
 
 export function readEnv(entries: ImportEntries): void {
@@ -50,7 +53,8 @@ function readEntry(entries: ImportEntries, at: number): number {
     throw entries.fault(opening, `has a value for ${quoted(name)} that does not end with ${mark}`, advice)
   }
   const inner = text.slice(opening + 1, closing)
-  // Let `add` reject a value that is too long however it unescapes, since unescaping it would take a lot of memory.
+  // Unescaping at most halves a value, so this one is too long in any case. Let `add` throw now, since unescaping would
+  // take a lot of memory.
   if (inner.length > 2 * VALUE_BYTES_MAX) entries.add(name, inner, at)
   if (mark === '"' && WINDOWS_PATH.test(inner))
     throw entries.fault(opening, 'has a path in which \\n, \\r or \\t is an escape', 'put it in single quotation marks')

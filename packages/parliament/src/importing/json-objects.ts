@@ -15,8 +15,11 @@ export interface FlatObject {
   readonly fields: readonly Field[]
   readonly at: number
   /**
-   * The object's context. `alone`: it is the whole text. `in a row`: one of several top-level objects. `in a dump`: in
-   * etcd's `kvs`.
+   * Where the object is in the text:
+   * - `alone`: it is the whole text.
+   * - `in a row`: one of several top-level objects.
+   * - `in a list`: in a top-level array.
+   * - `in a dump`: in the `kvs` of an etcd dump.
    */
   readonly stands: 'alone' | 'in a row' | 'in a list' | 'in a dump'
 }
@@ -33,7 +36,10 @@ const RECORDS = /\[\s*\{[^{}]{0,1000}"key"\s*:/iy
 export class JsonObjects extends JsonReader {
   private readonly entries: ImportEntries
   private readonly separator: string | null
-  /** The total length of the parent paths in flattened names, which repeat for each value below them. */
+  /**
+   * Flattening repeats a parent's path in every key below it. This is the total length of those paths, which is
+   * limited.
+   */
   private nameChars = 0
 
   /** @param separator joins nested names into one key; if null, nesting is an error */

@@ -90,8 +90,10 @@ function mixed(documents: readonly Document[]): string | null {
 }
 
 /**
- * Numbers documents as Spring Boot does. Spring treats a divider as a plain comment if it directly follows a comment
- * with the same marker (`#` or `!`), or if a comment comes before the next setting. It does not number empty documents.
+ * Numbers a file's documents as Spring Boot does. A divider is a line `#---` or `!---`. Spring does not count:
+ * - a divider directly after a comment with the same marker (`#` or `!`);
+ * - a divider that is followed by a comment before the next setting;
+ * - an empty document.
  */
 class SpringCount {
   /** The offset of the first divider that does not start a document for Spring. */

@@ -138,7 +138,8 @@ const NOT_YAML = /^(?:\{\s*(?:"|$)|\[|(?:export\s+)?[^\s:=]+\s*=)/
 const firstLineOf = (text: string): string => /^[ \t]*([^\s#;].{0,200})/m.exec(text)?.[1] ?? ''
 
 /**
- * Returns an error naming the format that the file seems to have, or null. Advice to fix one line would mislead then.
+ * After a parse error: if the file seems to have another format, returns an error that says so, since advice to fix one
+ * line would mislead. Otherwise returns null.
  */
 function otherFormatError(text: string, extension: string): RangeError | null {
   const unread = (name: string) =>

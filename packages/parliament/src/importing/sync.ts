@@ -41,8 +41,8 @@ export async function sync(citizen: Citizen, wish: Sync, signal: AbortSignal, on
   if (mistake !== null) throw new ParliamentError('USAGE', `nothing was written, since ${mistake}`)
   if (doubt !== null)
     throw new ParliamentError('USAGE', `nothing was written, since ${doubt}: check it with --dry-run, and add --yes`)
-  // Plan again after writing to detect concurrent changes, since a transaction cannot check that a prefix has no other
-  // keys.
+  // After writing, compare the store with the input again. Another client may have added a key meanwhile, and a
+  // transaction has no condition that could detect that.
   const findConflict = async () => firstDiffering(job.plan, await makePlan(), entries)
   const lacking = job.plan.leftOut.find(({ key }) => isSetting(key, entries))
   const exit = await carryOut(citizen, job, signal, { findConflict, isRefused: lacking !== undefined })
@@ -67,8 +67,9 @@ function firstDiffering(first: Plan, second: Plan, entries: Sync['entries']): st
 }
 
 /**
- * Detects an export whose keys still have their old prefix: syncing it would replace every key with one that no program
- * reads. Returns the reason to refuse, or null.
+ * Detects an input whose keys still have the prefix that they were exported with. Syncing it would replace `shop/a`
+ * with, say, `shop/staging/a`, which no program reads.
+ * @returns the reason to refuse, or null
  */
 function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip, isStripped }: Sync): string | null {
   const present = changes.filter(({ before }) => before !== null)
@@ -78,7 +79,8 @@ function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip
   const names = Array.from(entries.keys(), (key) => key.slice(prefix.length))
   const presentNames = new Set(present.map(({ key }) => key.slice(prefix.length)))
   const stripped = oldPrefixOf(names, prefix, presentNames)
-  // If `--strip-prefix` was given, object only if a longer one (with its last slash, say) would match an existing key.
+  // If the user gave `--strip-prefix`, refuse only if it seems too short: stripping more (its last slash, say) would
+  // make a name match an existing key.
   if (isStripped && !names.some((name) => presentNames.has(name.slice(stripped?.length)))) return null
   const what = `it would delete every key under ${quoted(prefix)}, and write keys such as ${quoted(first)}. If that is meant, delete the old keys first`
   return stripped === undefined
@@ -87,8 +89,8 @@ function keptPrefix({ changes, unchanged }: Plan, { prefix, entries, lineToStrip
 }
 
 /**
- * Guesses the old prefix of `names`: the common folder whose removal matches most `present` names. Ties go to the
- * folder closest in depth to `prefix`.
+ * Guesses the prefix with which `names` were exported. Of the folders that all names begin with, picks the one whose
+ * removal yields the most `present` names. Ties go to the folder closest in depth to `prefix`.
  */
 function oldPrefixOf(names: readonly string[], prefix: string, present: ReadonlySet<string>): string | undefined {
   const common = commonPrefix(names)

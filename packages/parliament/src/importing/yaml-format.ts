@@ -51,8 +51,8 @@ export function readYaml(
 }
 
 /**
- * Detects a setting that is nested in one document and dotted in another. These become two keys, so neither overrides
- * the other, as it would in Spring.
+ * Detects a setting that is nested in one document (`a: {b: 1}`) and dotted in another (`a.b: 2`). In Spring the later
+ * one overrides the earlier, but an import would write two keys.
  */
 class Spellings {
   clash: { readonly earlier: string; readonly later: string; readonly at: number } | null = null

@@ -12,14 +12,15 @@ export const advice = (
 ): string => commandLine(command, args, { ...flags, ...runningCommand.reach }, quote)
 
 /**
- * Matches the quoted command lines in messages, such as those from the libraries, which do not know the user's flags.
+ * Matches a `parliament` command that a message suggests in quotes. Such a command has no flags yet, since the
+ * libraries that write the messages do not know the user's flags.
  */
 const BARE_LINE =
   /"parliament (status|health|found|locks|law resume|roll(?: cancel| add [a-z\d -]+)?|account (?:list|url [\w.-]+))"/g
 
 /**
- * Read-only commands, whose suggested lines may rely on environment variables. A line that changes something must name
- * its parliament explicitly.
+ * Read-only commands. When we suggest one, it may rely on environment variables to find the parliament. A command that
+ * changes something must name its parliament with flags.
  */
 const LOOKING = ['status', 'health']
 

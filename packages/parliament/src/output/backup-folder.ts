@@ -21,9 +21,11 @@ export async function makeBackupFolder(folder: string): Promise<void> {
 }
 
 /**
- * Writes a backup into a folder, named after its parliament and the time. Once it is complete, that parliament's older
- * backups are deleted until `keep` are left. Other parliaments' backups stay: if all disks are lost and an empty
- * parliament is founded, its backups must not push out the ones that matter.
+ * Writes a backup into a folder. The file is named after its parliament and the time. Then that parliament's older
+ * backups are deleted until `keep` are left.
+ *
+ * Backups of other parliaments stay. If all disks are lost and an empty parliament is founded, its backups must not
+ * push out the ones with the data.
  * @returns the path of the new file
  * @throws ParliamentError as {@link writeBackupFile}; LEDGER_FAILED if an old file cannot be deleted
  */

@@ -24,8 +24,8 @@ export async function latestBackupIn(folder: string): Promise<string | null> {
     try {
       backups.push({ file, date: named?.date ?? '', ...(await source.head()) })
     } catch (error) {
-      // Skip an empty file, as a failed `backup > FILE` leaves. But one with a dated name is a broken copy, and may be
-      // the latest.
+      // Skip an empty file, such as a failed `backup > FILE` leaves behind. But `backup --keep` never leaves one, so an
+      // empty file with its dated name is a broken copy, perhaps of the latest backup.
       const isEmpty = (await stat(file).catch(() => null))?.size === 0
       if (isEmpty && named === null) warn(`${file} is empty, and is left out`)
       else unread.push({ named, why: asErrno(error).message })

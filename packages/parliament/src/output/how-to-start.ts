@@ -36,8 +36,8 @@ export function howToStart(
 }
 
 /**
- * Warns if the charter's priests differ from the old roll: roll changes do not update the charter, so it may be stale.
- * It is not an error, since other names are right for a move to other machines.
+ * Warns if the charter names other priests than the old parliament had. Roll changes do not update the charter, so it
+ * may be stale. This is only a warning, because the user may be moving to new machines on purpose.
  */
 export function warnOfOtherRoll({ priests, oldPriests }: Restored, charter: Charter | null): void {
   const [now, before] = [priests, oldPriests].map((names) => names.toSorted().join(', '))

@@ -57,7 +57,8 @@ export function keptLines(files: readonly string[]): LogLine[] {
 }
 
 /**
- * Returns the lines added since the last call, sorted by time so that a candidacy precedes the reports of its success.
+ * Returns the lines added to all logs since the last call. They are sorted by time, so that events of different priests
+ * appear in order.
  */
 export const newLines = (tails: readonly Tail[]): LogLine[] => byTime(tails.map((tail) => tail.more()))
 
@@ -125,8 +126,8 @@ export class Tail {
 
   /** Returns the complete lines added since the last call. The first call returns all existing lines. */
   more(): string[] {
-    // Look for newer files before reading the current one: if there are any, the current one is complete and no line is
-    // missed.
+    // Look for newer files first, and read the current file afterwards. In the other order, we could miss lines that
+    // are written just before a rotation.
     const newer = this.newer()
     return [this.read(), ...newer.map((fd) => [...this.turnTo(fd), ...this.read()])].flat()
   }

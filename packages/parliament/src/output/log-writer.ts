@@ -13,15 +13,15 @@ const PAUSE_MS = 25
 export interface Outlet {
   readonly fd: number
   /**
-   * Returns how many of these bytes to write to `fd` next. It is called only while no write is in flight, since it may
-   * open another file and change `fd`.
+   * Returns how many bytes of `lines` to write to `fd` next. It may rotate the file and change `fd`, so it is called
+   * only while no write is in flight.
    */
   take(lines: Buffer): number
   /** Makes sure that the next write does not block on a slow reader. */
   unblock?(): void
 }
 
-/** A file or pipe that takes everything. */
+/** An outlet for a file or pipe that is never rotated. */
 export const plainOutlet = (fd: number): Outlet => ({ fd, take: (lines) => lines.length })
 
 /**
@@ -49,8 +49,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes synchronously, ahead of the buffered lines. It is for other output, such as a law's. While a write is in
-   * flight, `outlet.take` is skipped because it might switch files.
+   * Writes output other than log lines, such as what a law prints. It is written synchronously, ahead of the buffered
+   * lines. While another write is in flight, `outlet.take` is skipped because it might switch files.
    */
   print(bytes: Buffer): void {
     try {

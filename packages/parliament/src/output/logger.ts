@@ -70,8 +70,8 @@ function stdoutOutlet(): Outlet {
 }
 
 /**
- * Under `up`, a priest's stdout and stderr are its log file. Route them through the log writer, or a law's output would
- * still go to the old file after a rotation.
+ * Routes stdout and stderr through the log writer if they point to the log file, as they do under `up`. Otherwise, what
+ * a law prints would still go to the old file after a rotation.
  */
 function redirectOutput(writer: LogWriter, logFd: number): void {
   const log = statOf(logFd)
@@ -110,7 +110,8 @@ async function formatInto(
     write(line) {
       const fields = JSON.parse(line)
       if (isDetail(fields) || start?.hides(fields)) return
-      // This format hides `hears none`, so the candidate's line has to say why an election begins.
+      // The `brief` format hides the line that says that no president is heard. So add the reason for the election to
+      // the candidate's line (`stood`).
       const { event, why, msg } = fields
       show(event === 'stood' && why !== undefined ? JSON.stringify({ ...fields, msg: `${why}, and ${msg}` }) : line)
     },

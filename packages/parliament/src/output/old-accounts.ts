@@ -1,4 +1,4 @@
-/** Warns that a restored or refounded parliament admits the accounts of the old state. */
+/** Returns a warning that the old accounts still work in a restored or refounded parliament. */
 export const oldAccountsText = (accounts: readonly string[] = []): string[] =>
   accounts.length === 0
     ? []

@@ -11,10 +11,12 @@ import { ownPipeStream } from './own-pipe.js'
 // What commands print, and the exit code of the process.
 
 /**
- * Exit codes. NOT_DONE means certainly not done; UNKNOWN means that it may have been done. Only `get`, `put`, `delete`,
- * `cas`, `increment`, `lock` and `unlock` use 4 to 6, which all mean that nothing was done: the key is absent, the
- * condition did not hold, or the parliament did not answer. DEGRADED, from `health` and `charter`, means that something
- * needs attention.
+ * The exit codes of the commands:
+ * - NOT_DONE: it was certainly not done.
+ * - UNKNOWN: it may have been done.
+ * - ABSENT, NOT_MET, NO_ANSWER: nothing was done, because the key is absent, the condition did not hold, or the
+ *   parliament did not answer. Only `get`, `put`, `delete`, `cas`, `increment`, `lock` and `unlock` use these.
+ * - DEGRADED: `health` or `charter` found something that needs attention.
  */
 export const EXIT = {
   DONE: 0,
@@ -51,8 +53,9 @@ export function handleOutputErrors(): void {
 let isUnsynced = false
 
 /**
- * Makes writes to a redirected stdout complete. For a file or device, Node calls write(2) once and ignores a short
- * write, as on a disk that fills up. For a block device it writes nothing at all.
+ * Replaces Node's way of writing to a redirected stdout, which can lose data silently. For a file or character device,
+ * Node calls write(2) once and ignores a short write, as on a disk that fills up. For a block device it writes nothing
+ * at all.
  */
 function writeWholeToFiles(): void {
   const { stdout } = process
@@ -106,7 +109,8 @@ export function outliveReaders(): void {
     const { write } = stream
     const own = ownPipeStream(stream)
     stream.write = (...args: unknown[]): boolean => {
-      // Fall back to the inherited stream once `own` has closed with its reader: a named pipe may get a new one.
+      // `own` is our non-blocking copy of the pipe, and closes when the reader quits. Use the inherited stream from
+      // then on, since a named pipe may get a new reader.
       const target = own?.writable ? own : stream
       if (target === stream) unblock(stream)
       if (target.writableLength < WAITING_MAX) return Reflect.apply(target === own ? own.write : write, target, args)
@@ -118,8 +122,8 @@ export function outliveReaders(): void {
 }
 
 /**
- * Makes writes to a pipe or terminal non-blocking. Node blocks on terminals, and has no public API to change that.
- * Another process may undo this at any time, so reopening a pipe is better (own-pipe.ts).
+ * Makes writes to a pipe or terminal non-blocking, through a private Node API since there is no public one. Another
+ * process that shares the pipe may make it blocking again at any time, so prefer reopening a pipe (own-pipe.ts).
  */
 export function unblock(stream: NodeJS.WriteStream & { readonly _handle?: { setBlocking?(is: boolean): void } }): void {
   stream._handle?.setBlocking?.(false)
@@ -136,8 +140,8 @@ export function print(json: boolean, result: object, line: string): void {
 }
 
 /**
- * Escapes control characters on a terminal. Clients choose keys, values and names, which could otherwise move the
- * cursor, change the title, or fake output. JSON keeps its value.
+ * Escapes control characters if the output goes to a terminal. Clients choose keys, values and names, which could
+ * otherwise move the cursor, change the title, or fake output. Escaped JSON still parses to the same value.
  */
 const forReader = ({ isTTY }: { readonly isTTY?: boolean }, text: string): string =>
   isTTY === true ? withoutControls(text, '\t\n') : text

@@ -1,4 +1,7 @@
-/** Priests that start together on a busy machine stall and report each other absent for about this long. */
+/**
+ * How long startup is taken to last. On a busy machine, priests that start together stall and report each other absent
+ * for about this long.
+ */
 const START_MS = 15_000
 
 /** The fields of a priest's log line that are read here. */
@@ -15,8 +18,10 @@ const PASSING = ['no majority', 'no president', 'too far away']
 
 /**
  * Hides a priest's log lines about absent peers and stalls during startup, for the `brief` format. When startup ends,
- * the last ones are shown if they still apply. Losing a peer that was already present ends startup early, since the
- * user has probably killed it and expects that line.
+ * the last hidden lines are shown if they still apply.
+ *
+ * If a peer that was already present goes away, hiding stops at once: the user has probably killed that peer, and
+ * expects to see it in the log.
  */
 export class QuietStart {
   private readonly show: (line: LogLine) => void
@@ -52,8 +57,8 @@ export class QuietStart {
 
   private end(): void {
     this.timer = null
-    // If the log level hides the roll call, it also hides recoveries, so the saved lines may be stale. Lasting problems
-    // are logged again anyway.
+    // If we never saw the "roll call" line, the log level probably hides it, and hides recoveries too. The saved lines
+    // may then be stale, so drop them. Lasting problems are logged again anyway.
     if (!this.hasCalledRoll) return
     for (const line of [this.attendance?.absent?.length ? this.attendance : null, this.obstacle])
       if (line !== null) this.show({ ...line, time: Date.now() })

@@ -71,8 +71,8 @@ const OPTIONAL = [
 ]
 
 /**
- * Formats the status table, one row per priest: the president in bold, unreachable members in red. Reasons that would
- * crowd out the main columns go below the table.
+ * Formats the status table, one row per priest: the president in bold, unreachable members in red. If the explanation
+ * of a priest's role would crowd out the main columns, it goes below the table.
  * @param columns the terminal's width
  * @returns lines without newlines
  */
@@ -130,7 +130,7 @@ export const redrawn = (lines: readonly string[]): string =>
 function roleText(line: StatusLine, all: readonly StatusLine[]): string {
   if (line.pid === null) return standingText(line, all)
   const { state, why, parliament } = line
-  // A learner's own `why` already explains that it has no seat.
+  // A learner's own `why` already explains that it is not on the roll.
   const standing = why !== null && isSpare(line, all) ? '' : standingText(line, all)
   const role = `${why === null ? state : `${state} (${whyText(why)})`}${standing === '' ? '' : `, ${standing}`}`
   const areOfOne = new Set(all.flatMap((line) => line.parliament ?? [])).size <= 1
@@ -145,7 +145,7 @@ function progressText({ progress }: StatusLine): string {
   return `, ${step} ${step === 'replaying' ? 'decrees' : 'a snapshot'}: ${Math.floor((100 * done) / Math.max(1, of))} %`
 }
 
-/** Empty for a priest that has a seat and keeps it. */
+/** Describes a priest's place on the roll, such as "to be added". Empty for an ordinary voting member. */
 function standingText(line: StatusLine, all: readonly StatusLine[]): string {
   const standing = standingOf(line, all)
   return standing === null || standing === 'seat' ? '' : standing

@@ -3,8 +3,8 @@ import { type Ballot, ballotText, compareBallots, decreeText, lastOf, type Name 
 import { colouredNames } from './coloured-names.js'
 
 /**
- * Summarizes a `parliament synod` run in a few lines per ballot. The only messages shown are LastVotes that force a
- * decree.
+ * Summarizes a `parliament synod` run in a few lines per ballot. Messages are left out, except for a LastVote (Paxos's
+ * promise) that forces the president to propose an earlier decree.
  */
 export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): string[] {
   const passed = new Set<number>()
@@ -19,11 +19,14 @@ export function shortStory(events: readonly (StoryEvent | ChamberEvent)[]): stri
 }
 
 /**
- * Returns a function that tracks messages, and emits a line when the value selection rule (B3) forces a president's
- * proposal.
+ * Returns a function that is given each message event. It returns a line when a president must propose a decree again
+ * because a priest has reported a vote for it (the paper's rule B3).
  */
 function forcedDecrees(): (event: ChamberEvent) => string[] {
-  /** The votes that LastVotes have reported to a ballot for a decree number; null once that decree is proposed. */
+  /**
+   * The earlier votes that priests have reported in their LastVotes, keyed by the new ballot and the decree number.
+   * Null once that decree is proposed.
+   */
   const reported = new Map<string, { readonly voter: Name; readonly ballot: Ballot }[] | null>()
   return (event) => {
     if (!('letter' in event)) return []

@@ -44,8 +44,8 @@ export async function tlsFilesFrom(
       if (cert !== null && !isDeepStrictEqual(now, before)) await refuseUnaccepted({ ...now, origins }, before)
       return now
     } catch (error) {
-      // A renewal writes the certificate and the key separately, so they briefly mismatch. A running process keeps its
-      // old pair meanwhile. A starting one has none, so it retries.
+      // A renewal writes the certificate and the key separately, so they briefly mismatch. A running process (`before`
+      // is set) just keeps its old pair. A starting process has no old pair, so it retries.
       if (before !== null || tries === 1 || !(error instanceof KeyMismatchError)) throw error
       await sleep(KEY_PAUSE_MS)
       return readAll(files, null, tries - 1)
@@ -60,8 +60,9 @@ export async function tlsFilesFrom(
 }
 
 /**
- * Tests the certificate in a handshake with this process itself. Without `--tls-ca`, that may fail just because the CA
- * is unknown here, so a failure then counts only if the previous certificate passed.
+ * Tests the certificate in a TLS handshake with this process itself. Without `--tls-ca`, a good certificate may fail
+ * just because its CA is unknown here. In that case we throw only if the previous certificate (`before`) passes the
+ * same test.
  * @throws ParliamentError USAGE
  */
 export async function refuseUnaccepted(tls: TlsOptions, before: TlsCertificates | null): Promise<void> {

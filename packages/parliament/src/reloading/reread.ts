@@ -149,8 +149,8 @@ export class Files {
   async #bytes(path: string, bytesMax: number): Promise<Uint8Array> {
     const stats = await stat(path)
     const isFile = stats.isFile()
-    // Stream only what may be too long, since streams add a tenth to an idle priest's CPU time. `end` is inclusive, so
-    // one extra byte reveals an oversized file.
+    // Read a file of known, acceptable size at once: polling with streams would add a tenth to an idle priest's CPU
+    // time. Stream anything else, to limit its size. `end` is inclusive, so one extra byte reveals an oversized file.
     const bytes =
       isFile && stats.size > 0 && stats.size <= bytesMax
         ? await promisify(readFile)(path)

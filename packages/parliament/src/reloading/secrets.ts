@@ -17,7 +17,8 @@ interface SecretValues {
   readonly rights?: string | null
   readonly law?: string | null
   /**
-   * Without `accept-secrets`, this folder's `accepted-*` files are used, since a Kubernetes Secret has no subfolders.
+   * The charter folder. If `accept-secrets` is not given, the accepted secrets are its `accepted-*` files. (They cannot
+   * be in a subfolder, since a Kubernetes Secret has none.)
    */
   readonly charter?: string | null
 }
@@ -34,8 +35,8 @@ export interface SecretFiles {
 type Rights = Pick<SecretFiles, 'ofEntries'> & Pick<Secrets, 'rights'>
 
 /**
- * Reads all secret files. On a reread, an unusable file keeps its old value while the others are updated: a typo in the
- * rights file must not keep a stolen secret valid.
+ * Reads all secret files. On a reread, an unusable file keeps its old value while the others are still updated. That
+ * way, a typo in the rights file cannot hold up the replacement of a stolen secret.
  * @returns null if no secret is configured
  * @throws ParliamentError USAGE, which never reveals a file's content
  */
@@ -51,7 +52,8 @@ export async function readSecrets(values: SecretValues): Promise<Reread<SecretFi
     const secret = await orAsBefore(files, before?.secrets.secret, ownSecretAt(files, own))
     const ofFolder =
       accepted === null ? {} : await orAsBefore(files, before?.ofFolder, folderAt(files, accepted, prefix, before))
-    // Also validate config.json. Only startup needs it, but by then nobody would remember what broke it.
+    // Also validate config.json, although only startup needs it. A mistake is then logged right after the edit, and not
+    // first at the next restart.
     if (charter !== null && before !== null)
       await orAsBefore(
         files,
@@ -108,7 +110,8 @@ async function folderAt(files: Files, folder: string, prefix: string, before: Se
 }
 
 /**
- * Omits the path from the error: the library's `acceptSecrets` takes secrets, so a user may have given one here too.
+ * Builds the error for an unreadable `--accept-secrets` folder, without its path. The library's option `acceptSecrets`
+ * takes the secrets themselves, so the "path" may be a secret given by mistake.
  */
 function unusableFolder(error: Error): ParliamentError {
   const { code = 'no path' } = (error.cause ?? error) as NodeJS.ErrnoException

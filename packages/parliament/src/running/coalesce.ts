@@ -6,7 +6,7 @@ const PIECE_ENTRIES = 64
 
 /**
  * Merges the watch events that arrive while the consumer is busy. Changes merge into one event with each key's last
- * change. If there is a state among them, later changes are applied to it.
+ * change. If a full state of the watched keys arrives, later changes are applied to that state.
  */
 export async function* coalesced(events: AsyncIterator<WatchEvent, undefined>): AsyncGenerator<WatchEvent, undefined> {
   let joined = new Joined()
@@ -52,7 +52,8 @@ class Joined {
   private readonly last = new Map<string, KeyChange>()
 
   add(event: WatchEvent): void {
-    // Drop a progress event (`seen`) that follows a pending change; another comes soon.
+    // A `seen` event only advances the cursor. Drop it if a change or a state is still waiting to be emitted; another
+    // `seen` comes soon.
     if (event.kind === 'seen' && !this.isQuiet) return
     this.cursor = event.cursor
     this.isWhole = event.kind !== 'state' || !event.more

@@ -14,8 +14,8 @@ export interface RunnerOptions {
   /** Stop the command if this process pauses for this long. Default: never. */
   readonly stallMs?: number
   /**
-   * Whether commands stay in our POSIX session, and so keep our terminal. In a separate session, even a command's
-   * orphaned processes can be found.
+   * Whether commands stay in our POSIX session, and so keep our terminal. If false, each gets a session of its own, by
+   * which we can find even its orphaned processes.
    */
   readonly sharesSession: boolean
 }
@@ -32,7 +32,7 @@ export interface RunOptions {
 export interface Outcome {
   /** The exit code of the first process, or 128 plus the number of the signal that killed it. */
   readonly exit: number
-  /** Whether the command was stopped because this process failed to extend the guard's deadline in time. */
+  /** Whether the command was stopped because this process missed the deadline of the guard, its watchdog process. */
   readonly hasStalled: boolean
 }
 
@@ -80,7 +80,8 @@ export class CommandRunner {
     const stdin = input === undefined ? null : inputFile(input)
     for (const signal of TERMINAL_SIGNALS) process.on(signal, this.signal)
     const guard = this.#guard
-    // Read the clock before `leftMs`, so that a process pause between the two makes the deadline earlier, not later.
+    // Computes when the guard (our watchdog process) must stop the command. Read the clock before `leftMs`: if this
+    // process pauses between the two, the deadline then gets earlier, not later.
     const nextEndAt = () => (stallMs === undefined ? null : machineMs() + Math.min(stallMs, leftMs?.() ?? stallMs))
     const endAt = nextEndAt()
     guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt })
@@ -117,7 +118,10 @@ export class CommandRunner {
   }
 }
 
-/** Forwarded only to the first process: they would kill its helpers, which do not expect them. */
+/**
+ * These signals are forwarded only to the command's first process. They would kill its subprocesses, which do not
+ * expect them.
+ */
 const USER_SIGNALS: readonly NodeJS.Signals[] = ['SIGUSR1', 'SIGUSR2']
 /** Ctrl-\ and window resize. They need forwarding, since a terminal does not signal a command in another session. */
 const TERMINAL_SIGNALS: readonly NodeJS.Signals[] = ['SIGQUIT', 'SIGWINCH']
@@ -135,8 +139,8 @@ function start(file: string, args: readonly string[], options: SpawnOptions): Ch
 }
 
 /**
- * How often per `stallMs` the guard's deadline is extended. For `lock` that is every 1 % of the TTL, since a
- * last-moment lease renewal must reach the guard within 2 %.
+ * How many times per `stallMs` we extend the deadline of the guard (our watchdog process). For `lock` that is every 1 %
+ * of the TTL. A lease may be renewed just 2 % of the TTL before the deadline, and the guard must hear of it in time.
  */
 const BEATS = 52
 /** The delay before explaining on a terminal that we are waiting for leftover processes. */
@@ -147,7 +151,10 @@ interface GuardedOptions extends RunnerOptions {
   readonly nextEndAt: () => number | null
 }
 
-/** One run of a command. It keeps the guard updated on the command's processes and their deadline. */
+/**
+ * One run of a command. It keeps telling the guard (our watchdog process) which processes belong to the command, and
+ * when to stop them.
+ */
 class CommandRun {
   readonly #child: ChildProcess
   readonly #guard: Guard
@@ -177,7 +184,8 @@ class CommandRun {
     let stopBeats = () => {}
     const beat = () => {
       this.#tellGuard()
-      // Unlike `setInterval`, this timer lets a lease renewal's reply be read first if it has already arrived.
+      // With this timer, unlike `setInterval`, pending I/O is handled first. A lease renewal that has already arrived
+      // thus counts for the new deadline.
       if (stallMs !== undefined) stopBeats = systemClock.after(stallMs / BEATS, beat)
     }
     beat()
@@ -209,7 +217,8 @@ class CommandRun {
   end(): void {
     if (this.#ending !== null) return
     const now = machineMs()
-    // If the guard's deadline has passed, count the grace period from then, or the command could outlast the lock.
+    // If `#endAt` has passed, the command should already have been stopped then. Count the grace period from that time,
+    // or the command could outlast the lock.
     const killAt = Math.min(now, this.#endAt ?? now) + this.#options.graceMs
     this.#ending = { killAt, done: this.#tree.end(Math.max(0, killAt - now)) }
     this.#follow()
@@ -225,13 +234,15 @@ class CommandRun {
   #tellGuard(): void {
     const { graceMs, nextEndAt } = this.#options
     const { ids } = this.#tree
-    // Give the guard the kill time, so that the grace period does not restart if this process dies during it.
+    // The command is being stopped. Tell the guard process when SIGKILL is due, so that it does not grant a second
+    // grace period if this process dies now.
     if (this.#ending !== null) return this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
     const endAt = nextEndAt()
     // The new deadline may already be past after the machine has slept. This process then stops the command itself.
     const isOver = endAt !== null && endAt <= machineMs()
     if (!isOver) this.#guard.tell({ ids, graceMs, endAt })
-    // Read the clock after the write: if the update was sent late, the guard may already have acted.
+    // Check the old deadline only after sending the new one. If it has passed by now, the guard process may already be
+    // stopping the command.
     this.#hasStalled = isOver || (this.#endAt !== null && this.#endAt <= machineMs())
     if (this.#hasStalled) this.end()
     else this.#endAt = endAt

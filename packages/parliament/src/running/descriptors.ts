@@ -7,8 +7,8 @@ import { statOf } from '../stat-of.js'
 let inherited: readonly number[] = []
 
 /**
- * Records the inherited descriptors. Call it before opening anything, while Node's own are just event queues and
- * internal pipes.
+ * Records the inherited file descriptors. Call it before opening anything: at that point Node's own descriptors are
+ * only event queues and internal pipes, which we can recognize.
  */
 export function noteDescriptors(): void {
   const open = openDescriptors()

@@ -4,7 +4,8 @@ import { machineMs, type Order } from './guard.js'
 import { youngerSiblingsWith } from './process-table.js'
 import { ProcessTree } from './process-tree.js'
 
-// The child process of a `Guard`. Only its parent can write to its stdin, so EOF means that the parent has died.
+// The watchdog process that `Guard` starts. It stops the command of `lock` or `watch` if its own parent dies or misses
+// a deadline. Only the parent can write to our stdin, so EOF means that the parent has died.
 
 const LOOKS = 10
 const LOOK_PAUSE_MS = 10
@@ -20,12 +21,13 @@ const lateMs = endAt === null ? 0 : Math.max(0, machineMs() - endAt)
 await tree.end(Math.max(0, graceMs - lateMs))
 process.exit()
 
-/** Resolves with the latest order once its deadline passes or the parent dies. */
+/** Reads the parent's orders from stdin. Resolves with the latest order once its deadline passes or the parent dies. */
 function lastOrder(): Promise<Order> {
   return new Promise((resolve) => {
     let order: Order = { ids: [], graceMs: 0, endAt: null }
     let timer: NodeJS.Timeout | undefined
-    // `firedAt` is taken before stdin is drained, so that no order sent before the deadline is missed.
+    // Compare the deadline with `firedAt`, not with the current time. Stdin was read after `firedAt`, so we have seen
+    // every order that was sent before then.
     const actIfDue = (firedAt: number) => {
       if (order.endAt === null) return
       if (firedAt >= order.endAt) return resolve(order)
@@ -48,9 +50,11 @@ function lastOrder(): Promise<Order> {
 }
 
 /**
- * Finds a command by its environment variable, if the parent died before reporting the pid, as it may on a busy
- * machine. The orphaned command gets the same new parent as this process. Reparenting and exec take a moment, hence the
- * retries.
+ * Finds the command's process by its environment variable. This is needed if our parent died after spawning the command
+ * but before telling us its pid, as may happen on a busy machine.
+ *
+ * The command and this process are then both orphans, and get the same new parent. Reparenting and exec take a moment,
+ * hence the retries.
  */
 async function startedWith(variable: string): Promise<number[]> {
   for (let looks = 1; ; looks++) {

@@ -20,7 +20,8 @@ const PROGRAM = fileURLToPath(new URL('./guard-process.js', import.meta.url))
 
 /**
  * A watchdog process that stops the command if this process is killed or paused. It is not a child of the command,
- * which may wait for all its children. It has its own session, so that signals to either process group miss it.
+ * because a command may wait for all its children. It has its own session, so that a signal to our process group or the
+ * command's does not hit it.
  */
 export class Guard {
   #process: ChildProcess

@@ -5,7 +5,10 @@ import type { KeyChange, WatchEvent } from '@paxon/citizen'
 export class KnownKeys {
   private readonly comparesValues: boolean
   private told = new Map<string, string>()
-  /** Whether a full state has arrived. Until then, as when resuming from a cursor, only changed keys are known. */
+  /**
+   * Whether a full state has arrived. A watch that resumes from a cursor starts without one, and we then know only the
+   * keys that have changed.
+   */
   private hasState = false
   private arriving = new Map<string, string>()
 
@@ -15,8 +18,8 @@ export class KnownKeys {
   }
 
   /**
-   * Records an event, and returns whether the command should run: it is a change, or a state's last chunk, and
-   * something differs.
+   * Records an event, and returns whether the command should run for it. That is the case if some key differs from what
+   * the command last saw. A state that comes in chunks is judged at its last chunk.
    */
   isNews(event: Exclude<WatchEvent, { kind: 'seen' }>): boolean {
     if (event.kind === 'change') return event.changes.map((change) => this.noteChange(change)).includes(true)

@@ -10,8 +10,9 @@ const PAUSE_MS_MAX = 1_000
  * All processes that a command has started. A process belongs to the tree if its parent, process group or session does,
  * which covers children of `timeout` and `setsid`.
  *
- * Ids are remembered, since a signal may kill the parents that link them. The system reuses pids, so after a first scan
- * the caller must keep the ids fresh with {@link follow}.
+ * We remember the ids that we have found, since a signal may kill a parent and so cut the link to its children. But the
+ * system reuses pids. After the first scan, the caller must therefore run {@link follow}, which drops the ids of exited
+ * processes.
  */
 export class ProcessTree {
   /** The pids, and the ids of the process groups and sessions that the command has created. */
@@ -94,7 +95,10 @@ export class ProcessTree {
   }
 }
 
-/** Sends a signal, and returns whether the process or group exists. Another user's does, but is not signalled. */
+/**
+ * Sends a signal, and returns whether the process or group exists. For another user's process it returns true, although
+ * the signal is not delivered.
+ */
 function send(target: number, how: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(target, how)

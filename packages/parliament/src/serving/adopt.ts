@@ -8,9 +8,11 @@ import type { Founder } from '../charter/hosts.js'
 import { statusIn } from '../commands/ask-all-priests.js'
 import { lastDecreeIn, namesIn, RESTORED_FROM, refuseOtherName } from './folder-checks.js'
 
-// Replaces a priest's data folder with one that `restore` or `refound` wrote. Such a folder has a seat but no votes.
-// Used a second time, it would make the priest forget its votes since, and two decrees could pass under one number. No
-// check can rule that out while the other priests are down, so the copy is deleted after use.
+// Replaces a priest's data folder with one that `restore` or `refound` wrote.
+//
+// Such a folder makes the priest a voting member that has never voted. If it were installed a second time, the priest
+// would forget the votes that it has cast since, and two decrees could pass under one number. We cannot detect that
+// while the other priests are down, so the restored copy is deleted after use.
 
 interface Adoption {
   /** The `--dir` of `restore`, or a copy of it. */
@@ -37,8 +39,8 @@ const LOST_DISK =
   'A restored folder cannot replace a lost disk: while the others have a majority, start this priest with an empty folder, and it learns from them'
 
 /**
- * Installs this priest's restored folder, or an empty one if it has no seat in the restored parliament. Safe to repeat
- * after a crash.
+ * Installs this priest's restored folder, or an empty one if the priest is not on the roll of the restored parliament.
+ * Safe to repeat after a crash.
  * @throws ParliamentError USAGE; or a file system error
  */
 export async function adoptFolder(adoption: Adoption) {
@@ -96,11 +98,13 @@ function ownFolder(dir: string, name: string) {
     .map((each) => join(dirname(own), each))
     .sort()
     .at(-1)
-  // A dangling link suggests an unmounted disk, unless an interrupted run has left the old folder (`aside`) there.
+  // A dangling symlink suggests an unmounted disk. The exception is an interrupted `adopt`, which has renamed the
+  // link's target to `aside`.
   if (own !== path && !fs.existsSync(own) && aside === undefined)
     throw usage(`${path} is a link to ${own}, which does not exist: mount its disk, or make that folder`)
   disk.makeFolder(own)
-  // Root may have just created the empty folder, so take the priest's user from the surrounding folders.
+  // Find the user that the priest runs as. An empty folder may belong to root only because we have just created it, so
+  // also look at the old folder and the parents.
   const owners = (isBare(own) ? [own, aside ?? dirname(own), dir] : []).map((each) => fs.statSync(each))
   return { own: fs.realpathSync(own), owner: owners.find(({ uid }) => uid !== 0) ?? fs.statSync(own) }
 }
@@ -146,7 +150,8 @@ function readCopy({ restored, dir, me, founders }: Adoption) {
     const own = join(dir, me.name)
     const adopted = adoptedIn(own, me)
     const parliament = island?.parliament
-    // Resume a run that was killed while deleting the copy. A learner's empty folder has no decree to compare.
+    // The restored folder is missing, but this priest already has it: an earlier `adopt` was killed while deleting the
+    // copy. Let it finish. A learner's folder is empty, so use the lowest decree that a restore can have.
     if (parliament != null && (hasSeat ? adopted?.parliament === parliament : isBare(own)))
       return { beginning: adopted ?? { parliament, decree: RESTORED_FROM }, names, hasSeat }
     const advice =
@@ -165,7 +170,10 @@ function readCopy({ restored, dir, me, founders }: Adoption) {
   return { beginning, names, hasSeat }
 }
 
-/** The start count of an unused restored ledger: `restore` opens it twice, and each priest start adds one. */
+/**
+ * A ledger counts how often it was opened. `restore` opens it twice, so a higher count means that a priest has been
+ * started with it.
+ */
 const STARTS_OF_RESTORE = 2
 
 /** Null unless the folder has a restored ledger with which no priest was ever started. */

@@ -68,9 +68,12 @@ function isMixed(folder: string): boolean {
 }
 
 /**
- * Detects mistakes in copying a restored folder. `cp -r restored/alpha data/alpha` creates `data/alpha/alpha` if the
- * target exists, and `cp -r restored data` creates `data/restored/alpha`: the priest would run with no state, or the
- * old one. `cp -r restored/alpha data` mixes two ledgers.
+ * Detects mistakes in copying a restored folder by hand:
+ * - `cp -r restored/alpha data/alpha` creates `data/alpha/alpha` if the target exists.
+ * - `cp -r restored data` creates `data/restored/alpha`.
+ * - `cp -r restored/alpha data` mixes two ledgers.
+ *
+ * After the first two, the priest would run with no state, or with the old one.
  * @throws ParliamentError USAGE
  */
 export function refuseWrongCopy(dir: string, name: string): void {
@@ -85,7 +88,8 @@ export function refuseWrongCopy(dir: string, name: string): void {
   const beside = restoredIn(dir)
   if (![...within, ...beside].some(hasPages)) return
   const ours = parliamentOf(own)
-  // Allow a restored folder beside a ledger that is in use: it may be a test of a backup.
+  // A restored folder beside the priest's own is a mistake only if the priest's own has no parliament. Otherwise the
+  // user may just be testing a backup.
   const deep = [...within, ...(ours === null ? beside : [])]
     .filter((folder) => ![null, ours].includes(parliamentOf(folder)))
     .find((folder) => ours === null || lastDecreeIn(folder) > lastDecreeIn(own))

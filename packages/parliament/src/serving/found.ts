@@ -78,7 +78,8 @@ export async function found(options: FoundOptions): Promise<Founded> {
   let told = ''
   let wasDone = false
   for (;;) {
-    // Give each round its full timeout, even past the deadline, or healthy priests would be blamed.
+    // Give the priests the full timeout to answer, even past our deadline. With less time, we might report healthy
+    // priests as missing.
     const answers = await askAll(urls, founders, access, statusMs)
     const parliaments = [...new Set(answers.flatMap(({ welcome }) => welcome?.parliament ?? []))]
     const [parliament, second] = parliaments
@@ -88,8 +89,8 @@ export async function found(options: FoundOptions): Promise<Founded> {
       obstacle = missingIn(answers, founders, at)
       obstacle ??= await askGod(answers, founders, { ...access, tls }, Math.max(leftMs(), statusMs))
       isNew ||= obstacle === null || obstacle.code === 'OUTCOME_UNKNOWN'
-      // Priests learn of a founding immediately. If god keeps reporting success and none has a parliament, god is
-      // remembering a lost one.
+      // God has reported success twice, yet no priest has a parliament. Priests learn of a founding immediately, so god
+      // must be remembering a parliament whose data is lost.
       if (obstacle === null && wasDone && leftMs() <= PAUSE_MS) throw lostParliament()
       wasDone = obstacle === null
     } else {
@@ -99,8 +100,8 @@ export async function found(options: FoundOptions): Promise<Founded> {
       const { code, problems, text } = await examine(addresses, access, countdown(statusMs), names)
       const unseated = problems.filter(({ problem }) => problem === 'no seat')
       if (unseated.length > 0) throw otherRoll(parliament, unseated)
-      // Do not wait for these two problems to clear. The memory limit can be lowered only after the founding, and
-      // differing rights files are reported in `text`.
+      // Accept two problems, which waiting would not solve: a memory limit that is too high, since it can be lowered
+      // only after the founding, and differing rights files. `text` reports them.
       const isAtWork = problems.every(({ problem }) => problem === 'memory' || problem === 'rights')
       if (code === null && isAtWork) return { parliament, isNew, text }
       const what = isNew ? 'was founded' : 'exists, so nothing was founded'

@@ -5,11 +5,13 @@ import { statusIn } from '../commands/ask-all-priests.js'
 import { lastDecreeIn, RESTORED_FROM } from './folder-checks.js'
 
 /**
- * Stops a priest whose ledger belongs to a replaced parliament, as on a machine that was offline during a restore. A
- * new client that reached it first would take the old parliament for the right one. Only a parliament with a president
- * counts as evidence, so one stray priest cannot stop the others.
+ * Stops a priest from starting with the ledger of a parliament that has been replaced, as on a machine that was offline
+ * during a restore. A new client that reached this priest first would take the old parliament for the right one.
+ *
+ * We believe the other priests only if they have a president, so that one stray priest cannot stop all others.
  * @param answers the statuses of the charter's other priests
- * @throws ParliamentError USAGE if another parliament has a seat for this priest, or was restored after its own
+ * @throws ParliamentError USAGE if another parliament has this priest on its roll, or was restored after this priest's
+ * parliament
  */
 export function refuseOtherParliament(name: string, folder: string, answers: readonly PriestAnswer[]): void {
   const working = answers.flatMap((answer) => {

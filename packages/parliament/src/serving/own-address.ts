@@ -8,13 +8,14 @@ const HOST = 'own-god.invalid'
 export const OWN_GOD = `wss://${HOST}:1`
 
 /**
- * Wraps a network to route {@link OWN_GOD} in memory. It also calls `onOther` if a connection to this priest's public
- * `url` reaches another process, as when the priest was given the host of a machine that starts later.
+ * Wraps a network to route {@link OWN_GOD} in memory. It also calls `onOther` if a connection to this priest's own
+ * public `url` is answered by another process. That happens if the priest was given another machine's host, and that
+ * machine starts later.
  */
 export function watchingOwnAddress(inner: Network, url: string, onOther: () => void): Network {
   /**
-   * The nonces of our connections to `url` that have not arrived here yet; several if the address was listed
-   * repeatedly.
+   * The nonces of our own connections to `url` that our listener has not seen yet. There can be several if `url` is
+   * listed more than once.
    */
   const underWay = new Set<string | null | undefined>()
   const inside = new MemoryNetwork(new MemoryHub({ later: (ms, call) => systemClock.after(ms, call) }), HOST)

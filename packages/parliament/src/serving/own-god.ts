@@ -22,7 +22,10 @@ export function ownGod({ founders, url, allowOrigins, roundTripMs, log }: OwnGod
   const god = new God({ names: founders, foundsOnCommand: true, isCautious: true, roundTripMs, logger })
   const site = chamberSite()
   let priests: { name: string; url: string }[] = []
-  /** Updated in place as addresses change, since each priest's console page connects to all the others. */
+  /**
+   * The origins that may connect to this priest. They include all other priests, whose console pages connect here too.
+   * The array is updated in place as addresses change.
+   */
   const origins = [...allowOrigins]
   const facts = () => ({ priests, hasSecret: true, changes: [], founders, isDiscreet: true })
   const change = () => Promise.resolve()

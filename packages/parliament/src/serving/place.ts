@@ -41,7 +41,10 @@ const fits =
   (founder: Founder): boolean =>
     founder.host === host && founder.port === (port ?? founder.port) && founder.name === (name ?? founder.name)
 
-/** Returns the founders on this machine. A short host name matches too, since a pod, for example, knows only that. */
+/**
+ * Returns the founders whose host is this machine. The short name `a` also matches the host `a.example.org`, since a
+ * pod, for example, knows only its short name.
+ */
 const foundersOn = ({ name, addresses }: Machine, founders: readonly Founder[]): Founder[] =>
   founders.filter(({ host }) =>
     isIP(host) === 0 ? host === 'localhost' || `${host}.`.startsWith(`${name}.`) : addresses.includes(host),

@@ -163,7 +163,8 @@ export async function prepareServing(options: ServeOptions) {
   const charter = readCharter(folder)
   const me = placeOf(charter.founders, host)
   refuseWrongFolder(dir, me.name, allowPlain)
-  // Advertise ws://, which a priest that requires TLS turns into wss://. Until then, peers may not have TLS or the CA.
+  // Advertise a ws:// address; a priest that requires TLS turns it into wss:// itself. During a migration to TLS it
+  // must stay ws://, since peers may not have TLS or the CA yet.
   const advertise = me.url.replace('wss:', 'ws:')
   const { advertiseCitizens = advertise } = options
   const secrets = await readSecrets({
@@ -175,8 +176,8 @@ export async function prepareServing(options: ServeOptions) {
   })
   const tlsFiles = await certificatesOf(charter, [advertise, ...addressesFrom([advertiseCitizens])], options)
 
-  // During a migration to TLS, ignore the founders' addresses: priests without TLS have no built-in god, and the ledger
-  // has their addresses.
+  // The addresses at which to look for other priests and their built-in gods. Leave out the founders during a migration
+  // to TLS: those still without TLS have no built-in god, and the ledger has their addresses anyway.
   const founders = allowPlain ? [] : charter.founders.map(({ url }) => url)
   const at = [options.at ?? []].flat()
   const urls = [...new Set([...founders, ...(at.length === 0 ? [] : addressesFrom(at))])].filter(

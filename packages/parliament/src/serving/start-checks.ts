@@ -10,8 +10,8 @@ import { countdown } from '../settings/shared-flags.js'
 import { isEmpty } from './folder-checks.js'
 import { refuseOtherParliament } from './other-parliament.js'
 
-// The checks that `serve` runs before it writes anything. A priest with an empty folder takes over the seat of its
-// name, or joins a founding, so a wrong folder, host or charter would do harm.
+// The checks that `serve` runs before it writes anything. A priest that starts with an empty folder replaces the member
+// of the same name, or joins a founding. So a wrong folder, host or charter would do harm.
 
 const usage = (message: string): ParliamentError => new ParliamentError('USAGE', message)
 
@@ -41,7 +41,8 @@ const askAt = async (url: string, { access, roundTripMs }: Neighbours, ms = ANSW
 export const askOthers = (place: Neighbours) => Promise.all(place.urls.map((url) => askAt(url, place)))
 
 async function isAddressTaken(place: Neighbours): Promise<boolean> {
-  // Probe with ws://, which becomes wss:// if TLS is required. Otherwise a priest without TLS may be there.
+  // Probe with ws://, so that we also find a priest without TLS at this address. If we require TLS, the network turns
+  // it into wss://.
   const { welcome, isAbsent, secretError } = await askAt(place.me.url.replace('wss:', 'ws:'), place)
   return welcome !== null || isAbsent || secretError !== null
 }
@@ -75,8 +76,9 @@ export async function refuseWrongPlace(place: Neighbours): Promise<void> {
     )
   const errors = others.flatMap((answer) => charterError(answer.url, answer) ?? [])
   if (errors[0] === undefined || others.some(({ welcome, isAbsent }) => welcome !== null || isAbsent)) return
-  // A priest with a ledger must start even if another parliament has taken over a former founder's address. So it fails
-  // only if it is a founder and all the others have another charter.
+  // Only priests with another charter have answered. That may just mean that another parliament now uses a former
+  // founder's address. So if this priest has a ledger, it fails only if it is a founder and every other address has
+  // another charter.
   if ((isFounder && errors.length === others.length) || isEmpty(folder)) throw errors[0]
 }
 

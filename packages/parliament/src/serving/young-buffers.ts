@@ -1,11 +1,11 @@
 import { setFlagsFromString } from 'node:v8'
 
 /**
- * Makes V8 free short-lived buffers after 16 MiB, as on Node 20 and 22. Node 24 waits for 64 MiB, which also triggers
- * marking of the whole heap. That would happen repeatedly during a large snapshot transfer, since each chunk needs a
- * new buffer. Set after startup, the flag does not resize the heap.
+ * Makes V8 free short-lived buffers after 16 MiB, as on Node 20 and 22. Node 24 waits for 64 MiB, and then also marks
+ * the whole heap. A large snapshot transfer needs a new buffer for each chunk, and would trigger that again and again.
  *
- * The flag is process-wide, so do not call this for a priest embedded in another program.
+ * Set after startup, the flag does not resize the heap. It is process-wide, so do not call this for a priest embedded
+ * in another program.
  */
 export function freeYoungBuffersSooner(): void {
   // A V8 that does not know a flag prints an error.

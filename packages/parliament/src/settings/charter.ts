@@ -79,8 +79,8 @@ export function requiredCharter({ charter }: { readonly charter: string | null }
 }
 
 /**
- * Returns a path that the user can paste. Under Compose it must be relative, since the container mounts the user's
- * folder elsewhere.
+ * Returns a path that the user can paste into a shell. Under Docker Compose it must be relative, since the user's
+ * folder has another absolute path inside the container.
  */
 export const pastablePath = (dir: string, isForCompose: boolean): string =>
   isForCompose ? relative('.', dir) || '.' : dir

@@ -36,7 +36,8 @@ export function overrideWarnings({ values, origins }: Resolved<Settings>, { conf
   if (used === undefined || config === null) return []
   const variable = String(origins[used])
   const plain = (text: unknown) => resolve(cleanText(String(text)))
-  // A URL overrides the file's `at` too; a charter does not.
+  // Find the keys of the config file that the variable overrides. PARLIAMENT_URL also overrides `at`, whereas
+  // PARLIAMENT_CHARTER does not.
   return ['url', 'charter', ...(used === 'url' ? ['at'] : [])]
     .filter((name) => name in values && config.json[name] != null && rankOf(origins[name]) < RANK.FLAG)
     .filter((name) => plain(config.json[name]) !== plain(env[variable]))

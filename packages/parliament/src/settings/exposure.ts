@@ -6,8 +6,8 @@ import { insecure, refuseExposure } from './shared-flags.js'
 import { isWildcard, oneOf } from './value-parsers.js'
 
 /**
- * The settings that open `up` to other containers. They are flag-only: variables and config keys of these names are
- * meant for `priest`, and must not expose a loopback-only parliament.
+ * The settings that open `up` to other containers. They can be given only as flags. Variables and config keys of the
+ * same names are meant for the command `priest`, and must not expose a local parliament by accident.
  */
 export const exposureSettings = {
   // Only loopback or a wildcard is allowed, since local commands need 127.0.0.1.

@@ -7,9 +7,9 @@ import { RANK, type Resolved, rankOf, type Settings } from './settings.js'
 import { secretFrom } from './shared-flags.js'
 import { fileBytes } from './value-parsers.js'
 
-// Detects settings that mix two parliaments. Other settings may override the addresses, secret or CA of a charter or
-// URL. A flag is taken as deliberate, but a variable or config file may be left over from another parliament, so its
-// content is compared.
+// Detects settings that mix two parliaments. A charter or URL gives addresses, a secret and a CA, and other settings
+// may override each of them. We take a flag as deliberate. But a variable or config file may be left over from another
+// parliament, so we compare its value with the charter or URL.
 
 /** The addresses, secret and CAs that a charter or URL specifies. */
 interface Named {
@@ -36,8 +36,8 @@ export async function besideCharter(dir: string, resolved: Resolved<Settings>, c
   if (connects && (hasOtherSecret || (addresses.length > 0 && files.length > 0)))
     throw refusal('charter', [...addresses, ...files], resolved)
   const isOutside = (name: string) => isOutranked(name) && resolve(dirname(String(values[name]))) !== resolve(dir)
-  // Different addresses alone only warn: they may be the founders' successors, and a foreign priest would fail the CA
-  // and secret checks.
+  // If only the addresses differ from the charter, just warn. They may belong to priests that have replaced the
+  // founders, and a priest of another parliament would fail the CA and secret checks anyway.
   const doubtful = [...addresses.filter(isOutranked), ...files, ...['rights', 'accept-secrets'].filter(isOutside)]
   return doubtful.map((name) => warning('charter', name, resolved))
 }

@@ -28,8 +28,10 @@ function row<T, Up extends boolean = false>(setting: Setting<T>, uses: Uses<T, U
 
 /**
  * The settings of a priest, in the order of `--help`. The commands `priest` and `up`, `--print-config` and
- * docs/reference/FLAGS.md are made from these rows. A row without `option` is read by the command itself: the files of
- * secrets and certificates, for example, are read again while the priest runs.
+ * docs/reference/FLAGS.md are made from these rows.
+ *
+ * A row's `option` converts its value into options of the `Priest` class. Rows without it are handled by the command
+ * itself, such as the files of secrets and certificates, which it keeps rereading.
  */
 export const priestSettings = {
   name: row<Name | null>(value('its name', name, { env: 'PARLIAMENT_NAME', default: null })),

@@ -233,7 +233,8 @@ function explainWaiting(options: CitizenOptions & { readonly deadlineMs: number 
   if (!process.stderr.isTTY) return () => {}
   const ended = new AbortController()
   const timer = setTimeout(async () => {
-    // Use a separate client: a watch's own would be left with an open connection that it does not need.
+    // Ask with a separate client. A client that only watches would be left with an open connection that it does not
+    // need.
     const asking = new Citizen({ ...options, deadlineMs: times.signOfLifeMs })
     const why = await asking.status({ signal: ended.signal }).then(
       ({ name, president }) => (president === null ? `${name} answers, but hears no president yet` : null),

@@ -16,9 +16,11 @@ export function reachingFlags(
   const textsOf = (given: unknown) => [given ?? []].flat().map(String)
   const isVariable = (name: string) => !hasVariables && rankOf(origins[name]) === RANK.VARIABLE && values[name] !== null
   const reaching: Record<string, ShellFlags[string]> = {}
-  // A variable may have been set for this one command, so it becomes a flag.
+  // Turn environment variables into flags. The user may have set one for this command only, so that the suggested
+  // command would not see it.
   for (const name of REPEATED) reaching[name] = textsOf(flags[name] ?? (isVariable(name) ? values[name] : null))
-  // Omit `dir`: as a flag, it would override the addresses that were actually used.
+  // This command used the addresses in `at`, and ignored the variable for `dir`. Do not turn that into `--dir`, which
+  // would override those addresses.
   if (flags.dir === undefined && values.at != null) reaching.dir = null
   const url = values.url as ParliamentUrl | null | undefined
   // Suggested commands have no `--god`. Add a placeholder address, or they would default to the local cluster.

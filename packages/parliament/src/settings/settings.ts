@@ -28,8 +28,9 @@ export interface Setting<T> {
    */
   readonly isSecret?: boolean
   /**
-   * Ignore this key in config files, where it may be meant for another command and would do harm here. The command
-   * warns about it unless this is `silently`, which is for keys that the manual documents as shared.
+   * Ignore this setting in config files. Commands share a config file, so the same key may be meant for another command
+   * and do harm here. With `true`, a warning says that the key is ignored. Use `silently` for keys that the manual
+   * documents as shared.
    */
   readonly isFlagOnly?: true | 'silently'
   /** Parses the value. @throws RangeError which says what to write instead */

@@ -2,8 +2,8 @@ import { flag, list, type Reader, type Setting, value } from './settings.js'
 import { secretPath } from './value-parsers.js'
 
 /**
- * Matches the content of a PEM file, also in base64 as Kubernetes shows it. If that were taken for a path, the error
- * about the missing file would print the key.
+ * Detects that the user gave the content of a PEM file (plain, or in base64 as Kubernetes shows it) instead of its
+ * path. The "file not found" error would otherwise print the private key.
  */
 const CONTENT = /-----BEGIN|^\W*LS0tLS1CRUdJT|[\w+=]{64}\s+[\w+/=]{16}|[\w+=/]{512}/
 

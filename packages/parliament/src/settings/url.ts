@@ -17,8 +17,10 @@ function urlFrom(text: string): ParliamentUrl {
 }
 
 /**
- * `--url` of every command that connects. It must precede `charter` in their settings. A separate setting for the
- * addresses, secret or CAs overrides that part of the URL, unless its origin has lower priority.
+ * `--url` of every command that connects. It must precede `charter` in their settings.
+ *
+ * Settings such as `at`, `secret-file` and `tls-ca` override their part of the URL, unless they come from a weaker
+ * source: a variable, say, while the URL is a flag.
  */
 export const parliamentUrl: Setting<ParliamentUrl | null> = {
   ...value<ParliamentUrl | null>('what "parliament url" prints, for addresses, secret and authority', urlFrom, {
@@ -34,8 +36,8 @@ export const parliamentUrl: Setting<ParliamentUrl | null> = {
       throw new ParliamentError('USAGE', `${origins.url} and ${origins.charter} both name a parliament: give only one`)
     const unlessOutranked = (name: string, own: unknown) => (own === undefined || lead(name) >= 0 ? values[name] : null)
     const name = 'god' in values ? 'god' : 'at'
-    // Prefer a local cluster's god over a URL from a variable or config file: that god has its own port, which no URL
-    // contains.
+    // If `dir` has a local cluster, use its god and not the URL's addresses, unless the URL was given as a flag. That
+    // god has its own port, which no URL contains.
     const isForIsland = name === 'god' && origins.url !== '--url' && existsSync(join(String(values.dir), 'island.json'))
     const addresses = (isForIsland || lead(name) >= 0 ? values[name] : url.at) as readonly string[] | null
     return {

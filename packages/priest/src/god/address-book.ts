@@ -3,7 +3,10 @@ import { isAddress } from '@paxon/wire'
 
 /** The most names in the address book; a roll has at most 31. */
 const ADDRESSES_MAX = 64
-/** A hello lists at most this many priests that are neither needed nor connected. They may have only just started. */
+/**
+ * A handshake lists at most this many priests that are neither needed by the roll nor connected, in case they have only
+ * just started.
+ */
 const UNUSED_TOLD_MAX = 8
 
 /** The address of a priest that is neither needed nor connected is forgotten after this time, ms. */
@@ -73,7 +76,11 @@ export class PeerAddressBook {
     return this.addresses.has(name)
   }
 
-  /** Removes addresses that are long unused or taken over. Called periodically. @returns the removed names */
+  /**
+   * Removes the addresses that have been unused for `FORGET_MS`, and those at which another priest now listens. Called
+   * periodically.
+   * @returns the removed names
+   */
   forgetUnused(now: number): Name[] {
     for (const name of this.addresses.keys()) {
       if (this.rankOf(name) > 0) this.unusedSince.delete(name)
@@ -108,7 +115,8 @@ export class PeerAddressBook {
   }
 
   /**
-   * Returns the unneeded names whose address another priest has taken over. Dialling them would disturb that priest.
+   * Returns the priests that the roll does not need and at whose address another priest now listens. Dialling such an
+   * address would disturb its new owner.
    */
   private succeeded(): Name[] {
     const { isNeeded, isMet } = this.use

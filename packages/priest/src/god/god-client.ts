@@ -38,8 +38,9 @@ export interface GodClientOptions {
   /** Called when a peer's address is dropped, so that it is not dialled any more. */
   readonly onForgotten: (name: Name) => void
   /**
-   * Called once the founding is durable in the ledger.
-   * @param doubted null, or why this ledger must not vote: it has lost a vote that the founding counted
+   * Called once the founding (decree 0, which creates the parliament) is durable in the ledger.
+   * @param doubted normally null. If the ledger has lost its own vote for the founding, the reason why it must never
+   * vote
    */
   readonly onFounded: (founding: Founding, doubted: string | null) => void
   readonly onLeave: (all: boolean) => void
@@ -68,8 +69,8 @@ export class GodClient {
   /** The ledger's state without its votes, so that those can be freed as their decrees pass. */
   private readonly durableState: DurableState
   /**
-   * `doubted` as of opening the ledger, when it concerned an earlier birth (storage id). Any other value concerns the
-   * current birth.
+   * `doubted` (why the ledger must not vote) as it was when the ledger was opened. That value concerned the ledger's
+   * previous storage id, so only a different value applies to the current id.
    */
   private readonly doubtedBefore: string | null
   private readonly priest: FoundingPriest
@@ -87,7 +88,10 @@ export class GodClient {
   /** Whether this priest hears a president and is caught up, and so can judge which addresses are unused. */
   private isUpToDate = false
   private tidiedAt = Number.NEGATIVE_INFINITY
-  /** The roll in the last hello over each link. The links in `hearingAgain` accept another hello when it changes. */
+  /**
+   * The roll that was last reported to each god in a hello. The gods in `hearingAgain` accept a second hello, and get
+   * one whenever the roll changes.
+   */
   private readonly toldRolls = new WeakMap<GodLink, GodHello['roll']>()
   private readonly hearingAgain = new WeakSet<GodLink>()
   private cancelReminder: () => void = () => {}
@@ -119,8 +123,8 @@ export class GodClient {
       onUp: () => this.presenceChanged(isPresent()),
       onDown: ({ code }) => {
         this.hearingAgain.delete(link)
-        // After REPLACED, keep the god's id: it is alive, and connected to this priest through another of its
-        // addresses.
+        // REPLACED means that a newer connection from this priest has reached the same god at another address. That god
+        // is alive, so keep its id.
         if (code !== CLOSE.REPLACED) this.links.set(link, null)
       },
       onWrongSecret: (why) => logWrongSecret(log, why),
@@ -189,9 +193,9 @@ export class GodClient {
   }
 
   /**
-   * The addresses for a hello to peers. Those of a parliament are withheld until the hello also carries its founding.
-   * Otherwise an empty priest would dial them and join the parliament of the first to answer, which may be a newcomer
-   * with a foreign ledger.
+   * The addresses for the handshake with peers. Until the founding (decree 0) is synced, the handshake cannot carry it,
+   * and lists only this priest. Otherwise an empty peer would dial the others and join the parliament of the first to
+   * answer, which may have a foreign ledger.
    */
   get addressesForPeers(): ReadonlyMap<Name, Address> {
     const { ledger, address } = this.options
@@ -215,8 +219,8 @@ export class GodClient {
     this.cancelReminder = environment.clock.after(ms, () => {
       const links = [...this.links.keys()]
       const isReached = links.some(({ isUp }) => isUp)
-      // Postpone the first warning: a god first waits to learn whether the priests already have a parliament, which
-      // takes this long on a busy machine.
+      // Postpone the first warning once. Before a god founds a parliament, it waits to learn whether the priests
+      // already have one. On a busy machine that can take all of `ms`.
       if (isFirst && isReached && hasOwnGod !== true) return this.remindAfter(ms)
       const gods = isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god
       logUnfounded(log, hasOwnGod === true ? 'own' : gods)
@@ -232,9 +236,9 @@ export class GodClient {
   }
 
   /**
-   * Learns the founding and addresses from a peer's hello. Priests may have moved while no god was running, so a peer
-   * of the same parliament may correct known addresses: its own, and those of priests that it reaches and this priest
-   * does not.
+   * Learns the founding (decree 0) and addresses from a peer's handshake. Priests may have moved while no god was
+   * running. So a peer of the same parliament may overwrite two kinds of known address: its own, and that of a priest
+   * which the peer reaches and we do not.
    */
   metPeer(hello: PeerHello): void {
     if (hello.founding !== null && this.durableState.founding === null) {
@@ -297,12 +301,15 @@ export class GodClient {
   private trustInGod(name: Name): Trust {
     // A connected peer's own address takes precedence: god may have missed that it has moved.
     if (this.options.isMet(name) || !this.mayNeed(name)) return 'none'
-    // After a restart, god's list must not evict the roll's addresses, which came from the ledger, before the roll is
-    // known.
+    // Just after a restart, the roll is unknown, so nothing protects its members' addresses from eviction. `hearsay`
+    // keeps god's list from evicting them.
     return this.roll === null && this.wasSeated ? 'hearsay' : 'fresh'
   }
 
-  /** Whether the ledger shows that it has had a seat. After a restart, the law may not have replayed that far yet. */
+  /**
+   * Whether the ledger's records show that it has ever been on the roll. The law cannot be asked, since after a restart
+   * it may not have replayed that far.
+   */
   private get wasSeated(): boolean {
     const { incarnation, founding } = this.durableState
     const { birth } = this.options.ledger.opened.me
@@ -370,7 +377,10 @@ export class GodClient {
   }
 }
 
-/** Whether the ledger holds at most a promise or a vote for a founding, so that its priest can still be part of one. */
+/**
+ * Whether the ledger is unused, so that its priest can help found a parliament. A promise or vote on the founding
+ * itself does not count.
+ */
 const isEmpty = (durableState: DurableState): boolean =>
   durableState.founding === null &&
   durableState.doubted === null &&

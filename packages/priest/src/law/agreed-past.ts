@@ -5,8 +5,8 @@ import { type Digest, digestText } from './digest-comparison.js'
 import type { Halt, LawGuard } from './law-guard.js'
 
 /**
- * The number of recent decrees whose digests are kept. When a priest is killed, all but its last few thousand are
- * binding.
+ * How many recent decrees have their digests kept, to check the last majority-agreed digest that a peer reports. Even a
+ * killed priest's is at most a few thousand decrees old.
  */
 const KEPT = 16_384
 const WORDS = 4
@@ -15,18 +15,21 @@ const CURE = `No data is lost. If no majority is ready, first go back to the old
 const RECIPE = 'see docs/programs/STATE-MACHINE.md, "Change a law"'
 
 /**
- * Checks that a user-defined law reproduces the binding digests: those that a majority has shared, according to this
- * priest's ledger or a peer. See docs/internals/LAWS.md.
+ * Checks that a user-defined law reproduces the binding digests: checksums of answers that a majority has shared,
+ * according to this priest's ledger or a peer. See docs/internals/LAWS.md.
  */
 export class AgreedPast implements LawGuard {
-  /** The binding digest and boundary to persist. Each change makes a new object. */
+  /**
+   * To persist: the latest majority-agreed digest, and the last decree at which the law's code may have changed. Each
+   * change makes a new object.
+   */
   agreed: Agreed
   /** The decree number of the snapshot that the law started from; infinite while one is being read. */
   base = Number.POSITIVE_INFINITY
   private readonly executor: LawExecutor
   readonly replayedTo: number
   private readonly recent = new Uint32Array(KEPT * WORDS)
-  /** Binding digests that the law has yet to reproduce. */
+  /** Digests (checksums of answers) that a majority has shared and this law has yet to reproduce, by decree number. */
   private readonly due = new Map<number, BindingDigest>()
   private missed: BindingDigest | null = null
   private thrown: Error | null = null
@@ -59,8 +62,9 @@ export class AgreedPast implements LawGuard {
     const lacked = executor.lackedCommands[0]
     const ofRevision = this.haltForRevision
     const isStuck = ofRevision !== null || missed !== null || thrown !== null || lacked !== undefined
-    // A law that reached the pause (`boundary`) in this run is still the old code, and may answer reads until it is
-    // replaced.
+    // At decree `boundary` the law was paused for a code change. A law that started before it needs a later snapshot.
+    // Exception: a law that reached the pause live, not in a replay, is still the old code, and may answer reads until
+    // it is replaced.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
       return { kind: 'needs a snapshot', why }
@@ -134,7 +138,7 @@ export class AgreedPast implements LawGuard {
   }
 
   /**
-   * Counts an exception as a digest mismatch if a majority has already answered that decree.
+   * If the law throws on a decree that a majority has already answered, counts that as a digest mismatch.
    * @returns whether it counted
    */
   private threw(error: unknown): boolean {
@@ -145,8 +149,8 @@ export class AgreedPast implements LawGuard {
   }
 
   /**
-   * Handles an error in the replay at startup. If this priest missed a law change, its new law may throw on old
-   * decrees, and only a peer can report the boundary.
+   * Handles an error in the replay at startup. If the law's code was changed while this priest was away, the new code
+   * may throw on old decrees. Only a peer can report that change.
    * @returns true if the law halts and the priest stays up to hear from its peers
    */
   threwAtStart(error: Error): boolean {
@@ -155,7 +159,7 @@ export class AgreedPast implements LawGuard {
     return this.thrown !== null
   }
 
-  /** Takes in the binding digest and the boundary from a peer's hello. */
+  /** Takes from a peer's handshake the latest majority-agreed digest, and the decree of the law's last code change. */
   told({ digest, boundary }: Agreed): void {
     if (boundary !== null) this.raiseBoundary(boundary)
     if (digest === null || digest.number <= this.boundTo || this.halt !== null) return

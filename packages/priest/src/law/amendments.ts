@@ -33,15 +33,15 @@ type Mode = AmendEnvelope['mode']
 export type Waiting = Iterable<{ readonly message: { readonly type: string; readonly body?: Uint8Array } }>
 
 /**
- * How long a brief pause lasts, ms. Priests that still run after it assume that `parliament up` was killed before it
- * could stop them.
+ * How long a brief pause of the law lasts, ms. `parliament up` makes one just before it stops its priests. Priests that
+ * still run after this time assume that `up` was killed, and resume.
  */
 const BRIEF_MS = 30_000
 const THROWN_CHARS_MAX = 200
 
 /**
- * Decides which `amend` decrees a president proposes for a user-defined law, based on the peers' hellos. They set the
- * law's terms: the commands in force, the revision, and whether it is paused.
+ * Decides which `amend` decrees a president proposes for a user-defined law, based on the peers' handshakes. An `amend`
+ * sets the enabled commands, the state's revision, and whether the law is paused.
  */
 export class Amendments {
   /** The revision of this priest's law. */
@@ -51,7 +51,7 @@ export class Amendments {
   /** The decree number of the last `amend` proposed here. */
   private proposedAs = 0
   private brief = { amendedAt: 0, until: 0 }
-  /** Caches this law's commands that are not in force as of decree `amendedAt`. */
+  /** Caches the commands that this law defines but the parliament has not enabled, as of decree `amendedAt`. */
   private unused = { amendedAt: 0, commands: [] as { name: string; isCall: (body: Uint8Array) => boolean }[] }
 
   constructor(options: AmendmentsOptions) {
@@ -64,7 +64,10 @@ export class Amendments {
     return this.options.executor.terms.mode !== 'running'
   }
 
-  /** Whether this law's revision is newer than the state, which it must not see before the migration. */
+  /**
+   * Whether the law's code has a newer revision than the replicated state. The code must not see that state until it is
+   * migrated.
+   */
   private get awaitsMigration(): boolean {
     return this.revision > this.options.executor.terms.revision
   }
@@ -75,7 +78,10 @@ export class Amendments {
     return this.isPaused || lacksTerms || this.awaitsMigration
   }
 
-  /** Why a law that is paused or has no terms cannot run, as far as is known without trying the migration; or null. */
+  /**
+   * Why the law cannot be resumed after a pause, or started for the first time; null if nothing is known to prevent
+   * that. Does not try the migration.
+   */
   get obstacle(): string | null {
     if (!this.holdsCommands) return null
     const present = this.seats.flatMap(({ name, law }) => (law ? [{ name, revision: law.revision ?? 1 }] : []))
@@ -93,7 +99,10 @@ export class Amendments {
     return this.options.executor.defined?.migrationError ?? null
   }
 
-  /** Whether the law may run. Tries a due migration first, since a failing one must never become a decree. */
+  /**
+   * Whether the law may run. If the state needs a migration, this tries it on a copy first: a migration that fails must
+   * never be proposed as a decree.
+   */
   private mayRun(): boolean {
     if (this.obstacle !== null) return false
     const { defined, terms } = this.options.executor
@@ -103,8 +112,8 @@ export class Amendments {
 
   /**
    * Returns the error for a call that must not reach the law now, or null.
-   * @param owner the caller's rights entry, if any. Such callers do not see the error of `migrate`, which may quote the
-   * state
+   * @param owner the name of the caller's restricted rights, if any. A restricted caller is not shown the error of
+   * `migrate`, which may quote the state
    */
   refusalOf(type: 'petition' | 'inquiry', owner: string | null): ParliamentError | null {
     if (!(type === 'inquiry' ? this.awaitsMigration : this.holdsCommands)) return null
@@ -128,7 +137,8 @@ export class Amendments {
   prepare(waiting: Waiting): boolean {
     const { executor, keeper, own } = this.options
     if (executor.level < TERMS_LEVEL) return true
-    // Hold requests until the commands in force are decreed, or a call could reach a law that lacks its command.
+    // This priest's law cannot be read now. Hold requests unless a decree has already listed the enabled commands, or a
+    // call could reach a priest whose law lacks that command.
     if (!keeper.verdict.mayRead) return this.commands === null || executor.terms.commands !== null
     if (this.proposedAs > keeper.number) return false
     const due = this.dueFor(waiting)
@@ -165,8 +175,8 @@ export class Amendments {
   }
 
   /**
-   * Whether the pause passed before this run began, or has timed out. A priest that saw it pass still has the old law,
-   * and is about to be stopped.
+   * Whether the brief pause may end: this priest has restarted since it began, or it has timed out. A priest that has
+   * not restarted still has the old code, and is about to be stopped.
    */
   private isBriefPauseOver(amendedAt: number): boolean {
     const { past, clock } = this.options
@@ -191,8 +201,8 @@ export class Amendments {
   }
 
   /**
-   * The connected priests known to run the right law: those restarted during the pause or, if the change is called off,
-   * the previous witnesses that were not restarted.
+   * The connected priests known to run the right code after a pause: those restarted during it. If this president was
+   * not restarted, the change is called off, and the previous witnesses that were not restarted remain.
    */
   private get witnesses(): string[] {
     const { me, executor, past, loadedAt, hellos } = this.options
@@ -217,8 +227,8 @@ export class Amendments {
   }
 
   /**
-   * If `answer` says that the command is not in force, adds which priests lack it. The law cannot, since its answer
-   * must be the same on all priests.
+   * If `answer` says that the command is not enabled, adds which priests lack it. The law itself cannot add this, since
+   * its answer must be the same on all priests.
    */
   explained(answer: Uint8Array, call: Uint8Array): Uint8Array {
     if (this.commands === null || !isNotInForce(answer)) return answer
@@ -238,8 +248,8 @@ export class Amendments {
   }
 
   /**
-   * Each seat, including those of a future roll, with what its priest reports of its law; `law` is undefined if it is
-   * not connected.
+   * Each member of the current or a future roll, with what it reports about its law. `law` is undefined for a member
+   * that is not connected.
    */
   private get seats() {
     const { me, executor, past, hellos } = this.options

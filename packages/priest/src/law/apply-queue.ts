@@ -18,13 +18,13 @@ const SLICE_MS = 50
 /** The clock is read once for this many decrees. Reading it for each would slow a fast law down. */
 const DECREES_PER_CLOCK_READ = 8
 /**
- * The clock is also read before each decree of at least this size. While V8 marks a large heap, one transaction can
- * take a whole slice.
+ * The clock is also read before each decree of at least this size, since one large transaction can use up a whole time
+ * slice during garbage collection.
  */
 const LONG_DECREE_BYTES = 2_048
 /**
- * While more than this is queued, the law overruns its time slice. Nothing else bounds the memory of a priest whose law
- * is slower than its parliament.
+ * While more than this is queued, the law overruns its time slice. Otherwise the queue would grow without bound if
+ * decrees pass faster than the law applies them.
  */
 const WAITING_MAX = 65_536
 const WAITING_BYTES_MAX = 64 * 1024 * 1024
@@ -71,7 +71,7 @@ export class ApplyQueue {
     return this.wasCutShort
   }
 
-  /** While true, the priest should not request more catch-up pages. */
+  /** While true, the priest should not ask peers for more missed decrees. */
   get isHalfFull(): boolean {
     return this.waiting.length > WAITING_MAX / 2 || bytesFrom(this.waiting, 0) > WAITING_BYTES_MAX / 2
   }

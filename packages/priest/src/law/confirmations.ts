@@ -24,8 +24,8 @@ const ASKS = 0
 const TELLS = 1
 
 /**
- * Finds out in one round trip up to which decree a majority has given the same answers as this law, so that held
- * replies can be released. The regular digest comparison takes up to a second.
+ * Asks the peers up to which decree their answers match this law's. A priest whose law may be wrong holds its replies
+ * until a majority confirms them. Asking takes one round trip; the periodic digest comparison takes up to a second.
  */
 export class Confirmations {
   private readonly options: ConfirmationsOptions
@@ -74,8 +74,8 @@ export class Confirmations {
   }
 
   /**
-   * Replies to waiting peers. A law that is behind reports its latest digest, since under load it may never reach the
-   * latest requested decree.
+   * Sends our digest to the peers that asked for it. If our law has not reached the requested decree, sends its latest:
+   * under load, the requested number may keep running ahead.
    */
   turnEnds(): void {
     for (const [name, asker] of this.askers) {

@@ -37,8 +37,8 @@ export interface DigestsOptions {
   /** Returns the current roll. Its members' digests count, even for decrees that passed under another roll. */
   readonly roll: () => readonly Seat[]
   /**
-   * Returns the guard that records the digests a majority shares with this priest. Differing answers up to its
-   * `boundTo` are ignored.
+   * Returns the guard, which is told of each digest that a majority shares with this priest. Answers up to decree
+   * `boundTo` are already agreed, so differences there are ignored.
    */
   readonly guard?: () => Pick<LawGuard, 'boundTo' | 'bind'> | null
 }
@@ -129,8 +129,8 @@ export class Digests {
   }
 
   /**
-   * Whether this peer differed where a majority agreed with us. Its later digests then differ too, and are no evidence
-   * against ours.
+   * Whether this peer's answers differed from ours at a decree for which a majority has confirmed ours. Digests are
+   * cumulative, so the peer's later ones differ too, and are no evidence against ours.
    */
   private isOutvoted(birth: Birth): boolean {
     const differs = (own: Digest) => (this.digestOf(birth, own) ?? own).answers !== own.answers

@@ -26,12 +26,12 @@ export class LastDecrees {
   }
 
   /**
-   * Records an applied decree. Consecutive no-ops overwrite each other, since one passes each second while keys can
-   * expire.
+   * Records an applied decree. Of consecutive no-ops only the last is kept, or they would crowd out the rest: one
+   * passes each second while keys can expire.
    */
   add(number: number, decree: Decree, outcome: DecreeOutcome): void {
     const isIdle = outcome.kind === 'olive-day' || (outcome.kind === 'swept' && outcome.keys === 0)
-    // A rebuild applies decrees again, so start over.
+    // The number went back, so the law is being rebuilt from the ledger. Forget the old entries.
     if (number <= this.last) this.count = 1
     else if (!(isIdle && this.wasIdle)) this.count += 1
     this.last = number

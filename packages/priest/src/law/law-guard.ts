@@ -16,11 +16,16 @@ export interface LawGuard {
   readonly halt: Halt | null
   /** Whether the law has reproduced all known binding digests (those that a majority has shared). */
   readonly isChecked: boolean
-  /** The decree of the latest binding digest. Differing answers up to it are ignored. */
+  /**
+   * The last decree for which a majority has shared a digest. Peers that report other answers up to that decree are
+   * ignored.
+   */
   readonly boundTo: number
   /** @returns null if the law must halt instead */
   apply(number: number, decree: Decree): DecreeOutcome | null
-  /** Records as binding a digest that both this law and a majority have produced. */
+  /**
+   * Records a digest that both this law and a majority have produced. From then on, the law must always reproduce it.
+   */
   bind(digest: BindingDigest): void
   /** Called before the law is reset to a snapshot. */
   rewind(): void

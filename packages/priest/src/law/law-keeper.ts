@@ -38,26 +38,32 @@ export interface LawKeeperOptions extends LawParts {
   /** Called when this priest's digests have changed and must be sent to all peers. */
   readonly onDigests: () => void
   /**
-   * Called before a rebuild, since what the law has saved is wrong.
-   * @param mayBeEdited the law contradicts a binding digest
+   * Called before a rebuild, since the law's saved snapshots are wrong.
+   * @param mayBeEdited the law contradicts answers that a majority once shared
    */
   readonly onWrong?: (mayBeEdited: boolean) => void
   /** Reports the outcome of a decree that passed during a rebuild. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
-  /** Called when a rebuild begins or the verdict changes, other than between `answer` and `hold`. */
+  /**
+   * Called when a rebuild begins, or the verdict (whether the law can be trusted) changes, except between `answer` and
+   * `hold`.
+   */
   readonly onVerdict: () => void
   /** Called when this ledger's decrees differ from a majority's, so it must stop voting. */
   readonly onDoubt: (why: string) => void
   readonly onBroken: (error: Error) => void
 }
 
-/** Digests are compared at each multiple of this, at each new second of parliament time, and when the law is idle. */
+/**
+ * Digests are compared every this many decrees, whenever the decrees' timestamps reach a new second, and when the law
+ * is idle.
+ */
 const COMPARE_EVERY = 1_024
 /** The law counts as idle after this time without a decree, ms. */
 const REST_MS = 100
 /**
- * The minimum interval between comparisons triggered by a new second of parliament time, ms. While a priest catches up,
- * days of parliament time pass in an instant.
+ * A new second in the decrees' timestamps triggers a comparison at most once in this many ms. While a priest catches
+ * up, it applies days' worth of timestamps in an instant.
  */
 const SECOND_MS_MIN = 500
 /** Bytes per ledger read in a rebuild. Smaller than at startup, since the priest keeps voting. */
@@ -94,20 +100,26 @@ export class LawKeeper {
   /** The highest feature level seen. The executor's can drop during a rebuild. */
   private highestLevel = 0
   /**
-   * The last decree given to `apply`. The ledger may hold later ones that have passed; a rebuild must not run ahead of
-   * this.
+   * The last decree given to `apply`. A rebuild must stop here, even if the ledger holds later decrees that have
+   * passed.
    */
   private requestedTo: number
   /** The last decree whose outcome was returned or passed to `onApplied`. */
   private reportedTo: number
   /** The roll as of `reportedTo`. The executor has an earlier one while the law is rebuilt. */
   private membership: Membership
-  /** The accounts as of `reportedTo`, so that a rebuild does not revive a revoked account version. */
+  /**
+   * The accounts as of decree `reportedTo`. A rebuild takes the executor back to older accounts, whose revoked secrets
+   * must not become valid again.
+   */
   accounts: Accounts
   private lastRecorded = 0
-  /** When digests were last compared for a new second of parliament time, by this priest's clock. */
+  /** When a new second in the decrees' timestamps last triggered a comparison of digests, by this priest's clock. */
   private secondComparedAt = Number.NEGATIVE_INFINITY
-  /** The largest parliament time in a decree that the law had applied before a rebuild, or that has passed since. */
+  /**
+   * Keeps `time` from falling while a rebuild replays old decrees. It is the largest timestamp of the decrees applied
+   * before the rebuild or passed during it.
+   */
   private timeBeforeRebuild = 0
   private idle: { readonly number: number; readonly since: number } = { number: 0, since: 0 }
 
@@ -170,18 +182,24 @@ export class LawKeeper {
     return rollPlanOf(this.membership, this.level)
   }
 
-  /** The highest ballot that a president has recorded in the law. Lower ballots cannot expire leases. */
+  /**
+   * The highest ballot that a president has recorded in the law. The law ignores decrees from lower ballots that would
+   * expire a lease.
+   */
   get namedBallot(): Ballot | null {
     const named = this.options.executor.namedBallot
     return named && { round: named[0], by: { name: nameOf(named[1]), incarnation: named[2] } }
   }
 
-  /** Whether the law has applied a key expiry sweep of {@link namedBallot}. */
+  /**
+   * Whether the law has applied a sweep (the decree that deletes expired keys) from the president of
+   * {@link namedBallot}.
+   */
   get isSwept(): boolean {
     return this.options.executor.isSwept
   }
 
-  /** This priest's own digests at the last few numbers. */
+  /** This priest's latest digests; empty until the law has reproduced all majority-agreed answers. */
   get ownDigests(): readonly Digest[] {
     return this.options.guard.isChecked ? this.digests.own : []
   }
@@ -191,7 +209,7 @@ export class LawKeeper {
     return this.digests.disputedAt
   }
 
-  /** Parliament time of the law, ms; never falls. */
+  /** The latest timestamp that presidents have put in the decrees so far, ms; never falls. */
   get time(): number {
     return Math.max(this.timeBeforeRebuild, this.options.executor.time)
   }
@@ -260,9 +278,9 @@ export class LawKeeper {
   }
 
   /**
-   * Whether to compare digests because the last decree began a new second of parliament time; that is the same decree
-   * on all priests. Otherwise a parliament with a decree every 150 ms would rarely compare: it is never idle, and takes
-   * minutes to reach the next multiple of 1,024.
+   * Whether to compare digests now, because the last decree's timestamp began a new second. All priests see that at the
+   * same decree. Without this trigger, a parliament with a decree every 150 ms would rarely compare: it is never idle,
+   * and takes minutes to reach the next multiple of 1,024.
    */
   private isSecondDue(before: number): boolean {
     const { executor, clock } = this.options
@@ -332,8 +350,9 @@ export class LawKeeper {
   }
 
   /**
-   * Handles a snapshot that differs from a majority's by rebuilding, once. If it differs again, the law keeps
-   * answering: with equal answers, it may just serialize the same state differently, as during an upgrade.
+   * Called when this law's snapshot differs from a majority's. The first time, the law is rebuilt. If the snapshot
+   * differs again, the law keeps answering: its answers match, so it may just serialize the same state differently, as
+   * during an upgrade.
    * @returns whether a rebuild has begun
    */
   stateDiffers(why: string): boolean {

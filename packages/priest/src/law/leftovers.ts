@@ -19,8 +19,8 @@ export class Leftovers {
   /** Set while a microtask queued by a law's call runs, since Node does not report which microtask threw. */
   private lastMicrotask: Leftover | undefined
   /**
-   * `crypto` jobs to check later. Synchronous and background jobs look alike when created; only the latter then get
-   * `ondone`.
+   * `crypto` jobs to check later. Only background jobs are leftovers. They look like synchronous ones when created, but
+   * later get `ondone`.
    */
   private readonly jobs: [job: { ondone?: unknown }, origin: Leftover][] = []
   private readonly onFound: (leftover: Leftover) => void
@@ -70,7 +70,8 @@ export class Leftovers {
   }
 
   private expectMicrotask(origin: Leftover): void {
-    // The outer microtask runs just before the law's own. The inner one runs after all that are queued by then.
+    // Set `lastMicrotask` while the law's microtask runs. The outer callback runs just before that microtask. The inner
+    // callback, which clears the field, runs after all microtasks queued by then.
     queueMicrotask(() => {
       this.lastMicrotask = origin
       queueMicrotask(() => {
@@ -81,8 +82,8 @@ export class Leftovers {
 }
 
 /**
- * Matches harmless frames in Node: the console writes asynchronously, and functions such as `gunzipSync` only borrow
- * async resources.
+ * Matches stack frames of Node that create async resources harmlessly: console output, and synchronous functions such
+ * as `gunzipSync`.
  */
 const OF_NODE = /node:internal\/console|Sync \(node:|\bsyncBufferWrapper /
 /** Matches frames that are not the law's fault, such as asynchronous loggers and our own handling of its promises. */

@@ -23,14 +23,17 @@ export interface OwnLawOptions extends Omit<AmendmentsOptions, 'hellos'> {
 }
 
 /**
- * The part of a `Member` that only a user-defined law needs. It connects `AgreedPast` and `Amendments` to the ledger
- * and the peers.
+ * The part of a `Member` that only a user-defined law needs. It connects the ledger and the peers to `AgreedPast`
+ * (which checks earlier answers) and `Amendments` (which pauses and changes the law).
  */
 export class OwnLaw {
   readonly amendments: Amendments
   readonly confirmations: Confirmations
   private readonly past: AgreedPast
-  /** Set at shutdown. No more writes are proposed, since their answers would not become binding. */
+  /**
+   * Set at shutdown. No more writes are proposed, since there would be no time to agree on their answers with a
+   * majority.
+   */
   private isLeaving = false
   private readonly options: OwnLawOptions
   private readonly memoryLog: StoreLog | null
@@ -50,7 +53,10 @@ export class OwnLaw {
     this.confirmations = new Confirmations(options)
   }
 
-  /** The binding digest, the boundary, and the decree of the snapshot that the law started from. */
+  /**
+   * For peers: the latest majority-agreed digest, the decree of the law's last code change, and that of the snapshot it
+   * started from.
+   */
   get known(): Agreed & { readonly base: number } {
     const { agreed, base } = this.past
     return { ...agreed, base: Number.isFinite(base) ? base : 0 }
@@ -62,8 +68,8 @@ export class OwnLaw {
   }
 
   /**
-   * For a halted law, the lowest snapshot number worth restarting from. The law may have halted before a pause that it
-   * does not know of, so without a boundary any later snapshot qualifies.
+   * The lowest snapshot number from which a halted law might continue. The snapshot must include the law's last code
+   * change. If none is known, this priest may have missed one, so any later snapshot is worth trying.
    */
   get startsAgainFrom(): number | null {
     return this.boundaryToCross ?? (this.past.halt && this.past.base + 1)
@@ -91,7 +97,10 @@ export class OwnLaw {
     }
   }
 
-  /** Calls `leave` once the last answers are binding, so that the next start can check them, or after `ms`. */
+  /**
+   * Calls `leave` once a majority has confirmed the law's last answers, so that the next start can check them, or after
+   * `ms`.
+   */
   beforeLeaving(ms: number, leave: () => void): void {
     const { clock, keeper, loop } = this.options
     if (keeper.level < TERMS_LEVEL || !keeper.verdict.mayRead) return leave()
@@ -156,7 +165,8 @@ export class OwnLaw {
     if (agreed === this.written || keeper.level < TERMS_LEVEL) return
     ledger.raiseFormat(TERMS_LEVEL)
     loop.write([{ type: 'Agreed', agreed }])
-    // Reconnect, since a halted peer learns of the boundary and its snapshot only from a hello.
+    // `boundary` marks a change of the law's code. A peer whose law has halted needs it and its snapshot, and learns of
+    // them only in a handshake, so reconnect.
     if (agreed.boundary !== this.written.boundary) messenger.reconnectAll()
     this.written = agreed
   }

@@ -37,8 +37,9 @@ interface PassedDecree {
 }
 
 /**
- * Limits for the recent decrees that are also kept in memory. The ledger returns a decree only once the next batch has
- * recorded that it passed. That gap is less than two windows of in-flight decrees, of a few MiB each.
+ * Limits for the newly passed decrees that a replay keeps in memory. They are kept because the ledger returns a decree
+ * only after a later write has recorded that it passed. That lag is less than twice the decrees that may be in flight,
+ * which are a few MiB.
  */
 const RECENT_MAX = 16_384
 const RECENT_BYTES_MAX = 128 * 1024 * 1024

@@ -26,9 +26,9 @@ export interface RestoreOptions {
 }
 
 /**
- * Restores the law from the newest agreed snapshot, or to its initial state if there is none. The event loop runs
- * between chunks, and the law is unchanged until the last one is read. Calls `done` synchronously if no snapshot has to
- * be read.
+ * Restores the law from the newest snapshot that a majority shares, or to its initial state if there is none. The event
+ * loop runs between chunks, and the law is unchanged until the last one is read. Calls `done` synchronously if no
+ * snapshot has to be read.
  */
 export function restoreLaw(options: RestoreOptions, done: (error: Error | null) => void): void {
   const { ledger, executor, firstState, upTo, log, isWanted, onRead } = options

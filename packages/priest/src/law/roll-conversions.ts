@@ -29,7 +29,7 @@ export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
 export const rollChangeBy = (outcome: DecreeOutcome): RollChange | null =>
   outcome.kind === 'readmitted' || outcome.kind === 'enrolled' ? rollChangeOf(outcome) : null
 
-/** Encodes the decree that gives the seat of `name` to a new ledger. */
+/** Encodes the decree that lets priest `name` vote again with a new ledger, whose id is `birth`. */
 export const encodeReadmission = (name: Name, birth: Birth): Decree => encodeEnvelope({ kind: 'readmit', name, birth })
 
 const states = new WeakMap<Membership, RollState>()

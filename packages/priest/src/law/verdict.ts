@@ -21,11 +21,14 @@ export interface LawFacts {
    */
   readonly isDisputed: boolean
   /**
-   * The priest has missed the last change of the law, so it may still run the old code. It stays unproven until it
-   * takes part in a later change of the law.
+   * The priest was away when the law's code was last changed, so it may still run the old code. This stays true until
+   * the priest takes part in a later change.
    */
   readonly isUnproven: boolean
-  /** `migrate` may have run, and no majority has shared its result yet. It might not be deterministic. */
+  /**
+   * The law's `migrate` function may have converted the state, and no majority has confirmed the result yet. `migrate`
+   * might not be deterministic.
+   */
   readonly mayHaveMigrated: boolean
   /** The priest is a learner that waits for a seat. */
   readonly wantsSeat: boolean
@@ -44,30 +47,30 @@ export interface Verdict {
   /** The law's condition. Completes the sentence "The law is …". */
   readonly why: keyof typeof CASES
   /**
-   * Whether the replies to writes are held, as for `hold`. Writes are refused like reads, but wait only for their own
-   * decree.
+   * Whether the reply to a write is held back until a majority is known to have given the same answers. Writes are also
+   * refused if `action` is `refuse`, but under `wait` they wait only for their own decree.
    */
   readonly holdsWrites: boolean
   /**
-   * Whether the state may be read, including by watches, leases and sweeps. Those are not held: only the built-in law
-   * has them, and it is never disputed or unconfirmed.
+   * Whether the law's state may be read. Watches, leases and key expiry check only this, and never hold their results
+   * back. They exist only in the built-in law, for which `action` is never `hold`.
    */
   readonly mayRead: boolean
   /** Whether the priest may count as ready. Replies that are held for just one round trip do not prevent that. */
   readonly isReady: boolean
   /**
-   * If false, the priest gets no new seat, and as president hands over to one that may preside. With a `halt` it
-   * resigns immediately.
+   * If false, a learner is not made a voting member, and a president hands over to a priest that may preside. If the
+   * law has halted, the president resigns immediately.
    */
   readonly mayPreside: boolean
   /**
-   * Whether only a dispute keeps the priest from presiding. The core is informed at the next tick, since most disputes
-   * end immediately.
+   * Whether the priest may not preside only because another member's answers differ. The core is told at the next tick,
+   * since most such disputes end immediately.
    */
   readonly isDisputedSeat: boolean
   /**
-   * Whether a snapshot may be written. Without this check, edited laws could form a majority for a state that
-   * contradicts past answers.
+   * Whether a snapshot may be written. Otherwise several priests with edited code could agree on a snapshot that
+   * contradicts answers already given.
    */
   readonly maySave: boolean
   /** Whether an operator must intervene. The priest then does not even forward requests to the president. */
@@ -78,8 +81,8 @@ export interface Verdict {
 }
 
 /**
- * Decides whether this priest's law can be trusted. The priest keeps voting unless its ledger is in doubt. Pauses are
- * handled in amendments.ts, since they are part of the replicated state.
+ * Decides whether this priest's law can be trusted. The priest keeps voting unless its ledger's decrees differ from a
+ * majority's. Pauses of the law are handled in amendments.ts, since they are part of the replicated state.
  */
 export function verdictOn(facts: LawFacts): Verdict {
   const why = caseOf(facts)
@@ -89,15 +92,17 @@ export function verdictOn(facts: LawFacts): Verdict {
   return {
     action,
     why,
-    // A rebuild alone holds no writes. The law reaches a new write only after it has repeated the decree at which it
-    // differed, and if it differs there again, the action becomes `refuse`.
-    // `isDisputed` is left out, since a rebuild begins by forgetting the answers that were disputed.
+    // A rebuild alone is no reason to hold the replies to writes. Before the law reaches a new write, it must replay
+    // the decree at which it differed. If it differs there again, the action becomes `refuse`.
+    //
+    // `isDisputed` is not checked, since a rebuild begins by forgetting the disputed answers.
     holdsWrites:
       action === 'hold' || (action === 'wait' && (!facts.isChecked || facts.isUnproven || facts.mayHaveMigrated)),
     mayRead,
     isReady,
-    // A disputed president should hand over, since it may be cut off from the priest that could end the dispute. A
-    // disputed learner may still get a seat, since it may be that priest.
+    // In a dispute, two priests' answers differ, and a third must break the tie. A disputed president should hand over,
+    // since it may be cut off from that third priest. A disputed learner may still become a voter, since its vote may
+    // break the tie.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
     isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
     maySave: facts.isChecked && facts.halt === null,

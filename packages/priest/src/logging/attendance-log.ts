@@ -9,7 +9,10 @@ const LINES_AT_ONCE = 8
 const PAUSE_MS = 10_000
 
 interface Told {
-  /** The state last logged. `isAbsent` is the actual state, since `changedAt`. */
+  /**
+   * Whether the last log line called the peer absent. `isAbsent` is whether it really is, which last changed at
+   * `changedAt`.
+   */
   isLoggedAbsent: boolean
   isAbsent: boolean
   changedAt: number

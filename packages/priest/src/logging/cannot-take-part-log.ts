@@ -10,7 +10,7 @@ const AGAIN_MS = 10_000
 /** The suggested `--round-trip` is this multiple of the measured one, since round trips vary. */
 const HEADROOM = 1.25
 
-/** What a peer's replies to `Ask` (which president it hears) have shown. */
+/** What is known of a peer from its replies to `Ask`, the pre-vote message that asks which president it hears. */
 interface Asked {
   /** The `Ask` whose round trip is being measured. */
   timed: { readonly round: number; readonly at: number } | null
@@ -32,7 +32,7 @@ export class ObstacleLog {
   private withoutMajoritySince: number | null = null
   private nextLineAt: number
   private isLogged = false
-  /** The peers asked since this priest last took part. */
+  /** The peers that were sent an `Ask` (pre-vote) since this priest last took part in passing decrees. */
   private readonly asked = new Map<Name, Asked>()
 
   constructor(log: Log, core: ObstacleLog['core'], times: Times, now: number) {
@@ -56,7 +56,8 @@ export class ObstacleLog {
 
   check(call: RollCall, now: number): void {
     const { presidentName, me } = this.core
-    // If another president is heard, it has a majority, however few peers this priest can reach.
+    // If this priest hears another president, that president must have a majority, however few peers this priest can
+    // reach.
     const lacksMajority = call.present < call.majority && (presidentName === null || presidentName === me.name)
     const lacksVote = call.absent.some(({ name }) => name === me.name)
     if (presidentName !== null && !lacksMajority && !lacksVote) return this.takesPart(now)
@@ -103,11 +104,12 @@ export class ObstacleLog {
   private noPresident({ majority, absent }: RollCall): Obstacle {
     const answers = [...this.asked].filter(([peer]) => !absent.some(({ name }) => name === peer))
     const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
-    // The round trip to the farthest of the `majority - 1` nearest peers, which form a majority with this priest.
+    // The round trip needed to hear from a majority. That takes this priest and its `majority - 1` nearest peers, so
+    // the farthest of those decides.
     const roundTripMs = roundTrips[majority - 2] ?? 0
     if (roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
-    // Skip peers that name themselves: they are only candidates. If they presided, their heartbeats would arrive, as
-    // their answer did.
+    // Skip a peer that names itself as president. Its answer reached us, so its heartbeats would too if it really
+    // presided. It is only a candidate.
     const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)
     const [witness, { hears } = { hears: null }] = witnesses[0] ?? []
     const text =

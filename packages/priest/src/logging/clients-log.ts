@@ -12,7 +12,7 @@ export function logBusiestClients(log: Log, how: 'refuses' | 'delays', { clients
   )
 }
 
-/** Picks the fields to log. Keys are omitted, since more people can read the logs than the store. */
+/** Picks the fields to log. The client's store keys are omitted, since more people can read the logs than the store. */
 const fieldsOf = ({ via, name, host, pid, address, entry, recent }: ClientRow) => ({
   via,
   name,

@@ -18,8 +18,8 @@ export interface Refusal {
 }
 
 /**
- * Logs faults that a stranger, a client or a bad disk can cause repeatedly. The first is logged immediately and repeats
- * as a count or not at all, so that nobody can flood the log.
+ * Logs faults that a stranger, a client or a bad disk can cause repeatedly. The first occurrence is logged immediately.
+ * Repeats are only counted, or dropped, so that nobody can flood the log.
  */
 export class FaultLog {
   private readonly log: Log

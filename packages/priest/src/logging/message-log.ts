@@ -2,9 +2,9 @@ import { ballotText, type Effects, type Event, lastOf, type Message, numbersText
 import type { Log } from './log.js'
 
 /**
- * At level `debug`: logs each of the paper's messages that a step receives or sends, and each refusal. A promise or a
- * vote is logged when it is made, and leaves once it is on disk. Decrees are named by their numbers only.
- * A priest sends messages to itself too, as in the paper.
+ * Logs, at level `debug`, each Paxos message that a step of the core receives or sends, including refusals and a
+ * priest's messages to itself. A promise or vote is logged when it is made, although it is sent only once it is on
+ * disk. Decrees are named by their numbers only.
  */
 export function logMessages(log: Log, effects: Effects, event: Event): void {
   if (event.type === 'Received') {

@@ -37,7 +37,10 @@ export class NoticeLog {
     this.log = log
   }
 
-  /** Records why a ballot began: a missing president, as opposed to a handover or outbidding another ballot. */
+  /**
+   * Records whether a new ballot began because no president was heard. The other causes are a handover and the need to
+   * outbid another ballot.
+   */
   stepped({ notices }: Effects, event: Event): void {
     if (!notices.some((notice) => notice.event === 'stood')) return
     const cause = event.type === 'Received' ? event.message.type : event.type
@@ -87,8 +90,8 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
 }
 
 /**
- * Warns that a new ledger replaces a lost one. That is known only once the priest has the current roll: it starts with
- * the founding roll, from which its name may have been removed since.
+ * Warns if this priest's new ledger replaces a lost one that had a vote. That is so if the priest's name is on the
+ * current roll. A new ledger knows only the first roll, so the warning waits until the priest has caught up.
  */
 export class LostLedgerLog {
   private readonly log: Log
@@ -107,7 +110,8 @@ export class LostLedgerLog {
   check(knowsRoll: boolean): void {
     const { why, core } = this
     if (why === null) return
-    // Under load the priest may get its vote before it has fully caught up; `isSeatEmpty` then keeps its last value.
+    // Under load the priest may get its vote back before it has caught up. The loss can then no longer be seen, so
+    // `isSeatEmpty` keeps its last value.
     if (core.learnerReason !== null) {
       this.isSeatEmpty = core.latestRoll.some(({ name }) => name === core.me.name)
       if (!knowsRoll) return
@@ -195,8 +199,8 @@ export class PresidentLog {
   }
 
   /**
-   * Records resignations, after which `tick` does not warn. A president that resigns because of a fault logs its own
-   * warning.
+   * Records that a president has resigned, so that `tick` does not warn of its absence. A president that resigns
+   * because of a fault logs its own warning.
    */
   stepped({ notices }: Effects, event: Event): void {
     const message = event.type === 'Received' && event.from.name !== this.core.me.name ? event.message : null
@@ -253,7 +257,10 @@ export class StallLog {
 
 /** The store is logged as nearly full when it reaches each of these percentages. */
 const STORE_STEPS = [STORE_WARN_PERCENT, 90, 99]
-/** Usage must drop this many points below a threshold to reset it, so that hovering there does not flood the log. */
+/**
+ * A threshold is logged again only after usage has dropped this many percentage points below it. Otherwise usage that
+ * hovers there would flood the log.
+ */
 const STORE_STEP_SLACK = 5
 
 /** Returns how many of `STORE_STEPS` count as reached. @param before the previous result */

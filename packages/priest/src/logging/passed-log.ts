@@ -45,7 +45,7 @@ interface Line {
   /** How many of its decrees are olive-days. */
   oliveDays: number
   readonly roll: Roll
-  /** For each seat: how many of these decrees it has voted for, and the number of the last. */
+  /** For each member of the roll: how many of these decrees it has voted for, and the number of the last. */
   readonly votes: { count: number; last: number }[]
   readonly begunAt: number
   extendedAt: number
@@ -64,7 +64,10 @@ export class PassedLog {
   private readonly allowance = new LogLimit({ atOnce: LINES_AT_ONCE, pauseMs: PAUSE_MS })
   /** This priest's current ballot, or null. */
   private ballot: Ballot | null = null
-  /** `core.passedTo` at the last step in `ballot`. Decrees that pass later may be another president's. */
+  /**
+   * The commit index as last seen while `ballot` lasted. Decrees that pass after the ballot has ended may be another
+   * president's.
+   */
   private passedTo = 0
   /** The pending lines, in the order of proposal. */
   private readonly lines: Line[] = []
@@ -188,7 +191,8 @@ export class PassedLog {
     const count = to - from + 1
     const votes = roll.seats.map(({ name }, index) => [name, Math.min(count, line.votes[index]?.count ?? 0)] as const)
     const voted = votes.filter(([, given]) => given > 0).map(([name]) => name)
-    // Without a majority of votes here, the decrees passed in a lower ballot, and this priest learnt that from a peer.
+    // Log nothing if this ballot got no majority of votes. The decrees then passed in a lower ballot, and this priest
+    // only learnt that from a peer.
     if (count <= 0 || 2 * voted.length <= votes.length) return
     const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
     const ballot = ballotText(this.ballot)
@@ -199,7 +203,8 @@ export class PassedLog {
     const among = kind === null ? `${oliveDays} are olive-days: ` : ''
     const filling = oliveDays > 1 ? `; ${among}${OLIVE_DAYS}` : ''
     if (kind !== null)
-      // Sweeps are logged at `debug`: while any key has a TTL, one passes each second.
+      // A sweep (the decree that deletes expired keys) is logged only at `debug`: while any key has a TTL, one may pass
+      // each second.
       return this.log[kind === 'sweep' ? 'debug' : 'info'](
         { event: 'decree passed', decree: from, count, kind, ballot, voted, notVoted },
         `passes ${what} (${kind}) in ballot ${ballot}: ${steps(voted)}${filling}`,

@@ -20,9 +20,12 @@ import type { Log } from './log.js'
 /** The most ranges of decrees that one log line lists. */
 const RUNS_MAX = 8
 
-/** Decrees that a ballot has proposed again under B3, and that are not logged yet. */
+/**
+ * Decrees from earlier ballots that a new president has proposed again, as Paxos requires (rule B3), and that are not
+ * logged yet.
+ */
 interface TakenOver {
-  /** The first {@link RUNS_MAX} runs, and one more if there are more. */
+  /** The first {@link RUNS_MAX} ranges of these decrees. One extra entry signals that the list is cut off. */
   readonly runs: { from: number; to: number; readonly oliveDays: boolean }[]
   count: number
 }
@@ -59,7 +62,7 @@ export class ElectionLog {
     for (const record of effects.writes)
       if (record.type === 'Begun') this.hasQuorum(record.ballot, record.quorum, record.from)
     for (const run of effects.takenOver) this.takes(run)
-    // Taking over large decrees needs many steps, so they are logged in one line at the end.
+    // Proposing earlier ballots' decrees again can take many steps, so they are logged in one line at the end.
     for (const notice of effects.notices) {
       if (notice.event === 'stood' || notice.event === 'resigned') this.isTrying = notice.event === 'stood'
       if (notice.event === 'presides') this.logTakenOver(notice.ballot)
@@ -95,7 +98,10 @@ export class ElectionLog {
     this.log.info(fields, `refuses ${of} ${fields.ballot}: it has promised the higher ballot ${fields.promised}`)
   }
 
-  /** Logs a ballot's quorum once, although it is recorded again whenever a later LastVote enlarges it. */
+  /**
+   * Logs a ballot's quorum, only the first time. The core reports the quorum again whenever another priest's promise
+   * (LastVote) enlarges it.
+   */
   private hasQuorum(ballot: Ballot, members: readonly Legislator[], from: number): void {
     if (sameBallot(ballot, this.withQuorum)) return
     this.withQuorum = ballot

@@ -46,8 +46,8 @@ export class ProtocolLog {
   }
 
   /**
-   * Observes one step of the core. Most steps of passing a decree have nothing to log, and return early: with one write
-   * at a time they follow a wait, when CPU caches are cold and any code is slow.
+   * Observes one step of the core. Most steps of passing a decree have nothing to log, and return early. That matters
+   * when writes come one at a time: each step then follows an idle wait, so CPU caches are cold and any code is slow.
    */
   stepped(effects: Effects, event: Event, now: number): void {
     if (effects.now.length === 0 && effects.notices.length === 0 && this.debugLog === null) {

@@ -30,8 +30,8 @@ const ROOM_CHECK_BYTES = 1024 * 1024
  */
 const START_BYTES = 16 * 1024
 /**
- * The first line of a file that was replaced while the priest ran. Readers do not know this type, so they skip checks
- * that may depend on missing lines.
+ * The first line of the new file, if the old one was moved or emptied while the priest ran. Readers do not know the
+ * type `Continued`, and an unknown type makes them skip the checks that need every line.
  */
 const CONTINUED = Buffer.from('{"v":1,"type":"Continued"}\n')
 
@@ -120,8 +120,8 @@ function writeAll(file: number, parts: readonly Uint8Array[]): void {
 const endsWithLine = (file: number, size: number): boolean => read(file, size - 1, 1)[0] === NEWLINE
 
 /**
- * Cuts the end off the last line after a failed write. The priest continues without its messagebook, and readers must
- * not take it for complete.
+ * Deliberately cuts the end off the last line, after a write has failed. The priest continues without recording, and
+ * the broken line tells readers that the file is incomplete.
  */
 function tear(file: number): void {
   try {

@@ -9,8 +9,8 @@ export type BookForm = 'whole' | 'digest'
 const KEPT_BYTES_MAX = 4 * 1024 * 1024
 
 /**
- * Converts decrees to messagebook JSON. The same run of decrees appears in lines for several peers, so its text is
- * cached, weakly keyed by the run's array.
+ * Converts decrees to JSON for the messagebook (the trace of protocol messages). The same array of decrees is sent to
+ * several peers, with a line for each, so its text is cached in a WeakMap.
  */
 export class DecreeTexts {
   private readonly form: BookForm

@@ -51,7 +51,7 @@ interface PriestOfBook {
 /**
  * Returns a function that opens the priest's messagebook (its message trace) once the core has read the ledger. If the
  * file cannot be opened or written, the priest logs an error and continues without it.
- * @param isWanted false once the priest has stopped, when the file may belong to its successor
+ * @param isWanted false once the priest has stopped, when a newly started one may own the file
  * @returns a function that returns null if no messagebook is kept
  */
 export function openMessagebook(
@@ -129,7 +129,7 @@ export class Messagebook {
   private roll: RollChange
   private seq: number
   private pending: PendingLine[] = []
-  /** Timestamp shared by this turn's lines; null before the first line. */
+  /** Timestamp shared by all lines from one iteration of the priest's loop; null before the first. */
   private at: number | null = null
   private hasEnded = false
   private isClosed = false
@@ -148,7 +148,8 @@ export class Messagebook {
 
   /**
    * Records new rolls. Call it after a core step that may have changed the roll, before executing the step's effects. A
-   * readmission keeps the names and gets no line, so older releases can still read the file.
+   * change that keeps the names (a priest rejoins with a new ledger) gets no line, so that older releases can still
+   * read the file.
    */
   followRoll(): void {
     for (const roll of this.options.core.rollsAfter(this.roll.from)) {
@@ -161,7 +162,7 @@ export class Messagebook {
   received(from: Identity, message: Message): void {
     const { core } = this.options
     const { nextBal } = core
-    // Prefer the roll's entry: the peer may have been readmitted with a new incarnation since its handshake.
+    // Prefer the roll's entry for the peer: a decree may have given it a new incarnation number since its handshake.
     const header = headerOf(core.me, 'received', core.seatOf(from) ?? from)
     if (isRecorded(message) && !mayBeWrittenLater(message, nextBal)) this.isUrgent = true
     this.noteMessage(header, message)
@@ -205,12 +206,12 @@ export class Messagebook {
   }
 
   /**
-   * Records the implicit BeginBallot from a president to itself, because its own vote needs a line that names the
-   * quorum and decree. Used only when no BeginBallot to another priest has that information.
+   * Records a BeginBallot from the president to itself, although none is really sent. Every vote in the trace needs a
+   * BeginBallot line that names its quorum and decree. Used only when no BeginBallot to another priest provides that.
    */
   private noteOwnBeginBallot({ ballot, from, decrees }: VoteRun): void {
     const message: BeginBallot = { type: 'BeginBallot', ballot, quorum: this.quorum, upTo: 0, from, decrees }
-    // Write it first, since no other priest's messagebook has this line.
+    // This line must be written before the vote reaches the ledger, since no other priest's trace has it.
     this.isUrgent = true
     this.noteMessage(this.headerTo(this.options.core.me.name), message)
   }
@@ -221,9 +222,9 @@ export class Messagebook {
   }
 
   /**
-   * Called after the turn's other output has been sent, possibly during an fsync. Flushes if a line contains decrees:
-   * those are slow to serialize, and only the president may know them. Lines for votes are too short to be worth their
-   * own write(2), so they wait for the next flush or tick.
+   * Called at the end of a loop iteration, after its other output has been sent. Flushes if a line contains decrees:
+   * those are slow to serialize, so an fsync in progress is a good time, and only the president may know them. Lines
+   * for votes are too short to be worth their own write(2), and wait for the next flush or tick.
    */
   endTurn(): void {
     this.at = null
@@ -317,7 +318,7 @@ export class Messagebook {
 
 const namesOf = (seats: readonly Legislator[]): string => seats.map(({ name }) => name).join()
 
-/** Whether `now` contains a BeginBallot to another priest that covers these votes of the president. */
+/** Whether the outgoing messages (`now`) include a BeginBallot for the decrees of this vote by the president. */
 const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']): boolean =>
   now.some(
     ({ message }) =>
@@ -328,9 +329,9 @@ const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']
   )
 
 /**
- * Whether a message's effects may reach the ledger before its line reaches the messagebook. A crash in between leaves
- * votes in the last promised ballot without a recorded BeginBallot. `audit --trace` tolerates such votes, but no other
- * missing line.
+ * Whether the ledger may be written before this received message's line is. A crash in between leaves a vote whose
+ * BeginBallot is missing from the trace. `audit --trace` tolerates that for votes in the last promised ballot, but no
+ * other missing line.
  */
 const mayBeWrittenLater = (message: RecordedMessage, promised: Ballot | null): boolean =>
   message.type === 'Voted' || (message.type === 'BeginBallot' && sameBallot(message.ballot, promised))

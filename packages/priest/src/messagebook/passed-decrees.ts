@@ -15,14 +15,17 @@ import {
  * received notices and for the priest's own ledger.
  */
 
-/** Limits on the current ballot's decrees that are kept for peers not yet notified that they passed. */
+/** Limits on the decrees that a president keeps until it has told every peer that they passed. */
 const BEGUN_MAX = 4_096
 const BEGUN_BYTES_MAX = 64 * 1024 * 1024
 
 /** The decrees that this priest has proposed in its current ballot, and the commit index last sent to each peer. */
 export class DecreesBegun {
   private ballot: Ballot | null = null
-  /** Decrees are proposed as LastVote replies report them, which may be out of order. */
+  /**
+   * The proposed decrees, by number. A new president may propose them out of order, as the peers' promises (LastVote)
+   * report them.
+   */
   private begun = new OrderedRuns<Run>()
   /** Decrees up to this number were dropped; a resent BeginBallot does not add them again. */
   private droppedTo = 0
@@ -52,8 +55,8 @@ export class DecreesBegun {
 
   /**
    * Records that the commit index `upTo` was sent to a peer.
-   * @returns the kept decrees of this ballot that are newly passed for that peer; null if `upTo` was sent before. Peers
-   * with the same previous index get the same array.
+   * @returns the decrees that this commits for that peer, as far as they are still kept; null if `upTo` was sent
+   * before. Peers with the same previous index get the same array.
    */
   sentPassedUpTo(to: Name, ballot: Ballot, upTo: number): readonly Run[] | null {
     this.turnTo(ballot)
@@ -226,8 +229,8 @@ export class PendingVotes {
 const decreeOf = ({ decree }: NumberedDecree): Decree => decree
 
 /**
- * Returns the consecutive decrees from `passed[i]` on that `vote` covers. If they are the same objects as in the vote,
- * the vote's array is reused, since the messagebook recognises already written decrees by it.
+ * Returns the consecutive decrees, starting at `passed[i]`, whose numbers `vote` covers. If they are the same objects
+ * as in the vote, the vote's array is reused, since the messagebook caches the text of decrees by their array.
  */
 function runOfVote(vote: Run, passed: readonly NumberedDecree[], i: number): Run {
   const from = passed[i]?.number ?? 0

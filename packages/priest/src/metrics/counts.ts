@@ -66,8 +66,8 @@ export class Counts {
   }
 
   /**
-   * Counts an applied decree once, even if the law is rebuilt. A retried write is not counted again: its outcome has
-   * the first attempt's number.
+   * Counts an applied decree, unless a rebuild of the law is repeating it. A retried write is not counted as a write
+   * again; it is recognised by `outcome.number`, which is the first attempt's decree.
    */
   applied(number: number, outcome: DecreeOutcome): void {
     if (number <= this.decree) return

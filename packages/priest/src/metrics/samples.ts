@@ -51,8 +51,8 @@ export class Samples {
     this.look(now)
     const { open } = this
     if (!this.hasCaughtUp) {
-      // Exclude the decrees applied while catching up after a start. They would look like a burst of writes once the
-      // other priests have restarted.
+      // Exclude the decrees applied while catching up after a start. They are old, and the console would show them as a
+      // burst of writes once the other priests have restarted and lost their samples.
       const { decrees, writes } = this.counts
       if (open !== null) open.before = { ...open.before, decrees, writes }
       this.hasCaughtUp = this.ballot !== null && !this.facts.isCatchingUp()

@@ -35,7 +35,7 @@ export class TeamCounts {
     if (reply.type !== 'answer') return
     if (isStoreRefusal(reply.body)) count.refused += 1
     else if (message.type === 'inquiry' && !isVital) count.reads += 1
-    // An empty petition is a closing client's farewell, not a write.
+    // An empty petition only says that the client is closing, and is not a write.
     else if (message.type === 'petition' && message.body.length > 0) {
       count.writes += 1
       count.writtenBytes += message.body.length

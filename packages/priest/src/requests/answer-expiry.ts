@@ -15,15 +15,16 @@ interface ExpiryOptions {
 }
 
 /**
- * Expires the answers that sessions cache for dead clients, which would otherwise keep deleted data in every snapshot
- * and backup. Every priest tracks the age of decrees by its own clock, so a new president need not start over.
+ * Expires the answers that sessions cache for retries. A dead client never acknowledges its answers, so data in them
+ * would stay in every snapshot and backup, even after its deletion. Every priest tracks the age of decrees by its own
+ * clock, so a new president need not start over.
  */
 export class AnswerExpiry {
   private readonly options: ExpiryOptions
   /** The last applied decree number at regular intervals, oldest first. */
   private readonly marks: number[] = []
   private nextMarkAt = Number.NEGATIVE_INFINITY
-  /** No callbacks are needed: if the decree is lost, the next mark proposes another. */
+  /** No callbacks are needed: if the `forget` decree is lost, the next interval proposes another. */
   private readonly proposer: Proposer = {}
   private dueUpTo: number | undefined
 

@@ -28,7 +28,10 @@ export interface CitizenHandlers {
   onReply(connection: CitizenConnection, isFirst: boolean, bytes: number): void
 }
 
-/** One citizen's connection: first a hello, then requests. A turn's replies are normally sent in one frame. */
+/**
+ * One citizen's connection: first a handshake (hello), then requests. Replies from one iteration of the priest's loop
+ * normally share a frame.
+ */
 export class CitizenConnection implements Requester, Watcher {
   readonly isPriest = false
   /** What the citizen's secret permits; null means everything. Replaced when its account gains rights. */
@@ -37,7 +40,7 @@ export class CitizenConnection implements Requester, Watcher {
   gone = false
   /** Number of unanswered requests. */
   openRequests = 0
-  /** The parliament id from the citizen's hello; null if no parliament had answered it before. */
+  /** The id of the parliament that the citizen expects, from its handshake; null if it has not talked to one yet. */
   parliament: string | null = null
   /** The negotiated protocol version; 0 until the hello is accepted. */
   version = 0
@@ -162,7 +165,8 @@ export class CitizenConnection implements Requester, Watcher {
       return
     }
     if (!this.hasSaidHello) throw new BadFrame('hello comes first')
-    // Add the watch credit here, so that it is not lost while the priest is still opening its ledger.
+    // A `more` for all watches grants them more bytes to send (flow control). Record it here, or it would be lost while
+    // the priest is still opening its ledger.
     if (request.type === 'more' && request.id === ALL_WATCHES) this.window = (this.window ?? 0) + request.room
     // Watch messages get no single reply, so they do not count as open requests.
     if (request.type !== 'watch' && request.type !== 'more' && request.type !== 'unwatch') this.openRequests += 1

@@ -47,9 +47,12 @@ import type { RequestTable } from './request-table.js'
 
 /** Maximum number of forwarding priests tracked. Beyond it, the oldest without open requests is evicted. */
 const PRIESTS_MAX = 64
-/** `tick` scans all connections for buffered bytes that no reply caused, at this average rate of connections per ms. */
+/**
+ * `tick` scans all send buffers, since not all bytes in them come from counted replies. It scans this many connections
+ * per ms on average.
+ */
 const LOOKS_PER_MS = 10
-/** Maximum size of a client list, and maximum number of queued requests for one. */
+/** Maximum bytes of a reply that lists this priest's clients, and maximum number of queued requests for such a list. */
 export const CLIENT_LIST_BYTES_MAX = 3 * 1024 * 1024
 export const CLIENT_LISTS_MAX = 64
 /** Maximum number of queued list requests per account or rights entry. */
@@ -72,7 +75,7 @@ export interface DoorOptions {
   readonly me: Name
   /** Further connections are refused. */
   readonly maxConnections: number
-  /** Whether citizens may send strings as attachments after their JSON. */
+  /** Whether citizens may send string values as raw bytes after a request's JSON, instead of inside it. */
   readonly takesAttached?: boolean
   readonly isLastResort?: boolean
   readonly times: Times
@@ -156,8 +159,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Brings this priest's accounts up to date. Reports false without a member, since the priest then knows no accounts
-   * and cannot distinguish a new parliament from a lost disk.
+   * Brings this priest's accounts up to date. Reports false until the priest takes part in a parliament: it knows no
+   * accounts then, but may have lost them with its disk.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const member = this.options.member()
@@ -178,8 +181,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Returns this door for the HTTP API's internal citizens, which skip authentication. Client lists show the HTTP
-   * callers instead of them.
+   * Returns an endpoint without authentication, for the citizens that the HTTP API runs inside this process. Client
+   * lists show the HTTP callers instead of these citizens.
    * @param name the rights entry that applies; null for all rights
    * @param version if given, `name` is an account and this is its version
    */
@@ -201,7 +204,8 @@ export class CitizensDoor implements Door {
       const { rights } = citizen
       if (rights === null) continue
       const now = this.options.access.rightsOf(rights.name, rights.account?.version)
-      // An account's rights can only grow within one version, so the connection can stay.
+      // The account's version is still valid. Taking a right away ends a version, so its rights can only have grown,
+      // and the connection can stay.
       if (now?.account) citizen.rights = now
       else if (now !== rights) citizen.close(CLOSE.GOING, `the rights of ${rights.title} have changed`)
     }
@@ -241,8 +245,9 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Whether several requesters may send requests in one event loop iteration. If so, the turn waits for all of them, so
-   * that they share one fsync. A single citizen's petitions arrive in one frame, so waiting would gain nothing.
+   * Whether more than one citizen or forwarding priest is connected. If so, the priest's loop first collects all
+   * requests of an event loop iteration, so that they share one fsync. A single citizen's petitions arrive in one
+   * frame, so waiting would gain nothing.
    */
   get isShared(): boolean {
     return this.citizens.size + this.priests.size > 1
@@ -277,8 +282,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Returns the requester for a peer's run (`life`). A restarted peer gets a new one, since nobody awaits its earlier
-   * replies.
+   * Returns the requester that represents one run (`life`) of a peer. A restarted peer gets a new one, since it no
+   * longer awaits replies to its earlier requests.
    */
   private forwardingPriest(name: Name, life: Life): ForwardingPriest {
     const known = this.priests.get(name)
@@ -319,18 +324,18 @@ export class CitizensDoor implements Door {
     }
   }
 
-  /** Discards unflushed replies, because the priest has failed in the turn that produced them. */
+  /** Discards unsent replies. The priest failed just after producing them, so they cannot be trusted. */
   dropReplies(): void {
     this.status = null
     for (const citizen of this.citizens) citizen.dropReplies()
   }
 
   /**
-   * Sends this turn's replies to the connected citizens. A lock's next holder is notified before the previous holder is
-   * answered, so its next write does not queue behind that holder's.
+   * Sends the queued replies to the citizens. When a lock changes hands, the next holder is notified before the
+   * previous one is answered. So the next holder's write does not queue behind a new write of the previous one.
    *
-   * Writing to thousands of sockets could delay heartbeats, so after `SENDING_MS_MAX` the rest is deferred to the next
-   * turn, unless the replies take too much memory.
+   * Writing to thousands of sockets could delay heartbeats. So after `SENDING_MS_MAX` the rest waits for the next call,
+   * unless the replies take too much memory.
    * @returns whether all replies were sent
    */
   flush(): boolean {
@@ -381,7 +386,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Resends the welcome after addresses or seats have changed, so that a long-lived connection learns of new priests.
+   * Resends the handshake reply (welcome) after addresses or the roll have changed, so that long-connected citizens
+   * learn of new priests.
    */
   welcomeAgain(): void {
     for (const citizen of this.citizens) if (citizen.version >= ROLL_VERSION) this.welcome(citizen)
@@ -395,8 +401,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Disconnects citizens of older protocol versions, which learn addresses only on connecting. Called when this priest
-   * has lost its seat and may be stopped soon.
+   * Called when this priest was removed from the roll, and may be stopped soon. Disconnects citizens of older protocol
+   * versions, since they learn the other priests' addresses only by reconnecting.
    */
   closeOlder(): void {
     for (const citizen of [...this.citizens])
@@ -450,8 +456,8 @@ export class CitizensDoor implements Door {
     if (asked.type === 'more') return member?.store?.watches.more(citizen, asked)
     if (member === null) return refuse(citizen, asked, this.notReady(asked.id))
     const { requestTable: table, store } = member
-    // Check again, since the citizen may have connected before this parliament was founded. Its session id could belong
-    // to another citizen here.
+    // The check at the handshake may have come before this parliament was founded, so repeat it. A citizen of another
+    // parliament could use a session id that belongs to somebody else here.
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
     const refusal = rights && (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked, store))
@@ -469,8 +475,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Refuses an account's request after catching up, since the right may just have been granted. If that cannot be ruled
-   * out, replies BEHIND so that the citizen retries.
+   * Refuses a request that the account's rights do not allow. The right may only just have been granted, so the priest
+   * first catches up. If that fails or the rights have changed, it replies BEHIND, and the citizen retries.
    */
   private refuseAccount(citizen: CitizenConnection, { id, type }: Request, refusal: ParliamentError): void {
     const { rights } = citizen
@@ -482,8 +488,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Whether another list request may be queued. Some slots are reserved for the main secret, so that an operator can
-   * still find a flooding client.
+   * Whether another request for the client list may be queued. Some slots are reserved for callers with the main
+   * secret, so that an operator can still find a flooding client.
    */
   private hasRoomForList(rights: Rights | null): boolean {
     const { wantedLists } = this

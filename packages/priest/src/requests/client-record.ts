@@ -32,7 +32,9 @@ const KEY_FIELD = new RegExp(`"(?:${KEY_FIELDS.join('|')})"\\s*:\\s*"((?:[^"\\\\
 /** Request bodies that begin or end a lease are shorter than this. */
 const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')
-/** The law's reply to the empty read with which clients check for a majority. It is not counted as a refusal. */
+/**
+ * Clients test for a majority with an empty read, to which the law gives this reply. It is not counted as a refusal.
+ */
 const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
 
 export const isStoreRefusal = (answer: Uint8Array): boolean =>
@@ -60,8 +62,8 @@ export class ClientRecord {
   lastAt: number
   private since: number
   /**
-   * Set on disconnect: when the client last used each main secret. The key `undefined` stands for a rights entry's
-   * secret.
+   * When the client last used each main secret; null while it is connected. The key `undefined` stands for a secret
+   * from the rights file.
    */
   private lastMains: Map<MainSecret | undefined, number> | null = null
   private counts = { ...NO_COUNTS, connects: 1 }
@@ -100,7 +102,7 @@ export class ClientRecord {
   requested(request: Request, now: number, hasKeys: boolean): void {
     if (request.type === 'petition') {
       const { body } = request
-      // An empty petition is a closing client's farewell, not a write.
+      // An empty petition only says that the client is closing, and is not a write.
       if (body.length === 0) return
       this.asked(now, body.length)
       if (!hasKeys) return
@@ -186,7 +188,10 @@ export class ClientRecord {
     this.keeper.left(this)
   }
 
-  /** Records the disconnect as the last use of the secret, since an idle connection still depends on it. */
+  /**
+   * Records the disconnect as the last use of the client's secret. A connection counts as using its secret even while
+   * idle.
+   */
   leftAt(now: number): void {
     this.lastMains = new Map(this.isIntroduced ? this.mainsUsed(now) : [])
   }

@@ -127,7 +127,10 @@ export class Clients implements RecordKeeper {
     return [...this.connected.keys(), ...this.gone.values()]
   }
 
-  /** @param team lists only the clients of this account or rights entry, which also share their leases */
+  /**
+   * @param team if given, only the clients of this account or rights entry are listed. They may see each other's
+   * leases, since they share them
+   */
   list({ most, leases: wanted, only }: ClientsQuestion, team?: string): PriestClients {
     const now = this.options.clock.now()
     const store = this.options.store()
@@ -194,8 +197,8 @@ export class Clients implements RecordKeeper {
   }
 
   /**
-   * Whether the lease may exist and belong to this client. A lease's id is its decree number, which a follower may not
-   * have applied yet.
+   * Whether the lease may exist and belong to this client. A lease's id is the number of the decree that created it, so
+   * one above `store.applied` cannot be checked yet.
    */
   private mayKeep({ entry }: ClientRecord, lease: number, store: StoreFacts | null): boolean {
     return store === null || lease > store.applied || store.law.hasLease(lease, entry)

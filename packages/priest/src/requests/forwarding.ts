@@ -23,9 +23,12 @@ import { type RequestMessage, splitIntoFrames } from './request.js'
 
 /*
  * Header size of a forwarded message. A follower forwards its citizens' requests to the president, which sends the
- * replies back. Both travel as opaque parts in the messenger's frames: one byte for the kind, the follower's `Life`,
- * then a frame as on a citizen's connection. For a rights entry, its name precedes the frame, where no citizen can
- * forge it. For an account, the name is followed by a space and the account version (stamp).
+ * replies back. Both have this layout:
+ * 1. One byte for the kind.
+ * 2. The id of the follower's current run (`Life`).
+ * 3. For requests with restricted rights, the name of those rights, placed here so that no citizen can forge it. An
+ *    account's name is followed by a space and its version.
+ * 4. A frame as on a citizen's connection.
  */
 
 export const FORWARDED_HEAD_BYTES = 1 + 8
@@ -146,8 +149,8 @@ export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
  */
 const IDS_KEPT = 32_768
 /**
- * Backpressure threshold for a link that is busy with replies. Answers to all of that priest's clients queue behind
- * these bytes.
+ * While the connection to a forwarding priest is busy with replies, its reads wait once this many bytes are unsent.
+ * Answers to all of that priest's clients queue behind these bytes.
  */
 const LINK_UNREAD_BYTES_MAX = 256 * 1024
 
@@ -183,8 +186,8 @@ export class ForwardingPriest implements Requester {
   }
 
   /**
-   * The lower threshold applies only while replies are heavy, since the link's buffer also holds decrees, which alone
-   * must not block reads.
+   * How many bytes may be unsent before this priest's reads must wait. The lower limit applies only after many recent
+   * replies: the buffer also holds decrees, which alone must not block reads.
    */
   get unreadBytesMax(): number {
     return this.recentBytes > LINK_UNREAD_BYTES_MAX ? LINK_UNREAD_BYTES_MAX : READS_BYTES_MAX
@@ -219,8 +222,8 @@ export class ForwardingPriest implements Requester {
   flush(): void {
     if (this.replies.length === 0) return
     if (!this.gone) {
-      // Keep the replies while our outgoing connection reconnects; requests arrive on a separate one that may still be
-      // up.
+      // Keep the replies while our connection to that priest is down. Its requests arrive on a separate connection that
+      // may still be up, so it may still await them.
       if (!this.carrier.isConnected(this.name) && !this.isCongested) return
       for (const replies of splitIntoFrames(this.replies))
         this.carrier.forward(this.name, encodeForwardedReplies(this.life, replies))

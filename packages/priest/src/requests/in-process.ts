@@ -13,8 +13,8 @@ const PORT = 1
 const LARGE_FRAME_BYTES = 32 * 1024
 
 /**
- * Creates an in-memory network that leads to the priest's door for citizens.
- * @param endOfTurn calls back soon, but not in the same turn
+ * Creates an in-memory network that leads to the priest's endpoint for citizens.
+ * @param endOfTurn calls back soon, like `setImmediate`
  */
 export function reachableHere(
   clock: Clock,
@@ -25,8 +25,8 @@ export function reachableHere(
   const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
-    // The citizen runs on the priest's thread, so defer large frames once the turn's time is used up. They count as
-    // unread meanwhile, as on a slow network.
+    // The citizen runs on the priest's thread, and could block it. So once this event loop iteration has used up its
+    // time, large frames wait for the next. They count as unread meanwhile, as on a slow network.
     const run = () => {
       if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
       else if (!isCancelled) call()

@@ -10,9 +10,9 @@ const LIMITED_MS = 1_000
 type Refusal = Extract<CitizenReply, { type: 'error' }>
 
 /**
- * Keeps rate-limited accounts from filling a follower's shared forwarding queue. Only the president enforces the
- * limits, so every retry must queue for the link. A write that exceeds the space allowed for such accounts gets the
- * president's last refusal, which clients of all releases retry.
+ * Keeps rate-limited accounts from filling the queue of writes that a follower forwards. Only the president enforces
+ * rate limits, so every retry of a refused write passes through that queue. Such accounts get only part of it. When
+ * that part is full, the follower itself repeats the president's last refusal, which clients of all releases retry.
  */
 export class LimitedForwards {
   private readonly options: Pick<RequestOptions, 'clock' | 'limits'>

@@ -143,7 +143,8 @@ export class OpenRequests {
    * attempt's tag.
    */
   tag(request: PendingRequest, now: number, tag: Tag = this.nextTag++): Tag {
-    // An answered request must not be sent: its citizen may have been told that nothing was written.
+    // A request that already has a reply must not be proposed or forwarded: its citizen may have been told that nothing
+    // was written.
     invariant(!request.done && request.tag === null, 'a request that has a reply, or is under way, is not sent')
     request.tag = tag
     request.sentAt = now
@@ -192,15 +193,16 @@ export class OpenRequests {
     subtract(this.bytesByClient, client, request.bytes)
     if (request.isVital) subtract(this.vitalByClient, client, 1)
     this.options.onReplied(request, reply)
-    // An empty petition is a closing client's farewell, not a write.
+    // An empty petition only says that the client is closing, and is not a write.
     const written = request.message.type === 'petition' ? request.message.body.length : 0
     if (written > 0 && reply.type === 'answer' && !isStoreRefusal(reply.body)) request.requester.record?.passed(written)
     request.requester.reply(request.isDetached ? this.toDetached(request, reply) : reply)
   }
 
   /**
-   * Turns TOO_LARGE into a retryable BEHIND for a read that `detach` converted to JSON. Only a value written as an
-   * attachment can be too long for JSON, so the feature level has since risen and a retry will succeed.
+   * Adjusts the reply to a read that `detach` converted to plain JSON because our feature level was too low for raw
+   * values. Only a value written raw can be too large for JSON. So TOO_LARGE means that the level has since risen, and
+   * it becomes BEHIND, which the citizen retries.
    */
   private toDetached({ message: asked }: PendingRequest, reply: CitizenReply): CitizenReply {
     if (asked.type !== 'inquiry' || reply.type !== 'error' || reply.code !== 'TOO_LARGE') return reply

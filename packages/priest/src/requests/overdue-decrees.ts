@@ -10,8 +10,9 @@ const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
   asked.type === 'petition' ? JSON.stringify([owner, asked.session, asked.seq]) : null
 
 /**
- * Decrees that this priest has proposed and whose petitions timed out before they passed. A retry waits for the
- * existing decree, since a second one would queue behind it on the slow link or disk and yield the same answer.
+ * Decrees that this priest has proposed and whose petitions timed out before they passed. The citizen's retry waits for
+ * the existing decree. A second decree would only queue behind the first on the slow link or disk, and yield the same
+ * answer.
  */
 export class OverdueDecrees {
   private readonly byPetition = new Map<string, OverdueDecree>()
@@ -41,8 +42,8 @@ export class OverdueDecrees {
   }
 
   /**
-   * Must be called when the recorded numbers may be taken by other decrees, or retries would get those decrees'
-   * answers.
+   * Forgets all decrees. Must be called whenever their numbers may go to other decrees, or a retry would get another
+   * decree's answer.
    */
   clear(): void {
     this.byPetition.clear()

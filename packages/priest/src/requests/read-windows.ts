@@ -20,9 +20,9 @@ interface ReadWindow {
 }
 
 /**
- * Limits each citizen's forwarded reads in flight. Answers cannot be throttled once requested, and on the shared link
- * they delay those of all other citizens. An answer's size is unknown in advance, so it is estimated from the previous
- * one.
+ * Limits each citizen's forwarded reads in flight, by the expected size of their answers. Once requested, answers
+ * cannot be throttled, and they delay all other citizens' answers on the connection from the president. Each answer's
+ * size is estimated from the previous one.
  */
 export class ReadWindows {
   private readonly windows = new WeakMap<Requester, ReadWindow>()
@@ -44,7 +44,7 @@ export class ReadWindows {
     return window.client
   }
 
-  /** Removes a finished read from its citizen's window. */
+  /** Subtracts a finished read from the bytes that its citizen expects. */
   leave(request: PendingRequest): void {
     if (request.expectedBytes === 0) return
     this.windowOf(request.requester).bytes -= request.expectedBytes
@@ -59,7 +59,8 @@ export class ReadWindows {
   }
 
   /**
-   * Whether the read spent most of its time queued here behind answers to its own citizen, so that load made it late.
+   * Whether a late read was delayed by this limit: it spent most of its time queued here, while its citizen was still
+   * receiving earlier answers.
    */
   hasHeldBack({ requester, deadline, sentAt, tag, message: asked }: PendingRequest): boolean {
     if (tag !== null && deadline - sentAt > asked.left / 2) return false

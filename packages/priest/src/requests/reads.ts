@@ -25,19 +25,19 @@ import {
 const GATHERING_WATCHERS_MIN = 16
 const GATHERING_MS = 50
 /**
- * With at least this many watchers, `GATHERING_MS` is doubled. That saves a seventh of an idle fleet's cost; longer
- * saves no more.
+ * With at least this many watchers, `GATHERING_MS` is doubled. That saves a seventh of the cost of serving many idle
+ * watchers; a longer wait saves no more.
  */
 const FLEET_WATCHERS_MIN = 256
 
 /**
  * Handles the requests that are answered from the law without a decree.
- * - Linearizable inquiries go to the president's core, which calls `confirmed` once a heartbeat round or a follower's
- *   vouch shows that it still presides. They are answered when the law has applied that read index.
+ * - Linearizable inquiries go to the president's core. It calls `confirmed` once heartbeat answers, or the forwarding
+ *   follower's own statement, show that it still presides. They are answered when the law has applied that read index.
  * - Any priest answers inquiries of level `local` and `at-least`, the latter once its law has caught up.
  * - An inquiry into an earlier state is answered by the priest that keeps a copy of that state.
- * - The freshness check of a mirror (a client-side copy) is answered by the priest that serves its watch, after all
- *   changes up to the president's read index.
+ * - A mirror (a client-side copy) checks that it is up to date with an empty inquiry. The priest that serves its watch
+ *   answers, after sending all changes up to the president's read index.
  *
  * scheduler.ts describes the queues and the order of service.
  */
@@ -88,7 +88,9 @@ export class Reads {
     else this.queue.push(request)
   }
 
-  /** Whether this is the empty read with which a citizen that watches here checks that its mirrors are up to date. */
+  /**
+   * Whether this is the empty read with which a citizen that has watches here checks that it has received all changes.
+   */
   isOfMirror({ message: asked, requester }: PendingRequest): boolean {
     if (asked.type !== 'inquiry' || asked.level !== 'linearizable' || asked.copy !== undefined) return false
     const standing = isEmptyQuestion(asked.body) ? this.options.watches?.standingOf(requester) : undefined
@@ -96,8 +98,9 @@ export class Reads {
   }
 
   /**
-   * Batches the request if it is a watcher's check or lease renewal and there are many watchers. @returns whether it
-   * did
+   * With many watchers, delays a watcher's periodic empty read or lease renewal briefly, so that many share one
+   * heartbeat round.
+   * @returns whether the request was delayed
    */
   gathers(request: PendingRequest): boolean {
     const { watches } = this.options
@@ -162,7 +165,8 @@ export class Reads {
     )
     for (const request of requests) {
       const { effect, vouch } = request
-      // A follower's vouch can confirm a plain read, but a lease renewal (`effect`) needs a heartbeat round.
+      // `vouch` is the forwarding follower's statement that it has promised no higher ballot. It can confirm a plain
+      // read, but a lease renewal (`effect`) needs a heartbeat round.
       if (effect === null && vouch !== null) {
         vouched.push({ tag: this.open.tag(request, now), vouch })
         continue
@@ -185,14 +189,15 @@ export class Reads {
     invariant(!becomesDecree(request.message), 'a request that needs a decree is not answered without one')
     if (request.effect !== null && this.failIfStale(request)) return
     if (request.effect !== null) this.narrowRenewal(request)
-    // Requeue a renewal that cannot be applied: a new ballot or a decree may have intervened since the round began.
+    // Requeue a lease renewal that cannot take effect now. A new ballot or a decree may have intervened since the
+    // heartbeats were sent.
     if (request.effect !== null && !request.effect.carryOut()) return this.push(request)
     if (!this.failIfWentBack(request, atLeast)) this.answer(request, atLeast)
   }
 
   /**
-   * Rechecks which leases an account may renew, since the forwarding priest cannot check that while its law is being
-   * rebuilt.
+   * Removes from a renewal the leases that its account may not renew. The forwarding priest checks that too, but cannot
+   * while its law is being rebuilt.
    */
   private narrowRenewal(request: PendingRequest): void {
     const { law, store } = this.options
@@ -281,15 +286,15 @@ export class Reads {
       return this.open.fail(request, lawThrew(lawName, outcome.why))
     }
     if (this.failIfWentBack(request, outcome.number)) return
-    // The inquiry's decree precedes the one that its citizen requires (`seen`), so evaluate it again.
+    // This answer is older than a decree that the citizen has already seen (`seen`), so evaluate the inquiry again.
     if (request.message.type === 'inquiry' && outcome.number < request.message.seen) return this.answer(request, 0)
     if (request.requester.isCongested) return this.open.fail(request, repliesUnread(me))
     this.open.answer(request, outcome.number, outcome.bytes)
   }
 
   /**
-   * Fails the read if its citizen has seen a decree above `number`, which bounds everything answered before the read.
-   * That means that the parliament was rolled back.
+   * Fails the read if its citizen has seen a decree above `number`. Nothing answered before this read can have a higher
+   * number, so the parliament must have been rolled back.
    */
   private failIfWentBack(request: PendingRequest, number: number): boolean {
     const { message: asked } = request

@@ -97,8 +97,8 @@ export class RequestTable {
   }
 
   /**
-   * Converts a body with attached strings to plain JSON, for older feature levels. @returns an error if the result is
-   * too large
+   * Converts a body whose string values follow its JSON as raw bytes into plain JSON, for older feature levels.
+   * @returns an error if the result is too large
    */
   private detach(request: PendingRequest): ParliamentError | null {
     const { message: asked } = request
@@ -144,8 +144,8 @@ export class RequestTable {
   }
 
   /**
-   * Refuses all requests of a rights entry below `RIGHTS_LEVEL`, where the law cannot separate what different entries
-   * own.
+   * Below feature level `RIGHTS_LEVEL`, refuses all requests of callers with restricted rights, since the law cannot
+   * yet record who owns what.
    */
   refusalForOwner(owner: string | null): ParliamentError | null {
     const refusal = owner === null ? null : refusalBelow(RIGHTS_LEVEL, this.options)
@@ -160,13 +160,13 @@ export class RequestTable {
   }
 
   /**
-   * Queues a request without scheduling a turn: one that the core or president has just refused would immediately be
-   * refused again.
+   * Queues a request, but does not wake the loop. The core or the president may just have refused this request, and
+   * would immediately refuse it again.
    */
   private enqueue(request: PendingRequest): void {
     const { message: asked } = request
     const state = earlierStateOf(asked)
-    // The only priest that keeps this state cannot be asked from here.
+    // The request reads an old state that only one other priest keeps, and that priest cannot be asked from here.
     if (state !== undefined) this.open.fail(request, stateGone(state))
     else if (isLocalInquiry(asked)) this.reads.local.push(request)
     else if (becomesDecree(asked)) this.writes.push(request)
@@ -199,7 +199,7 @@ export class RequestTable {
     const [before, { presidentName }] = [this.president, this.options.core]
     if (presidentName === null || presidentName === before) return
     this.president = presidentName
-    // Skip reads of an earlier state: they go to the priest that keeps it, whoever presides.
+    // Skip the later pages of lists: they go to the priest that keeps the list's state, whoever presides.
     for (const request of this.open.byTag.values())
       if (before !== null && request.forwardedTo === before && earlierStateOf(request.message) === undefined)
         this.giveUp(request, `${presidentName} has replaced the president ${before}`)
@@ -245,8 +245,8 @@ export class RequestTable {
   }
 
   /**
-   * Whether the requests in flight have reached `room` times their limit. Including the reserve, the limit must stay
-   * within OPEN_REQUESTS_MAX, above which the receiver refuses.
+   * Whether the requests in flight have reached `room` times their limit. `room` is at most `1 + RESERVED_PART`, and
+   * even then the count must stay within OPEN_REQUESTS_MAX, above which the receiver refuses.
    */
   private hasForwardedAll(room: number): boolean {
     const { byTag, underWayBytes } = this.open
@@ -399,9 +399,9 @@ export class RequestTable {
   }
 
   /**
-   * Returns the error for an inquiry whose citizen has seen a decree not known here to have passed; otherwise null. The
-   * president holds such an inquiry until its deadline, so the forwarding priest times out. NO_MAJORITY would be wrong
-   * while a president is in contact, since it would have resigned without a majority.
+   * Returns the error for a timed-out inquiry whose citizen has seen a decree beyond those known here to have passed;
+   * otherwise null. The president holds such an inquiry until its deadline, so it times out at the forwarding priest.
+   * The usual NO_MAJORITY would be wrong: a president is heard, and without a majority it would have resigned.
    */
   private aheadOfParliament({ message: asked }: PendingRequest): ParliamentError | null {
     const { core, me } = this.options

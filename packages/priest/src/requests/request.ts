@@ -34,7 +34,7 @@ export interface PendingRequest {
   isCharged?: true
   /** Its body is a view into the frame in which it arrived, until {@link releaseFrame} copies it. */
   message: RequestMessage
-  /** Set if the body had attached strings, which this priest converted to plain JSON. */
+  /** Set if the body had string values as raw bytes, which this priest converted to plain JSON. */
   isDetached?: true
   /** The request's size for byte limits. */
   bytes: number
@@ -64,7 +64,9 @@ export interface PendingRequest {
    * Whether this is a lease renewal or connectivity check that uses reserved capacity. It waits for no other request.
    */
   isVital: boolean
-  /** Estimated answer size, charged to the citizen's read window while the request is forwarded. */
+  /**
+   * Estimated answer size. While the request is forwarded, this counts towards its citizen's limit on reads in flight.
+   */
   expectedBytes: number
 }
 
@@ -100,9 +102,10 @@ export const pendingRequest = (
 })
 
 /**
- * Identifies a request's client for fair scheduling. A forwarded petition is identified by its session, and a forwarded
- * inquiry by the negated number that the follower gave the connection. A follower's other requests, and inquiries from
- * releases before 0.8, count as one client.
+ * Identifies a request's client, for fair scheduling. For forwarded requests, the client is:
+ * - for a petition, its session;
+ * - for an inquiry, the number that the follower gave the citizen's connection, negated;
+ * - otherwise, and for inquiries from releases before 0.8, the follower itself.
  */
 function clientOf(requester: Requester, asked: RequestMessage): Client {
   if (!requester.isPriest) return requester
@@ -128,7 +131,7 @@ export function becomesDecree(asked: RequestMessage): boolean {
 
 /**
  * The decree that a request becomes.
- * @param time parliament time, ms
+ * @param time the president's timestamp for the decree, ms
  * @param level the feature level of the parliament
  * @param nextUnique the next number that no other priest uses, for requests without a session
  */
@@ -171,10 +174,11 @@ export function envelopeOf(
 const sessionIdOf = (unique: number): number => SESSION_ID_MIN + (unique % SESSION_ID_MIN)
 
 /**
- * Lets the frame of a long-waiting request be freed. A body is a view into its frame (up to 2 MiB from a citizen, 16
- * MiB from a priest), whose other requests may long be answered. Called for each open request at every deadline check.
- * From the second check on, 100 to 200 ms after arrival, the body is copied if it retains more than twice
- * `request.bytes`. Most requests are answered before that.
+ * Copies the body of a long-waiting request, so that the frame it arrived in can be freed. A body is a view into that
+ * frame, which has up to 2 MiB from a citizen and 16 MiB from a priest.
+ *
+ * Called for each open request at every deadline check. Copying begins at the second check, 100 to 200 ms after
+ * arrival, when most requests are already answered. It is done only if the frame exceeds twice `request.bytes`.
  */
 export function releaseFrame(request: PendingRequest): void {
   if (!request.wasOpenAtLastCheck) {
@@ -244,8 +248,8 @@ export function bodyTooLarge({ message: asked, owner, stamp }: PendingRequest): 
 }
 
 /**
- * Maximum answer size. One such answer, a peer's unread replies (REPLIES_BYTES_MAX) and concurrent decrees together fit
- * in the messenger's per-peer buffer, which silently drops any excess.
+ * Maximum answer size. The messenger's buffer for a peer silently drops any excess. It must therefore hold one such
+ * answer, the peer's unread replies (REPLIES_BYTES_MAX) and the decrees in flight together.
  */
 export const ANSWER_BYTES_MAX = 2 * 1024 * 1024
 

@@ -2,7 +2,8 @@ import type { Client } from '../scheduler.js'
 import { becomesDecree, type PendingRequest } from './request.js'
 
 /**
- * Bytes of writes that a client may have in flight while others read. Scaled up if the fastest write exceeds WINDOW_MS.
+ * Bytes of writes that a client may have in flight while others read. If even the fastest recent write took longer than
+ * WINDOW_MS, the limit grows in proportion.
  */
 const WRITE_WINDOW_BYTES = 128 * 1024
 const WINDOW_MS = 8
@@ -11,16 +12,17 @@ const WRITE_BYTES = 768
 /** For this many ms after a read, more reads are expected. */
 const READER_MS = 1_000
 /**
- * The fastest write is tracked over this period and the previous one only, since the latency to a majority can
+ * The lowest write latency is taken from the last two periods of this length only, since the latency to a majority can
  * increase.
  */
 const PERIOD_MS = 2_000
 
 /**
  * Limits each client's writes in flight while other clients read. A linearizable read queues behind all writes in
- * flight, on the links and in each priest's loop. The president's pipeline allows that to take 100 ms, which suits only
- * pure write loads. With distant priests or slow disks, a write spends most of its time blocking nobody, so the window
- * grows with the fastest write's latency.
+ * flight, on the network and in each priest's loop. Without this limit, that could take 100 ms.
+ *
+ * With distant priests or slow disks, a write spends most of its time in transit or syncing, where it blocks no read.
+ * So the limit grows with the lowest recent write latency.
  */
 export class WriteWindows {
   private readonly underWay = new Map<Client, number>()

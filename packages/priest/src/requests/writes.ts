@@ -36,9 +36,10 @@ const NO_BYTES = new Uint8Array(0)
 
 /**
  * Handles the requests that become decrees: petitions, session openings, and inquiries of level `decree`. The president
- * passes them to its core, `proposed` records their numbers, and `applied` replies. A retry waits for an earlier
- * attempt's decree if that is known to be in flight. Otherwise it is proposed again: the law deduplicates by session
- * and sequence number, and repeats the first answer.
+ * passes them to its core, `proposed` records their numbers, and `applied` replies.
+ *
+ * A retry waits for an earlier attempt's decree if that is known to be in flight. Otherwise it is proposed again: the
+ * law deduplicates by session and sequence number, and repeats the first answer.
  */
 export class Writes {
   /** Requests waiting for a president, or for space in its pipeline. */
@@ -57,7 +58,10 @@ export class Writes {
    * identical decrees, and a passed decree matches only one request.
    */
   private readonly nextUnique: () => number
-  /** Whether a queued write needs `store.prepare` first. The whole queue waits for that, to preserve order. */
+  /**
+   * Whether a queued write must wait for an internal decree, which `store.prepare` proposes. The whole queue waits with
+   * it, to preserve order.
+   */
   private needsPreparing = false
   private hasTtl = false
   private proposedAt = Number.NEGATIVE_INFINITY
@@ -84,8 +88,8 @@ export class Writes {
 
   push(request: PendingRequest): void {
     const earlier = this.overdue.takeFor(request)
-    // Only a president waits for the earlier attempt. A former one forwards the retry, since its own law may be blocked
-    // on a hung disk.
+    // Only a president lets the retry wait for the earlier attempt's decree. A former president forwards it, since a
+    // hung disk may keep its own law from applying that decree.
     if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     if (this.options.core.presides && this.refusedByAccount(request)) return
@@ -104,7 +108,8 @@ export class Writes {
   propose(): void {
     const { queue, open } = this
     const { core, loop, clock, time, law, store, ownLaw, me } = this.options
-    // Only the president refuses petitions for full disks, since a decree costs every disk the same.
+    // Only the president refuses petitions because disks are full. Every priest stores every decree, so it does not
+    // matter which one the citizen asked.
     if (core.refusesForDiskSpace) {
       for (const request of queue) if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) open.fail(request, diskFull(me))
       // The remaining requests need no `store.prepare`, which could not propose on full disks anyway.
@@ -171,8 +176,8 @@ export class Writes {
 
   /**
    * Whether to delay proposing, so that petitions arriving during a batch share the next one (group commit). They wait
-   * until the previous batch has passed and is synced here, but at most `GATHER_MS`: with a distant majority or a slow
-   * disk, batches overlap.
+   * until the previous batch has passed and is synced here, but at most `GATHER_MS`. So with a distant majority or a
+   * slow disk, several batches are in flight.
    */
   private waitsForBatch(): boolean {
     const now = this.options.clock.now()
@@ -184,8 +189,9 @@ export class Writes {
   }
 
   /**
-   * Refuses a petition with less time left than twice the last write's latency, since its citizen might not learn the
-   * outcome in time. A petition with at least half of its time left is never refused, since a retry would not get more.
+   * Under load, refuses a petition whose deadline is nearer than twice the last write's latency: its citizen might not
+   * learn the outcome in time. A petition that still has half of its original time is never refused, since a retry
+   * would hardly have more.
    */
   refusedAsLate(request: PendingRequest, now: number): boolean {
     if (!becomesDecree(request.message) || !this.waitedForOthers(request)) return false

@@ -48,7 +48,10 @@ export class Access {
     return this.secrets.filter(({ name }) => name === null)
   }
 
-  /** Looks up `secret` among the main secrets, but only during a rotation, when several are accepted. */
+  /**
+   * Returns the accepted main secret that equals `secret`. Returns undefined unless a rotation is in progress, that is,
+   * several main secrets are accepted.
+   */
   beingReplaced(secret: string | undefined): AcceptedSecret | undefined {
     return secret !== undefined && this.mainSecrets.length > 1 ? this.keyring?.mainOf(secret) : undefined
   }

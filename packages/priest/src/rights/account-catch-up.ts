@@ -30,8 +30,8 @@ interface Round {
 }
 
 /**
- * Brings this priest's accounts up to date before it refuses a secret or a request. An account change that allows it
- * may already have been acknowledged to its caller without being applied here.
+ * Brings this priest's accounts up to date before it refuses a secret or a request. Otherwise a lagging priest could
+ * refuse what an account change has just allowed, although that change was already acknowledged.
  */
 export class AccountCatchUp {
   private readonly options: AccountCatchUpOptions
@@ -78,8 +78,8 @@ export class AccountCatchUp {
   }
 
   /**
-   * Whether the parliament appears to have no accounts. If so, a wrong secret must be reported as wrong even during an
-   * outage.
+   * Whether the parliament appears to have no accounts. Catching up then cannot make a secret valid, so a wrong one is
+   * reported as wrong even during an outage.
    */
   private get seemsWithoutAccounts(): boolean {
     const { law, isBehind } = this.options

@@ -18,8 +18,8 @@ export interface AccountLimitsOptions {
 }
 
 /**
- * One session opening per this many ms is exempt from the rate limit, since a client needs a session to release
- * anything.
+ * An account that is over its rate limit may still open one session per this many ms, since a client needs a session to
+ * release a lock or lease.
  */
 const SPARE_SESSION_MS = 1_000
 
@@ -65,8 +65,8 @@ export class AccountLimits {
   charge(request: LimitedRequest): ParliamentError | null {
     const { stamp, message } = request
     const accounts = this.options.accounts()
-    // A new president may not have applied this account version (`stamp`) yet. The executor checks it when applying the
-    // decree.
+    // `stamp` is the account version that the client authenticated with. A new president may not know it yet, and lets
+    // the request through: the law checks it when applying the decree.
     if (stamp === undefined || stamp > accounts.lastVersion) return null
     const account = accounts.withVersion(stamp)
     if (account === undefined) return staleStamp()
@@ -105,8 +105,8 @@ export class AccountLimits {
       if (!earlier.done) break
       use.releases.delete(key)
     }
-    // Exempt one release at a time: until the law has applied it, any number of duplicates would seem to release
-    // something too.
+    // Exempt only one request per lock or lease. Until the law has applied the release, each duplicate would also look
+    // like a real release, and bypass the limit.
     if (use.releases.get(freed)?.done === false) return false
     use.releases.set(freed, request)
     return true

@@ -58,8 +58,8 @@ export function programsOn(main: MainSecret, records: readonly ClientRecord[], a
 }
 
 /**
- * Excludes `parliament charter`, which probes with every secret, and connections without a hello yet, which could be
- * such probes.
+ * Whether a connection counts as a user of its secret. The command `parliament charter` does not, since it only tries
+ * out every secret. Nor does a connection before its handshake, which could be that command's.
  */
 const isUser = ({ isIntroduced, name }: ClientRecord): boolean => isIntroduced && name !== 'parliament charter'
 

@@ -16,9 +16,7 @@ type Use = Omit<SecretUse, 'agoMs'> & { readonly at: number }
 
 /** This priest's observations of one account's secret rotation. */
 interface Rotation {
-  /**
-   * The older secret's salt, which identifies it: narrowing an account's rights changes the version but not the salt.
-   */
+  /** Identifies the older secret. Its version would not do, since that changes when the account loses a right. */
   readonly salt: string
   readonly firstVersion: number
   /** The time since which every use has been recorded. */
@@ -35,7 +33,10 @@ interface Rotation {
 export class OlderSecrets {
   private readonly clock: Clock
   private byAccount: ReadonlyMap<string, Rotation> = new Map()
-  /** When each peer was last connected. The uses recorded by a peer that has left the roll are lost. */
+  /**
+   * When each peer was last connected. Each priest records only its own clients, so a peer that has gone may have seen
+   * uses that nobody else knows of.
+   */
   private readonly peers = new Map<Name, number>()
 
   constructor(clock: Clock) {
@@ -54,7 +55,7 @@ export class OlderSecrets {
     this.byAccount = rotations
   }
 
-  /** Records a disconnect as a use of the secret, since an idle connection still depends on it. */
+  /** Records a disconnect as the last use of the secret. A connection counts as using its secret even while idle. */
   left(user: User): void {
     const rotation = this.rotationOf(user)
     if (rotation === undefined) return
@@ -96,8 +97,8 @@ export class OlderSecrets {
   }
 
   /**
-   * Returns the rotation whose older secret this connection uses. The version is compared because connections with a
-   * revoked secret may close after the next rotation has begun.
+   * Returns the rotation whose older secret this connection uses. A connection left over from the previous rotation may
+   * close only after the next has begun; comparing versions excludes it.
    */
   private rotationOf({ entry, secret }: User): Rotation | undefined {
     if (entry === null || !secret?.isOlder || secret.version === undefined) return undefined

@@ -11,14 +11,17 @@ const PREFIXES_SHOWN_MAX = 3
 
 /** What the rights of an account have besides prefixes. */
 export interface AccountFacts extends Pick<AccountRights, 'rate' | 'bandwidth'> {
-  /** The account version, with which the account's requests are stamped. */
+  /** The version of the account's secret. Requests carry it, so that they can be refused once it is revoked. */
   readonly version: number
 }
 
 /** The prefixes under which one rights entry or account may read and write. They apply to keys and lock names. */
 export class Rights {
   readonly name: string
-  /** Includes the write prefixes, since `cas` and conditions reveal values. */
+  /**
+   * The readable prefixes. They include the writable ones, since a conditional write such as `cas` reveals the value
+   * anyway.
+   */
   readonly read: readonly string[]
   readonly write: readonly string[]
   /** Null for an entry of the rights file. */

@@ -49,7 +49,8 @@ export const toDefinedLawBody: BodyRule = (type, body, rights) => {
 
 export const toKeyValueBody: BodyRule = (type, body, rights) => {
   if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
-  // Later pages of a list are checked here too, since their query could ask the retained state for any key.
+  // Later pages of a list are checked here too. They read a retained copy of the whole store, so they could ask for any
+  // key.
   return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
 }
 
@@ -80,9 +81,12 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
 }
 
 /**
- * Returns the error for a forbidden request. Older citizens would treat FORBIDDEN as a bad frame, so they get other
- * codes. Reads get REFUSED_BY_LAW, since an older watch with `after` reads the key `-` and ends on any other final
- * code. Writes get BAD_REQUEST, since REFUSED_BY_LAW would deny that an earlier attempt may have passed.
+ * Returns the error for a forbidden request. Older citizens cannot parse the code FORBIDDEN, so they get another:
+ * - Reads get REFUSED_BY_LAW. An older watch with `after` first reads the key `-`, and any other final error would end
+ *   that watch.
+ * - Writes get BAD_REQUEST. REFUSED_BY_LAW would claim that nothing was written, but an earlier attempt may have
+ *   passed.
+ *
  * @param version the citizen's protocol version
  */
 export function forbidden({ type }: Request, { title }: Rights, objection: string, version: number): ParliamentError {
@@ -94,8 +98,9 @@ export function forbidden({ type }: Request, { title }: Rights, objection: strin
 const TOLD_RIGHTS_CHARS_MAX = 128 * 1024
 
 /**
- * Returns the status as a restricted client may see it. Digests are removed, since they allow guessing others' short
- * values, and so are unreadable prefixes, which reveal key names.
+ * Returns the status as a restricted client may see it. Digests (checksums) are removed, since the client could use
+ * them to test guesses of other clients' short values. Prefixes that it may not read are removed, since they reveal key
+ * names.
  */
 export function statusFor(
   rights: Rights,

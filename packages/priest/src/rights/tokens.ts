@@ -57,7 +57,8 @@ export class Tokens {
   private hold(secret: AcceptedSecret, end: () => void): () => void {
     const { name, version } = secret
     const release = secret.hold(end)
-    // Accounts need no such check: one that loses a prefix gets new versions, which revokes its accepted secrets.
+    // Only an entry of the rights file needs a check for changed prefixes. When an account loses a prefix, its old
+    // secrets are revoked, which already calls `end`.
     if (name === null || version !== undefined) return release
     const rights = this.access.rightsOf(name)
     const check = () => this.access.rightsOf(name) === rights || end()

@@ -4,8 +4,8 @@ import { keepLatest, type Tally, tally } from '../law/tally.js'
 
 /**
  * Tracks the peers' snapshots. A snapshot is agreed, and usable, only once a majority of the roll has the same bytes.
- * The digests of decrees and answers (law/digest-comparison.ts) do not cover the state, so a value corrupted in memory
- * shows only in a snapshot.
+ * This keeps a value that was corrupted in one priest's memory from spreading. The running checksums
+ * (law/digest-comparison.ts) would miss it, since they cover only decrees and answers.
  */
 export class SnapshotAgreement {
   private readonly me: Birth
@@ -32,12 +32,12 @@ export class SnapshotAgreement {
     return roll.every(({ birth }) => birth === this.me || this.received.get(birth)?.some(isSame) === true)
   }
 
-  /** Whether a peer has an agreed snapshot that includes this decree. */
+  /** Whether a peer has a majority-agreed snapshot at or after this decree. */
   isGivenByOthers(decree: number): boolean {
     return [...this.received.values()].some((snapshots) => includes(snapshots, decree))
   }
 
-  /** Whether each priest of a majority has an agreed snapshot that includes this decree. */
+  /** Whether a majority of the priests each have an agreed snapshot at or after this decree. */
   isGivenByMajority(decree: number, own: readonly SnapshotInfo[], roll: readonly Seat[]): boolean {
     const gives = (birth: Birth) => includes(birth === this.me ? own : (this.received.get(birth) ?? []), decree)
     return tally(roll, 'gives', (birth) => (gives(birth) ? 'gives' : undefined)).kind === 'agreed'

@@ -13,8 +13,8 @@ export interface BackupSenderOptions {
   /** Returns why no snapshot at this decree will be saved; null while one still may be. */
   readonly whyNotSaved: (decree: number) => ParliamentError | null
   /**
-   * Whether the law is paused but too few ledgers are known to have stored that, so that an edited law might find none
-   * to start from.
+   * Whether the law is paused for a code change, but a majority is not yet known to have a snapshot of the paused
+   * state. The edited law can start only from such a snapshot.
    */
   readonly isPauseAtRisk: () => boolean
   /** The parliament's metadata for a backup's header. */
@@ -55,14 +55,15 @@ export class BackupSender {
   send(citizen: Requester, { id, decree, offset }: Extract<CitizenRequest, { type: 'saved' }>): void {
     const { me, ledger, facts, whyNotSaved, isPauseAtRisk } = this.options
     const { parliament, ...others } = facts()
-    // The first request also accepts a later snapshot, since the requested one may have been skipped in its favour.
+    // A backup's first request (`offset` is null) also accepts a later snapshot, since the priest may have skipped the
+    // requested one to save that.
     const info = ledger.snapshots.all.find(
       ({ number, agreed }) => agreed && (number === decree || (offset === null && number > decree)),
     )
     // On this error the citizen retries after a pause, or tries another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
-    // Do not answer until a majority has stored the pause: `pauseLaw`, also in older releases, treats this answer as
-    // success.
+    // `pauseLaw`, also in older releases, sends this request and takes any answer to mean that the pause is safe. So
+    // refuse until a majority has stored the pause.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info

@@ -9,13 +9,16 @@ export const HISTORY_BYTES = 64 * 1024 * 1024
 export const REPLAY_MS_MAX = 10_000
 
 /**
- * A replay is not attempted if it exceeds both limits and the state also exceeds `bytes`. Small keys replay at about 8
- * MiB/s, so the priest would time out and have to fetch a second large snapshot. With few decrees there are few keys,
- * which replay much faster per byte.
+ * A new priest does not replay old decrees if they exceed both limits, and the state also exceeds `bytes`. Small keys
+ * replay at about 8 MiB/s, so it would time out and have to fetch a second large snapshot. The same bytes in few
+ * decrees hold few keys, and replay much faster.
  */
 export const FUTILE_REPLAY = { bytes: 128 * 1024 * 1024, decrees: 8_000 }
 
-/** A need for a snapshot that includes the decrees up to `to`. Without `preferred`, the newest is chosen. */
+/**
+ * Describes the snapshot to fetch: it must include the decrees up to `to`. The newest such snapshot is chosen, unless
+ * `preferred` names another.
+ */
 export interface Need {
   readonly to: number
   readonly preferred?: number
@@ -40,26 +43,32 @@ type Stage =
   | { readonly name: 'started' }
   | { readonly name: 'idle' }
   | { readonly name: 'copying'; replaysSince: number | null }
-  /** Copying was abandoned. Fetch a snapshot that includes `to`, the newest at that time. */
+  /**
+   * Replaying the history was abandoned. Fetch a snapshot at or after decree `to`, which was the peers' newest snapshot
+   * then.
+   */
   | { readonly name: 'given up'; readonly to: number; readonly why: string }
 
 /**
- * The need of a priest that does not copy history: the newest snapshot, once a peer has truncated a decree that it
- * lacks.
+ * Returns the snapshot to fetch for a priest that does not copy history. It needs one, the newest, only if a peer has
+ * truncated decree `next`, the first that it lacks.
  */
 export const usualNeed = (next: number, lists: readonly Held[]): Need | null =>
   lists.some(({ keptFrom }) => keptFrom > next) ? { to: next } : null
 
 /**
- * Chooses the snapshot from which a new priest (one whose ledger never had a seat) starts, so that it also gets the
- * peers' history by replaying. It survives reopening the ledger, which each received snapshot causes.
- * docs/internals/WATCHES.md has the rules.
+ * Chooses the snapshot from which a new priest (one whose ledger has never voted) starts. It prefers an older one,
+ * since replaying the later decrees gives it the peers' history. This object outlives the reopening of the ledger that
+ * follows each received snapshot. docs/internals/WATCHES.md has the rules.
  */
 export class HistoryCopy {
   readonly birth: Birth
   private stage: Stage
 
-  /** @param noSeat the priest is to stay a learner, so nobody waits for its vote and a restart is no reason to hurry */
+  /**
+   * @param noSeat the priest is to stay a learner. Nobody waits for its vote, so it need not hurry to finish replaying
+   * after a restart
+   */
   constructor(birth: Birth, noSeat: boolean) {
     this.birth = birth
     this.stage = { name: noSeat ? 'idle' : 'started' }

@@ -4,9 +4,9 @@ import type { KeyValueLaw } from '@paxon/law'
 export type CopiedStore = Pick<KeyValueLaw, 'replacedBytes' | 'use'>
 
 /**
- * Serializes a copy-on-write view of the state into snapshot chunks, on demand. The view retains everything that later
- * decrees replace, which can double the heap. If that happens faster than the disk accepts chunks, they are serialized
- * ahead and buffered off-heap.
+ * Serializes a copy-on-write view of the state into snapshot chunks, on demand. The view keeps alive every value that
+ * later decrees replace, which can double the heap. If values are replaced faster than the disk accepts chunks, chunks
+ * are serialized early and buffered off-heap, so that the view can be freed.
  */
 export class SnapshotPieces {
   /** Null once all chunks are serialized, which frees the view. */
@@ -40,8 +40,9 @@ export class SnapshotPieces {
   }
 
   /**
-   * Keeps the heap retained by the view within `roomBytes`. Serializing ahead starts at half of that and is complete at
-   * the full amount, which spreads the work over many decrees.
+   * Keeps the replaced values that the view holds on to within `roomBytes`, by serializing chunks early. That starts
+   * when they reach half of `roomBytes` and is complete when they reach all of it, which spreads the work over many
+   * decrees.
    */
   keepWithin(roomBytes: number): void {
     if (this.store === null) return

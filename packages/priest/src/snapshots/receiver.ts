@@ -84,8 +84,8 @@ export class SnapshotReceiver {
 
   /**
    * Starts fetching a snapshot, unless a transfer is running or none is needed. It picks the one with the most bytes
-   * already received, then the preferred, then the newest. Always taking the newest could keep a large snapshot from
-   * ever completing, since a newer one soon appears.
+   * already received, then the preferred, then the newest. If it always took the newest, a large download might start
+   * over with each new snapshot, and never finish.
    */
   begin(): void {
     const neededTo = this.options.neededTo()

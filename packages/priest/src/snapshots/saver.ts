@@ -34,18 +34,19 @@ export interface SnapshotSaverOptions {
  */
 const REST = 3
 /**
- * A disk wait longer than this many ms indicates a slow disk, which would delay ledger writes. Shorter waits do not
- * count toward a chunk's time, since the priest serves others meanwhile.
+ * If writing a chunk waits longer than this many ms, the disk is slow and ledger writes would suffer, so the wait
+ * lengthens the pause after the chunk. Shorter waits do not, since the priest serves others meanwhile.
  */
 const SLOW_MS = 10
 /**
- * After a slow chunk, the saver also pauses if there was other work within this multiple of the chunk's time. That
- * leaves most of a slow disk to a client that pauses between writes.
+ * After a slow chunk that took t ms, the saver pauses if the priest had other work in the last `WORK_COUNTS * t` ms. So
+ * even a client that writes only now and then gets most of a slow disk.
  */
 const WORK_COUNTS = 16
 /**
- * The saver stops pausing once the ledger has grown by this much, or while chunks are buffered in memory. The ledger is
- * not truncated until the snapshot is done, and under heavy writes it grows ten times as fast as a throttled snapshot.
+ * The saver stops pausing between chunks once the ledger has grown by this much, or while chunks are buffered in
+ * memory. The ledger cannot be truncated until the snapshot is done, and under heavy writes it grows ten times as fast
+ * as a pausing saver writes.
  */
 const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
@@ -113,7 +114,8 @@ export class SnapshotSaver {
   keepWithin(roomBytes: number): void {
     this.current?.pieces.keepWithin(roomBytes)
     this.next?.pieces.keepWithin(roomBytes)
-    // Only one snapshot's chunks may be buffered in memory.
+    // The queued snapshot has begun to buffer chunks in memory. Only one snapshot may do that, so abandon the current
+    // one.
     if (this.next?.pieces.isAhead) this.goToNext()
   }
 

@@ -66,8 +66,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Advances the pin of a peer that has fetched a snapshot and is asking for the decrees after `after`. Earlier decrees
-   * are released, or the ledger would grow for ever if the peer stayed slightly behind.
+   * Called when a peer asks for the decrees after `after`. Since the peer fetched a snapshot, all later decrees were
+   * kept for it. Those up to `after` are now released, or the ledger would grow for ever if the peer stayed slightly
+   * behind.
    */
   pageWanted(from: Name, after: number): void {
     const taker = this.takers.get(from)
@@ -80,7 +81,10 @@ export class SnapshotSender {
     release()
   }
 
-  /** Sends the chunks deferred by backpressure, and releases the pins of silent peers. */
+  /**
+   * Sends the chunks deferred by backpressure, and releases the snapshots and decrees kept for peers that have gone
+   * silent.
+   */
   tick(now: number): void {
     for (const [name, taker] of this.takers) {
       if (now - taker.heardAt < SILENT_MS) this.sendPiece(name, taker)

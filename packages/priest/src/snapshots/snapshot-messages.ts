@@ -28,8 +28,8 @@ export interface ListedSnapshot extends SnapshotInfo {
 }
 
 /**
- * Returns a peer's agreed snapshots whose following decrees it still has. A pinned snapshot may have outlived its
- * decrees.
+ * Returns the snapshots of a peer that another priest can start from: those agreed by a majority, whose following
+ * decrees the peer still has. A snapshot kept for a download may have outlived those decrees.
  */
 export const startsIn = ({ keptFrom, snapshots }: Held): ListedSnapshot[] =>
   snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)

@@ -24,10 +24,15 @@ export interface SnapshotIntervals {
 }
 
 export const SNAPSHOT_INTERVALS: SnapshotIntervals = { decrees: 100_000, bytes: 32 * 1024 * 1024 }
-/** A ledger retains its last 2α decrees (α is the pipeline depth) for briefly absent priests, up to this many bytes. */
+/**
+ * For briefly absent priests, a ledger retains twice as many recent decrees as may be in flight, up to this many bytes.
+ */
 export const RECENT_BYTES = 64 * 1024 * 1024
 
-/** The built-in store may save early, once the ledger has grown by this fraction of the last snapshot's size. */
+/**
+ * A snapshot is normally due once the ledger has grown by the last snapshot's size. The built-in store may save
+ * earlier, at this fraction of that size.
+ */
 const EARLY_SHARE = 1 / 2
 
 /** Approximate per-decree overhead in the ledger. */
@@ -71,7 +76,10 @@ export interface SnapshotsOptions {
   readonly sharesProcess: boolean
   /** Minimum bytes of old decrees to retain. */
   readonly history: number | 'all'
-  /** Null for a user-defined law, which may be unable to replay old decrees. */
+  /**
+   * Chooses an older snapshot for a new priest, so that it gets the history too. Null for a user-defined law, which may
+   * be unable to replay old decrees.
+   */
   readonly copy: HistoryCopy | null
   /** Null until the priest takes part in a parliament. */
   readonly member: () => MemberFacts | null
@@ -84,8 +92,8 @@ export interface SnapshotsOptions {
 }
 
 /**
- * If no peer has saved a snapshot after this many ms, their disks are assumed to be full too. The time that a slow disk
- * needs to write the last snapshot is added.
+ * When this priest's disk is too full for a snapshot, it waits this many ms for a peer to save one. Then it assumes
+ * that their disks are full too. The time that a slow disk needs to write the last snapshot is added.
  */
 const OTHERS_SAVE_MS = 30_000
 const SLOW_BYTES_PER_MS = 1_000
@@ -118,7 +126,10 @@ export class Snapshots {
   /** Decrees and bytes applied since the last `save` decree, and the last decree counted. */
   private since = { decrees: 0, bytes: 0 }
   private countedTo = 0
-  /** The last `save` decree that came when a snapshot was due. Any other was probably requested for a backup. */
+  /**
+   * The number of the last `save` decree that came on schedule. A `save` that came earlier than due was probably
+   * requested for a backup.
+   */
   private lastRoutine = 0
   /** Snapshots that this run has already asked the snapshot store to mark as agreed. */
   private readonly agreeing = new Set<number>()
@@ -190,9 +201,9 @@ export class Snapshots {
   }
 
   /**
-   * Whether the president should propose a snapshot. Snapshots of a large state are rarer, or they would cost more disk
-   * work than the decrees. The built-in store saves several times faster than it replays, so it saves early, unless a
-   * voting priest is still writing the last snapshot.
+   * Whether the president should propose a snapshot. Normally the ledger must have grown by the last snapshot's size,
+   * or snapshots would cost more disk work than the decrees. The built-in store saves earlier, since it saves several
+   * times faster than it replays, but only once all voting priests have finished the last snapshot.
    */
   get isDue(): boolean {
     if (!this.mayBeDue || this.saver.isSaving) return false
@@ -200,7 +211,8 @@ export class Snapshots {
     const { bytes } = this.since
     const last = ledger.snapshots.all.at(-1)
     if (last === undefined || bytes >= last.bytes) return true
-    // Do not save early if the history fits between two regular snapshots but would then span a third.
+    // The retained history must begin at a snapshot. If it fits between two regular snapshots, do not save early: it
+    // would then span a third.
     if (bytes < this.historyBytes && this.historyBytes <= last.bytes) return false
     return memory !== null && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
   }
@@ -214,8 +226,8 @@ export class Snapshots {
   }
 
   /**
-   * Called for each applied decree, and again when the law is rebuilt. @param atStart the verdict to use until there is
-   * a member
+   * Called for each applied decree, and again when the law is rebuilt.
+   * @param atStart says whether the law may save a snapshot during the replay at startup
    */
   applied(
     number: number,
@@ -251,7 +263,9 @@ export class Snapshots {
     this.saver.othersWork()
   }
 
-  /** Whether a majority would start from a snapshot that includes this decree. */
+  /**
+   * Whether a majority of the priests have an agreed snapshot at or after this decree, from which they would restart.
+   */
   isGivenByMajority(decree: number): boolean {
     const { ledger, member } = this.options
     return this.agreement.isGivenByMajority(decree, ledger.snapshots.all, member()?.core.roll ?? [])
@@ -279,9 +293,9 @@ export class Snapshots {
   }
 
   /**
-   * Discards the snapshots that are not agreed, because the law has diverged.
-   * @param mayBeEdited an earlier run may have had the right law code, so its snapshots stay until a majority judges
-   * them
+   * Discards the snapshots that no majority has confirmed, because the law has diverged.
+   * @param mayBeEdited the law's code may have been edited since an earlier run. That run's snapshots may then be
+   * right, so they stay until a majority judges them
    */
   lawWasWrong(mayBeEdited = false): void {
     this.saver.abandon()
@@ -343,8 +357,8 @@ export class Snapshots {
   }
 
   /**
-   * Shortens the history until the disk has space for a snapshot plus twice the reserve. Does nothing if `history` is
-   * `all`.
+   * Shortens the retained history until the disk has space for a snapshot plus twice `DISK_RESERVE_BYTES`. Does nothing
+   * if `history` is `all`.
    */
   fitHistory(freeBytes: number): void {
     const { ledger, history, log } = this.options
@@ -359,9 +373,10 @@ export class Snapshots {
       )
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
-    // First release the decrees pinned for others, which may free enough.
+    // First release the old decrees that are kept for peers that are catching up, which may free enough.
     const mustShorten = lacking > 0 && !ledger.snapshots.giveUpHeldDecrees()
-    // The history can begin only at a snapshot, so quarter it on each call until enough is freed.
+    // The history can begin only at a snapshot, so a small reduction may free nothing. Reduce it to a quarter on each
+    // call until enough is freed.
     const fitted = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
     this.keepHistory(fitted(this.historyBytes, history))
     this.recentBytes = fitted(this.recentBytes, RECENT_BYTES)
@@ -402,14 +417,14 @@ export class Snapshots {
     return copy.decide({ now, next, lists, mayWait, historyBytes, isCut: ledger.keptFrom > 1 })
   }
 
-  /** The `HistoryCopy`, while this priest is waiting for a seat; otherwise null. */
+  /** The `HistoryCopy`, while this priest is waiting to become a voter; otherwise null. */
   private get copy(): HistoryCopy | null {
     return this.options.member()?.core.wantsSeat ? this.options.copy : null
   }
 
   /**
-   * Reports absent voting priests to peers. A peer that is copying history has an outdated roll, and cannot detect
-   * absences itself.
+   * Tells the peers how many voting priests are absent. A new peer that is replaying old decrees should then hurry to
+   * vote. It cannot detect absences itself, since its roll is outdated.
    */
   private followAbsences(now: number): void {
     const { member, times, copy } = this.options
@@ -424,11 +439,15 @@ export class Snapshots {
     this.changed()
   }
 
-  /** Broadcasts and re-judges this priest's snapshot list after it or `keptFrom` has changed. */
+  /**
+   * Called when this priest's snapshots or its ledger's first decree have changed. Sends the new list to the peers, and
+   * compares it with theirs.
+   */
   private changed(): void {
     const { ledger, member, messenger } = this.options
     this.told = { keptFrom: ledger.keptFrom, snapshots: ledger.snapshots.all }
-    // Send to learners too: they do not count toward agreement, but need it to truncate their own ledgers.
+    // Send to learners too. Their snapshots do not count toward a majority, but they must know which ones are agreed to
+    // truncate their own ledgers.
     if (member() !== null) for (const name of messenger.connectedNames()) this.sendHeld(name)
     this.compare()
   }
@@ -440,14 +459,16 @@ export class Snapshots {
     for (const info of ledger.snapshots.all) {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
-      // The snapshot at a law boundary (a change of a user-defined law) is already known to be agreed; the priests that
-      // shared it may be absent.
+      // The snapshot taken when a user-defined law's code was changed is already recorded as agreed. Do not count
+      // again, since the priests that shared it may be absent.
       const isOfBoundary = info.digest === known.ownLaw?.known.boundary?.snapshot
       const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
-        // Wait until the ledger durably records the snapshot's decrees as passed. After a crash, it would otherwise
-        // seem to be behind its snapshot, and drop all earlier decrees. A halted law that needs this snapshot cannot
-        // wait: if all laws are halted, no president announces what has passed.
+        // Mark the snapshot as agreed only once the ledger durably records its decrees as passed. Otherwise, after a
+        // crash, the ledger would seem to be behind its snapshot, and drop all earlier decrees.
+        //
+        // Exception: a halted law that needs this snapshot cannot wait. If all laws are halted, there is no president
+        // to announce what has passed.
         if (number > ledger.heldTo && !(isOfBoundary && known.ownLaw?.boundaryToCross)) continue
         this.agreeing.add(number)
         this.disputed.delete(number)

@@ -10,7 +10,10 @@ export interface CatchUpOptions {
   readonly scheduler: Scheduler
   /** The last applied decree; null while the law must not answer. */
   readonly applied: () => number | null
-  /** Sends the current state to a watch, and advances the watch to that decree. @returns the bytes sent */
+  /**
+   * Sends a watch the current state instead of the changes that it missed, which brings it up to date.
+   * @returns the bytes sent
+   */
   readonly sendState: (reader: Watch) => number
   /** Called when a `history` or `past` watch has advanced, possibly to its end. */
   readonly advanced: (reader: Watch, after: number) => void
@@ -21,7 +24,7 @@ const REPLY_BYTES = 64
 
 /**
  * Brings lagging watches up to date, paced by the scheduler. Only one stretch (range of decrees) of the history is in
- * memory at a time, regardless of the number of watches and their lag. All watches positioned within it share it.
+ * memory at a time, however many watches lag. It serves every watch whose position lies within it.
  */
 export class CatchUp {
   /** Since when a history read has been waiting for the disk; null if none is. */
@@ -29,17 +32,20 @@ export class CatchUp {
   private readonly options: CatchUpOptions
   /** All lagging watches. Each is also in `waiting`, `forState` or `forStretch`. */
   private readonly behind = new Set<Watch>()
-  /** Watches waiting for flow-control credit or for their stretch to be read, longest-waiting first. */
+  /**
+   * Watches waiting for flow-control credit, or for their next changes to be read from the history; longest-waiting
+   * first.
+   */
   private readonly waiting = new Set<Watch>()
   private readonly forState = new FairQueue<Watch>(({ watcher }) => watcher)
-  /** Watches to be served from the current stretch. The next one is read once this is empty. */
+  /** Watches to be served from the range of decrees now in memory. The next range is read once this queue is empty. */
   private readonly forStretch = new FairQueue<Watch>(({ watcher }) => watcher)
   /** Per citizen, the number of lagging watches that may be mirrors (client-side copies). */
   private readonly owed = new WeakMap<object, number>()
   private shared: { readonly stretch: Stretch; readonly bodies: SharedBody[] } | null = null
   private reading: object | null = null
   private readings = 0
-  /** Per citizen, the value of `readings` when it was last chosen for having waited longest. */
+  /** For each citizen, the value of `readings` when `nextPlace` last chose it as the longest-waiting one. */
   private readonly lastReadings = new WeakMap<Watcher, number>()
 
   constructor(options: CatchUpOptions) {
@@ -75,7 +81,7 @@ export class CatchUp {
     if (this.behind.size === 0) this.reset()
   }
 
-  /** Discards the current stretch and any read in progress. */
+  /** Discards the range of decrees in memory, and any read in progress. */
   reset(): void {
     for (const reader of this.forStretch.remove()) this.waiting.add(reader)
     this.shared = this.reading = this.stuckSince = null
@@ -118,8 +124,10 @@ export class CatchUp {
   }
 
   /**
-   * Chooses where to read next, rotating among three watches: the least behind, which finishes soon; the furthest
-   * behind, which picks up the others on its way; and that of the longest-waiting citizen, which must not starve.
+   * Returns the decree after which to read the history next. Successive calls take turns among three watches:
+   * - the least behind, which finishes soon;
+   * - the furthest behind, which the others join as it reaches their positions;
+   * - one of the longest-waiting citizen, which must not starve.
    */
   private nextPlace(readers: readonly Watch[]): number {
     const which = this.readings++ % 3
@@ -166,7 +174,10 @@ export class CatchUp {
     this.waiting.add(reader)
   }
 
-  /** Sends a watch its changes from the current stretch. @returns the bytes sent */
+  /**
+   * Sends a watch its changes from the range of decrees now in memory.
+   * @returns the bytes sent
+   */
   private sendStretch(reader: Watch, after: number): number {
     if (this.shared === null || !isWithin(this.shared.stretch, after)) return 0
     const { stretch, bodies } = this.shared
@@ -177,7 +188,7 @@ export class CatchUp {
     const to = ends ? Math.min(stretch.to, reader.upTo) : stretch.to
     const unsent = stretch.changed.find(({ number, decree, changes }, at) => {
       if (number <= after || number > to || !changes.some(isOwn)) return false
-      // Stop when the citizen's window is full; the rest of the stretch is read again later.
+      // Stop when the citizen's flow-control credit is used up. The remaining decrees are read again later.
       if (isCongested(reader)) return true
       const isShared = !ends && changes.every(isOwn)
       const bodyIn = (isShared ? bodies[at] : undefined) ?? sharedBody(changes.filter(isOwn))

@@ -32,10 +32,10 @@ export interface PastSource {
   readonly onUnreadable: (error: Error) => void
 }
 
-/** Why a stretch cannot be read: it is not available yet, has been truncated, or is damaged on disk. */
+/** Why a range of the history cannot be read: it is not available yet, has been truncated, or is damaged on disk. */
 export type NoStretch = 'later' | 'cut' | 'damaged'
 
-/** Approximate size of the decrees and notes read for one stretch. */
+/** Approximate bytes per read of the history: decrees, and the records of what they changed. */
 export const STRETCH_BYTES = 256 * 1024
 /** Maximum bytes of recent decrees cached in memory while a watch is behind. */
 export const LATEST_BYTES_MAX = 8 * 1024 * 1024
@@ -43,7 +43,10 @@ export const LATEST_BYTES_MAX = 8 * 1024 * 1024
 const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
-/** With no watches, `lastDecree` is dropped if it is larger than this, since it retains its whole frame. */
+/**
+ * While there are no watches, the cached last decree is dropped if it is larger than this, since it keeps its whole
+ * network frame in memory.
+ */
 const UNWATCHED_BYTES_MAX = 64 * 1024
 
 /** Records a note of what each decree changed, and reconstructs earlier changes from the ledger and these notes. */
@@ -62,7 +65,10 @@ export class ChangeHistory {
    * steady writes a watch could never catch up from the ledger alone.
    */
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
-  /** The last applied decree. It seeds `tail`, since that is the decree at which a watch falls behind. */
+  /**
+   * The last applied decree. The cache `tail` starts with it, since a watch falls behind when it cannot be sent that
+   * decree's changes.
+   */
   private lastDecree: Decree | null = null
   private to = 0
   /** The highest decree for which a read has hit a damaged ledger file or note. */
@@ -168,7 +174,7 @@ export class ChangeHistory {
     else this.tail ??= { after: this.to - decrees.length, bytes: bytesOf(decrees[0]), decrees }
   }
 
-  /** Reads the changes of the next stretch of decrees after `after`. `done` may be called in the same turn. */
+  /** Reads the changes made by the next few decrees after `after`. `done` may be called synchronously. */
   read(after: number, done: (read: Stretch | NoStretch) => void): void {
     const { tail, ledger } = this
     const damaged = () => {

@@ -13,9 +13,12 @@ interface Copy {
    * change.
    */
   readonly hasLocks: boolean
-  /** The parliament time of the state, from which a list of locks computes how long each has been held. */
+  /** The timestamp of the copied state. A list of locks uses it to compute how long each lock has been held. */
   readonly time: number
-  /** {@link KeptCopies.replacedBytes} when it was copied. The growth since then bounds what only this copy retains. */
+  /**
+   * {@link KeptCopies.replacedBytes} when the copy was made. The copy can keep alive at most the bytes replaced since
+   * then.
+   */
   readonly replacedBefore: number
   usedAt: number
   /** Whether a client is paging through this copy: it has read a later page, but not the last. */
@@ -29,9 +32,11 @@ function canAnswer({ hasLocks }: Copy, question: Uint8Array): boolean {
 
 /**
  * Copy-on-write views of the store at earlier decrees, from which the later pages of lists are served. A decree number
- * identifies a copy, since all priests have the same state at that decree. A copy is free at first, but retains the
- * entries and tree nodes that are later replaced. If those take too much memory, the oldest copies are dropped. If
- * there are too many copies, those that nobody is paging through are dropped first.
+ * identifies a copy, since all priests have the same state at that decree.
+ *
+ * A copy is free at first, but retains the entries and tree nodes that are later replaced. If those take too much
+ * memory, the oldest copies are dropped. If there are too many copies, those that nobody is paging through are dropped
+ * first.
  */
 export class KeptCopies {
   private readonly law: KeyValueLaw
@@ -48,9 +53,9 @@ export class KeptCopies {
   }
 
   /**
-   * Keeps a copy of the current state if `answer`, just computed from it, has a next page.
+   * Keeps a copy of the current state if `answer`, just computed from it, is a list with a next page.
    * @param number the last applied decree
-   * @param time the state's parliament time, which a list of keys does not need
+   * @param time the state's timestamp, needed only for a list of locks
    */
   keepFor(answer: Uint8Array, number: number, time = 0): void {
     if (!hasMore(answer)) return

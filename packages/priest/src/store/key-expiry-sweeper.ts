@@ -11,20 +11,23 @@ export interface SweeperOptions {
   readonly own: OwnDecrees
 }
 
-/** Minimum interval between sweeps for keys that have just expired, in ms. */
+/** Minimum interval between sweeps (the decrees that delete expired keys) while keys are due, in ms. */
 export const SWEEP_DUE_MS = 50
 /**
- * Bounds on the interval between sweeps while no key is due, in ms. Without idle sweeps the keys' expiry clock would
- * stand still, and each new president would resume from the time of the last write.
+ * Bounds on the interval between sweeps (the decrees that delete expired keys) while no key is due, in ms. Sweeps are
+ * needed even then, since only they advance the clock by which keys expire. An election loses the time since the last
+ * one.
  */
 export const SWEEP_IDLE_MS = 1_000
 const SWEEP_IDLE_MS_MAX = 60_000
 /**
- * Within those bounds, the interval is this fraction of the time until the next key expires. An election delays that
- * key by no more than that.
+ * Within those bounds, the interval between sweeps is this fraction of the time until the next key expires. So an
+ * election delays that key's expiry by at most this fraction.
  */
 const IDLE_SHARE = 1 / 200
-/** Maximum sweeps in flight; several, so that deleting keeps up with writing. */
+/**
+ * Maximum number of key-expiry decrees (sweeps) in flight. There are several, so that deleting keeps up with writing.
+ */
 export const SWEEPS_MAX = 4
 
 /**
@@ -38,7 +41,7 @@ export class Sweeper implements Proposer {
   private ballot: Ballot | null = null
   /** Decree numbers of the sweeps proposed and not yet applied. */
   private underWay: number[] = []
-  /** The parliament time of the last sweep. */
+  /** The timestamp in the last sweep proposed here. */
   private proposedAt = Number.NEGATIVE_INFINITY
 
   constructor(keys: Sweeper['keys'], options: SweeperOptions) {
@@ -47,9 +50,9 @@ export class Sweeper implements Proposer {
   }
 
   /**
-   * Returns whether this president may propose a write with a TTL; if not, proposes its first sweep. Until that sweep
-   * is applied, an earlier president's sweeps could pass after the write, and count time from before the write against
-   * the key's TTL.
+   * Returns whether this president may propose a write with a TTL. It may once its own first sweep (the decree that
+   * advances the expiry clock) is applied; until then, this proposes that sweep. Otherwise an earlier president's
+   * sweeps could pass after the write, and count time from before the write against the key's TTL.
    */
   prepare(): boolean {
     const { keeper, own, time } = this.options
@@ -68,8 +71,8 @@ export class Sweeper implements Proposer {
   }
 
   /**
-   * Proposes a sweep before a write with a TTL, if the last sweep is old. Otherwise an election would extend the key's
-   * life by the time since that sweep.
+   * Before a write with a TTL, proposes a sweep (which advances the expiry clock) if the last one is old. Otherwise an
+   * election would extend the key's life by the age of that last sweep.
    */
   sweepBeforeWrite(): void {
     const { keeper, time } = this.options
@@ -77,13 +80,17 @@ export class Sweeper implements Proposer {
     if (time.now() - this.keys.sweptAt >= SWEEP_IDLE_MS) this.propose(this.ballot)
   }
 
-  /** Proposes a sweep if one is due. Called at the end of each turn; does nothing while no key has a TTL. */
+  /**
+   * Proposes a sweep (the decree that deletes expired keys) if one is due. Called in each loop iteration; does nothing
+   * while no key has a TTL.
+   */
   advance(): void {
     const { keys } = this
     if (keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
     const now = this.options.time.now()
     const { length: underWay } = this.underWay
-    // Each sweep delays the writes behind it, so a backlog skips the pause only if no sweep is in flight.
+    // If expired keys are left over, sweep again without a pause. Do so only if no sweep is in flight, since each one
+    // delays the writes behind it.
     const goesOn = underWay === 0 && keys.overdueMs() > 0
     const pauseMs = goesOn ? 0 : this.pauseMs(keys.dueInMs(now))
     if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)

@@ -35,10 +35,13 @@ export interface ReadEffect {
 /** Bytes charged per lease in a renewal. The parsed list lives on the heap, where space is scarcer than for bodies. */
 const RENEWED_BYTES = 64
 
-/** A longer gap between two clock readings counts as a process pause for the excess, in ms. */
+/** At most this many ms count between two readings of the lease clock. Anything longer is taken for a process pause. */
 const STEP_MS_MAX = 200
 
-/** A `presides` or `expire` decree that is proposed but not yet applied, and the leases that it ends. */
+/**
+ * A lease decree in flight, and the leases that it ends: either `expire`, or `presides`, which records the president's
+ * ballot and ends none.
+ */
 interface UnderWay {
   readonly number: number
   readonly leases: ReadonlySet<number>
@@ -47,11 +50,11 @@ interface UnderWay {
 /**
  * The president's side of leases: tracks renewals in memory, and proposes to end the leases whose TTL has elapsed.
  * docs/internals/PROTOCOL.md explains these rules:
- * - A new ballot restarts every lease's TTL, from when the law has recorded that ballot.
- * - While there are leases, a ballot's first decree (`presides`) records the ballot in the law, which then ignores
- *   expiries proposed by lower ballots. Nothing is renewed until that decree is applied.
- * - If the law has recorded a higher ballot, which only an earlier roll had promised, the president first moves above
- *   it.
+ * - If there are leases, a new president first records its ballot in the law, with the decree `presides`. The law then
+ *   ignores expiries proposed by lower ballots.
+ * - Nothing is renewed until that decree is applied. Every lease's TTL then restarts.
+ * - After a roll change, the law may have recorded a ballot above the president's. The president then first starts a
+ *   higher one.
  * - While a decree that ends a lease is in flight, renewals of that lease wait for its outcome.
  */
 export class LeaseKeeper implements Proposer {
@@ -97,8 +100,8 @@ export class LeaseKeeper implements Proposer {
   mayRenew(leases: readonly number[]): boolean {
     this.followBallot()
     const { keeper } = this.options
-    // A renewal of leases that have all ended need not wait. A lease's id is its decree number, so an id above the last
-    // applied decree has not ended; it may still begin.
+    // A renewal of leases that have all ended need not wait. A lease's id is the number of the decree that creates it.
+    // So an unknown id above the last applied decree has not ended: that lease may still begin.
     const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
     if (keeper.verdict.mayRead && leases.every(hasEnded)) return true
     if (!this.isNamed) return false
@@ -144,8 +147,9 @@ export class LeaseKeeper implements Proposer {
   }
 
   /**
-   * Records the number of the decree that {@link advance} is proposing. Later calls are ignored: after moving to a
-   * higher ballot the core may propose the decree again, but it names the lower ballot and nothing waits for it.
+   * Records the number of the decree that {@link advance} is proposing. The core may call this again later, when it
+   * proposes the same decree in a higher ballot. That call is ignored: the decree still names the old ballot, so
+   * nothing waits for it.
    */
   proposed(number: number): void {
     if (this.proposing !== null) this.underWay = { number, leases: this.proposing }
@@ -157,8 +161,8 @@ export class LeaseKeeper implements Proposer {
     this.underWay = null
     if (this.isNamed || compareBallots(this.options.keeper.namedBallot, this.ballot) > 0) return true
     this.isNamed = true
-    // Restart all TTLs: a new roll may have had its own president, which renewed leases until that roll promised our
-    // ballot.
+    // Restart all TTLs. After a roll change, the new members may have had another president, which renewed leases until
+    // they promised our ballot.
     this.leases.renewAll(this.time.now())
     return true
   }
@@ -209,8 +213,8 @@ const notRenewedAt = (level: Level): ParliamentError =>
   new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
 
 /**
- * A clock, in ms, that excludes process pauses. A frozen process has not read the renewals that arrived meanwhile, and
- * a clock may jump. Neither must end a lease early, so each reading advances by at most `STEP_MS_MAX`.
+ * A clock, in ms, that excludes process pauses and clock jumps: each reading advances it by at most `STEP_MS_MAX`.
+ * Otherwise a president that was frozen would end leases whose renewals it has not read yet.
  */
 class RunningTime {
   private readonly clock: Clock

@@ -3,16 +3,19 @@ import type { Rights } from '../rights/rights.js'
 import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
 /*
- * A lease outlives the request that created it, so it may hold locks and keys under a prefix that its rights entry has
- * since lost. The citizen's own priest checks this against its law, because only it knows the entry's rights. For an
- * account, the president checks too.
+ * A client may lose the right to a prefix while one of its leases still holds locks or keys there. Such a lease must
+ * not be renewed. The priest that the client is connected to checks this, because only it knows the rights file entry
+ * that applies. For an account, the president checks too.
  */
 
 type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
 
-/** An id that no lease can have: a lease's id is its decree number, and a session's opening must precede it. */
+/**
+ * An id that no lease can have. A lease's id is its decree number, and decree 1 cannot create a lease, since a session
+ * must be opened first.
+ */
 const NO_LEASE = 1
-/** The name of a lock has up to 1,024 bytes as JSON. */
+/** Maximum size of a request that releases a lock or lease. A lock's name takes up to 1,024 bytes of it. */
 const RELEASE_BYTES_MAX = 1_100
 
 /**

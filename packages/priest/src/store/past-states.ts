@@ -13,7 +13,10 @@ export interface PastStatesOptions extends PastSource {
   readonly done: (watch: Watch, lack: Lack | null) => void
 }
 
-/** Maximum duration of one pin on a snapshot, in ms, regardless of how many read it and how slowly. */
+/**
+ * How long a snapshot is protected from deletion for watches that read it, in ms, however many they are and however
+ * slowly they read.
+ */
 export const PAST_HOLD_MS = 60_000
 /** Approximate size of one event's keys and values, in characters. */
 const EVENT_CHARS = 16 * 1024
@@ -31,9 +34,9 @@ interface Scan {
 }
 
 /**
- * Sends `past` watches the keys of a snapshot, after `CatchUp` has sent them the changes that follow it. The citizen
- * combines the two, so the priest never builds an earlier state. One chunk is read at a time, paced by the scheduler;
- * between chunks a watch holds only an offset.
+ * Serves `past` watches, which read the store as of an earlier decree. `CatchUp` first sends the changes since a
+ * snapshot, and this class then sends that snapshot's keys. The citizen combines the two, so the priest never builds an
+ * earlier state. One chunk is read at a time, paced by the scheduler; between chunks a watch holds only an offset.
  */
 export class PastStates {
   /** Since when a chunk read has been waiting for the disk; null if none is. */
@@ -68,10 +71,11 @@ export class PastStates {
   }
 
   /**
-   * Chooses the newest base state from which the retained changes lead to `watch.upTo`.
+   * Chooses the snapshot from which to reconstruct the state as of `watch.upTo`: the newest one from which this priest
+   * has all changes up to that decree.
    * @param from the first decree whose changes this priest has
-   * @returns `base`: that state's decree (0 for the empty store), or null if there is none. `oldest`: the first decree
-   * whose preceding state this priest can provide
+   * @returns `base`: the snapshot's decree, 0 for the empty store, or null if none fits. `oldest`: the decree after the
+   * oldest usable base
    */
   begin(watch: Watch, from: number): { readonly base: number | null; readonly oldest: number | null } {
     const agreed = this.options.snapshots.all.filter(({ agreed }) => agreed)

@@ -81,8 +81,8 @@ export class Store {
   }
 
   /**
-   * Converts a body to plain JSON if the current feature level does not allow attachments. A subclass's bodies are left
-   * alone, since it may have its own formats.
+   * Converts a body to plain JSON if the feature level does not yet allow string values as raw bytes. Bodies for a
+   * subclass of the store are left alone, since it may have its own formats.
    */
   inFormOfLevel(body: Uint8Array): Uint8Array {
     return isBuiltInLaw(this.law) && !this.law.takesAttached ? asPlainJson(body) : body
@@ -109,8 +109,8 @@ export class Store {
   }
 
   /**
-   * Whether the body contains `"ttlMs"`; this spares plain increments a sweep. If the field name is escaped, the key
-   * may merely expire later.
+   * Whether the body contains `"ttlMs"`. Other writes, such as plain increments, are spared the extra decree of
+   * `sweepBeforeWrite`. A field name with JSON escapes is missed, which can only make the key expire later.
    */
   namesTtl(body: Uint8Array): boolean {
     return Buffer.from(body.buffer, body.byteOffset, jsonPartOf(body).length).includes('"ttlMs"')
@@ -119,7 +119,7 @@ export class Store {
   /**
    * Prepares for proposing writes that may set a TTL.
    * @param hasTtl one of the writes contains a TTL
-   * @returns false while the president still waits for its first sweep
+   * @returns false while the president's first sweep (the decree that advances the expiry clock) is not applied yet
    */
   prepare(hasTtl: boolean): boolean {
     if (this.sweeper?.prepare() === false) return false

@@ -30,10 +30,10 @@ export type Lack = Exclude<NoStretch, 'later'>
  * | kind | what it sends | when it is behind |
  * |---|---|---|
  * | `changes` | every key change, as the client grants credit | catches up from the history |
- * | `mirror` | the current keys; also any watch of a citizen before 0.6 | the same, or gets the state if cheaper |
+ * | `mirror` | the current keys; also any watch of a citizen before 0.6 | catches up from the history, or gets the state if cheaper |
  * | `lock` | the holders of a lock | gets the state, since locks have no history |
- * | `history` | the changes up to a decree with their causes, as credit is granted | always is, and ends at `upTo` |
- * | `past` | the changes from a snapshot up to a decree, then that snapshot's keys | likewise |
+ * | `history` | the changes up to a decree with their causes, as credit is granted | is always behind, and ends at `upTo` |
+ * | `past` | the changes from a snapshot up to a decree, then that snapshot's keys | is always behind, and ends at `upTo` |
  */
 export type Kind = 'changes' | 'mirror' | 'lock' | 'history' | 'past'
 
@@ -42,7 +42,7 @@ export interface Watch {
   readonly id: number
   readonly watcher: Watcher
   readonly topic: Topic
-  /** Whether the client accepts strings as attachments after the JSON. */
+  /** Whether the client accepts string values as raw bytes after the JSON. */
   readonly attached: true | undefined
   /** The watch starts once the law has applied this decree. */
   readonly beginsAt: number
@@ -77,8 +77,8 @@ export function watchFor(request: WatchRequest, watcher: Watcher, seen: number):
 }
 
 /**
- * Whether the watch needs every change. Mirrors and lock watches accept the current state instead, and have no credit
- * of their own.
+ * Whether the watch needs every change. A mirror (client-side copy) or lock watch can take the current state instead,
+ * and has no flow-control credit of its own.
  */
 export const wantsEachChange = ({ kind }: Watch): boolean => kind !== 'mirror' && kind !== 'lock'
 

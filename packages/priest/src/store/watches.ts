@@ -72,9 +72,15 @@ export const FAR_CITIZENS_MAX = 2_048
 export const STUCK_MS = 2_000
 /** Interval in ms between `seen` messages, which tell citizens the decree up to which their watches are complete. */
 export const SEEN_MS = 5_000
-/** The shorter `seen` interval under heavy writes, when a citizen's known position would soon be far behind. */
+/**
+ * The interval between `seen` messages under heavy writes, in ms. It is shorter because the position that a citizen was
+ * last told would soon be far behind.
+ */
 const SEEN_MS_MIN = 1_000
-/** With more than `CROWD` watching citizens, mirrors are asked to wait `PACE_MS` between their freshness checks. */
+/**
+ * With more than `CROWD` watching citizens, each is asked to wait `PACE_MS` between the empty reads that check whether
+ * its copy is up to date.
+ */
 const CROWD = 1_024
 const PACE_MS = 3_000
 
@@ -106,10 +112,16 @@ export class Watches {
   /** Watches waiting for the law to reach their `beginsAt`. */
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
-  /** Per citizen, the new watches whose position is sent just before its next freshness check is answered. */
+  /**
+   * For each citizen, its new watches that have not been told their position. They are told just before the citizen's
+   * next up-to-date check is answered.
+   */
   private readonly checking = new WeakMap<object, Set<Watch>>()
   private seenAt = 0
-  /** The decree of the last `seen` message, and the citizens whose freshness checks were answered since then. */
+  /**
+   * The decree named in the last `seen` message. `paced` holds the citizens whose up-to-date checks were answered since
+   * then.
+   */
   private seenDecree = 0
   private readonly paced = new Set<object>()
 
@@ -156,7 +168,8 @@ export class Watches {
   }
 
   /**
-   * Returns `owed` if the citizen has a lagging watch that may be a mirror, and `served` if it has only other watches.
+   * Returns whether a citizen's watches are up to date. `owed`: one that may be a mirror (client-side copy) still lacks
+   * changes. `served`: it has watches, but no such one.
    */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
     const byCitizen: ReadonlyMap<object, unknown> = this.byWatcher
@@ -164,8 +177,8 @@ export class Watches {
   }
 
   /**
-   * Called when a citizen's freshness check is answered; reports the positions of its new watches. @returns ms until
-   * its next check; null for the default
+   * Called when a citizen's check that it is up to date is answered. Tells its new watches their positions.
+   * @returns ms until the citizen should check again; null for the default
    */
   pace(citizen: object): number | null {
     this.paced.add(citizen)
@@ -333,9 +346,10 @@ export class Watches {
   }
 
   /**
-   * Reacts to a change in whether the law may answer. During a rebuild, events since the last agreed snapshot may have
-   * been wrong, so the watches get the full state afterwards. If the law will not answer again, they fail, and citizens
-   * must use another priest.
+   * Called when the verdict on whether the law may answer has changed.
+   * - If the law is being rebuilt, events sent since the last agreed snapshot may have been wrong. Watches past that
+   *   snapshot get the full state afterwards.
+   * - If the law will not answer again, all watches fail, and citizens must use another priest.
    */
   verdictChanged(): void {
     this.copies.clear()
@@ -362,13 +376,13 @@ export class Watches {
       for (const watch of this.pasts?.giveUp() ?? []) this.endForDisk(watch)
     if (now - this.seenAt < SEEN_MS_MIN) return
     if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
-    // Send `seen` only while in contact with a president and not behind. A president resigns without a majority, so
-    // this priest has then missed no change.
+    // `seen` tells citizens that they have missed no change. Send it only while this priest is not behind and hears a
+    // president, which would have resigned without a majority.
     if (!keeper.verdict.mayRead || core.presidentName === null || core.isBehind) return
     this.seenAt = now
     const behind = this.reviewBehind()
-    // If no decree has passed, `seen` adds nothing for citizens whose checks were just answered (`paced`). Otherwise
-    // all need it.
+    // Citizens in `paced` have just been told that they are up to date. They can do without `seen` only if no decree
+    // has passed since the last one.
     if (keeper.number !== this.seenDecree) this.paced.clear()
     for (const [watcher, own] of this.byWatcher) {
       const ids = behind.get(watcher)
@@ -380,8 +394,9 @@ export class Watches {
   }
 
   /**
-   * Whether to send `seen` to a citizen. Watches other than mirrors pass each `seen` to the application, so they always
-   * need it. A citizen before 0.6 does not say whether it has only mirrors.
+   * Whether to send a citizen `seen` (the decree up to which its watches are complete). It can be skipped if the
+   * citizen has just checked that itself, and has only mirrors (client-side copies): other watches pass each `seen` to
+   * the application. A citizen before 0.6 does not say which kind it has.
    */
   private needsSeen(watcher: Watcher, own: ReadonlyMap<number, Watch>): boolean {
     if (!this.paced.has(watcher)) return true
@@ -484,8 +499,8 @@ export class Watches {
   }
 
   /**
-   * Ends a `history` or `past` watch that cannot continue here. An empty state signals that, since these kinds never
-   * need a real one.
+   * Ends a `history` or `past` watch that cannot continue at this priest. The signal is a `state` message without a
+   * body, which is unambiguous since these kinds never get a real state.
    */
   private breakOff({ watcher, id, lacks }: Watch): number {
     const why = {

@@ -13,8 +13,8 @@ interface Use extends UsedAccess {
 }
 
 /**
- * Checks revocation. Once a change that revokes a secret or prefix has returned, no later call may succeed with that
- * access, and no read or write with it may reach the change's decree number.
+ * Checks that a revoked secret or key prefix stops working. A call that begins after the revocation has returned must
+ * not succeed with it. Every successful use must have a lower decree number than the revocation.
  */
 export class AccountChecker {
   private readonly verdict: Verdict

@@ -76,8 +76,8 @@ interface KnownFounding {
 }
 
 /**
- * Checks that each parliament has one founding (decree 0), and that no priest has a seat in two parliaments, even if
- * two gods (supervisors) race to found.
+ * Checks that each parliament has one founding (decree 0), and that no priest is on the first roll of two parliaments,
+ * even if two gods race to found one.
  */
 export class FoundingChecker {
   private readonly verdict: Verdict
@@ -92,7 +92,10 @@ export class FoundingChecker {
     return known?.founding ?? null
   }
 
-  /** Whether any founding gives this ledger a seat. There may be two foundings, with different priests. */
+  /**
+   * Whether the ledger with this `birth` (storage id) is on the roll of any founding. There may be two foundings, with
+   * different priests.
+   */
   hasSeated(birth: Birth): boolean {
     for (const { founding } of this.byParliament.values())
       if (founding.roll.some((seat) => seat.birth === birth)) return true

@@ -45,8 +45,10 @@ export class AnswerChecker {
   }
 
   /**
-   * Checks that answered writes were applied with the reported result, that writes reported to have no effect were not
-   * applied, that reads match the state after their decree, and that no citizen saw the state go back.
+   * Checks each call against the decrees:
+   * - An answered write was applied, with the reported result.
+   * - A write reported to have no effect was not applied.
+   * - A read matches the state after its decree, and is not older than what its citizen had already seen.
    */
   check(calls: readonly Call[], verdict: Verdict): void {
     for (const call of calls) {

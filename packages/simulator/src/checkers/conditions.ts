@@ -57,8 +57,8 @@ export class B1Checker {
   }
 
   /**
-   * Checks that the sender owns the ballot. Only names are compared, because a connection opened before the priest's
-   * readmission still shows its old incarnation. `SeatChecker` checks incarnations.
+   * Checks that the sender owns the ballot, by name only. A priest that rejoins with a new ledger gets a higher
+   * incarnation number, but its older connections still show the old one. `SeatChecker` checks incarnations.
    */
   private checkOwner(from: Legislator, ballot: Ballot): void {
     if (ballot.by.name !== from.name)
@@ -98,10 +98,12 @@ interface KnownBallot {
  * Checks condition B3 (the paper, section 2.1) on all messages: a ballot proposes the decree of the latest earlier vote
  * in its quorum.
  *
- * A vote is certain once its Voted was sent, because it was durable by then. But a president's vote in its own ballot
- * shows only in a LastVote, as does a vote whose president was gone (seed 5005695). So a ballot may also propose the
- * decree of any ballot later than the latest certain vote. The votes of a priest whose ledger was replaced or rolled
- * back are ignored, since it may have forgotten them.
+ * A vote is certain once its Voted was sent, because it was durable by then. But some votes have no Voted, and show
+ * only in a later LastVote: a president's vote in its own ballot, and a vote whose president was gone (seed 5005695).
+ * Such an unseen vote may be the latest. So a ballot may also propose the decree of any ballot later than the latest
+ * certain vote.
+ *
+ * The votes of a priest whose ledger was replaced or rolled back are ignored, since it may have forgotten them.
  */
 export class B3Checker {
   private readonly verdict: Verdict
@@ -216,11 +218,15 @@ export class InvariantChecker {
   private rolls: RollModel | null = null
   /** The previous message, so that a broadcast is examined only once. */
   private last: Message | null = null
-  /** The last batch read from each ledger. Its records stay known even after truncation. */
+  /**
+   * The number of the last write batch read from each ledger. Records up to that batch stay known even after the ledger
+   * is truncated.
+   */
   private readonly batches = new Map<Birth, number>()
 
   /**
-   * Whether the invariants are checked for this seed. These seeds differ from those with messagebooks (message traces).
+   * Whether the invariants are checked for this seed. The seeds that record message traces (`Messagebooks`) are
+   * different ones.
    */
   static readonly judges = (seed: number): boolean => seed % INVARIANT_SHARE === 1
 
@@ -268,7 +274,7 @@ export class InvariantChecker {
     this.rolledBack.add(birth)
   }
 
-  /** Reads a whole ledger into the chronicle. */
+  /** Adds all records of a ledger to `chronicle`, the history on which the invariants are checked. */
   readLedger(disk: SimulatedDisk, folder: string): void {
     let written: (WrittenRecord | 'missing')[] = []
     const begin = () => {
@@ -283,8 +289,9 @@ export class InvariantChecker {
     const [gap, first] = written
     let known: LedgerRecord[] = []
     if (reading.keptFrom > 1 && gap === 'missing' && first !== undefined && first !== 'missing') {
-      // The truncated part was read earlier. Skip the remaining records that were also read then: a president may
-      // record a new quorum within a ballot, and the quorum of the first remaining votes was in a deleted page.
+      // The ledger's oldest files were deleted. If an earlier call read them, there is no real gap. Skip all records
+      // that were read before: a president may record a new quorum within a ballot, so votes read again without their
+      // deleted quorum record could be matched to the wrong quorum.
       if (first.batch <= readTo + 1) written.shift()
       const isKnown = (one: WrittenRecord | 'missing') => one !== 'missing' && one.batch <= readTo
       known = written.flatMap((one) => (one !== 'missing' && isKnown(one) ? [one.record] : []))
@@ -292,15 +299,17 @@ export class InvariantChecker {
     }
     const records = written.map((one) => (one === 'missing' ? one : one.record))
     const { lastTried, nextBal, passedTo } = reading.durableState
-    // Damage may have destroyed the LastTried and NextBal records, while a later page's checkpoint still has their
-    // values (seed 7100660).
+    // Damage may have destroyed the LastTried and NextBal records. The checkpoint at the start of a later ledger file
+    // still has their ballots, so recreate the records from those (seed 7100660).
     if (lastTried !== null) records.push({ type: 'LastTried', ballot: lastTried })
     if (nextBal !== null) records.push({ type: 'NextBal', ballot: nextBal })
     this.addLedger(reading.me, records, reading.decrees(), passedTo, known)
   }
 
   /**
-   * @param records has `missing` where damage destroyed records (seed 9211653)
+   * Adds one ledger's history to what is checked.
+   *
+   * @param records the ledger's records, with `missing` where damage destroyed some (seed 9211653)
    * @param held the ledger's final content for each decree number
    * @param known earlier records, which were already added
    */

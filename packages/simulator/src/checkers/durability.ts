@@ -55,8 +55,8 @@ export class DurabilityChecker {
   }
 
   /**
-   * Checks a vouch, a follower's statement that it has promised nothing above `ballot`. A vouch is sent in the event
-   * loop iteration that creates it, so it cannot predate a promise that was sent earlier.
+   * Checks a vouch, a follower's statement that it has promised nothing above `ballot`. A vouch is sent as soon as it
+   * is created. So any higher promise sent before it was also made before it, and proves the vouch false.
    */
   vouchSent({ name, birth }: Identity, ballot: Ballot): void {
     const promised = this.byBirth.get(birth)?.promised ?? null
@@ -100,9 +100,14 @@ export class DurabilityChecker {
 interface RolledBack {
   /** The smallest number of priests that the ledger's priest may consider a majority. */
   readonly majority: number
-  /** The highest batch number that the priest has reported to peers; null before its first hello. */
+  /**
+   * The highest number of its ledger's write batches that the priest has reported to peers; null before its first hello
+   * (handshake).
+   */
   told: number | null
-  /** The highest batch number of this ledger that a peer reported before the priest's first hello. */
+  /**
+   * The last write batch of this ledger that any peer remembered, in hellos received before the priest sent its own.
+   */
   remembered: number
   /** The peers whose hellos have arrived. */
   readonly peers: Set<string>
@@ -113,8 +118,8 @@ interface RolledBack {
 }
 
 /**
- * Messages that a priest with a rolled-back ledger must not send, since they may contradict what it has forgotten.
- * BeatAnswer is included because it confirms reads.
+ * Messages that a priest with a rolled-back ledger must not send, since they may contradict what it has forgotten. That
+ * includes BeatAnswer (a heartbeat reply), on which the president relies to answer reads.
  */
 const BINDING: ReadonlySet<Message['type']> = new Set(['NextBallot', 'LastVote', 'BeginBallot', 'Voted', 'BeatAnswer'])
 
@@ -135,9 +140,10 @@ export function vouchesIn(part: Uint8Array): Ballot[] {
 const ENTER_MS = 270
 
 /**
- * Checks that a rolled-back ledger never promises or votes again if, during startup, a peer reports a later batch than
- * the ledger holds. If no peer does, the rollback is undetectable and the protocol guarantees nothing. Then
- * `onUnnoticed` is called to remove the priest before its message is sent.
+ * Checks that a priest never promises or votes with a ledger that it knows was rolled back. It knows if, during
+ * startup, a peer remembers a later write batch than the ledger holds. If no peer does, the rollback is undetectable
+ * and the protocol guarantees nothing. Then `onUnnoticed` is called to remove the priest before its promise or vote is
+ * sent.
  */
 export class RollbackChecker {
   onUnnoticed: (who: Identity) => void = () => {}
@@ -184,7 +190,8 @@ export class RollbackChecker {
   helloReceived(birth: Birth, peer: string, remembers: number, nowMs: number): void {
     const ledger = this.ledgers.get(birth)
     if (ledger === undefined || ledger.openedMs === null || nowMs - ledger.openedMs > ENTER_MS) return
-    // Once the priest and the peers it has met form a majority, it stops waiting and may already have promised.
+    // A starting priest waits for hellos only until it has met a majority, counting itself. A later hello does not
+    // count, because the priest may already have promised.
     if (ledger.peers.size + 1 >= ledger.majority) return
     ledger.peers.add(peer)
     if (ledger.told === null) ledger.remembered = Math.max(ledger.remembered, remembers)
@@ -195,7 +202,10 @@ export class RollbackChecker {
     if (BINDING.has(type)) this.bound(from, type)
   }
 
-  /** A vouch confirms reads as a BeatAnswer does, so the same rule applies. */
+  /**
+   * A vouch (a follower's statement that it has promised no higher ballot) lets the president answer reads, so a
+   * rolled-back priest must not send one either.
+   */
   vouchSent(from: Identity): void {
     this.bound(from, 'vouch')
   }

@@ -44,7 +44,7 @@ export class ExpiryChecker {
     this.verdict = verdict
   }
 
-  /** Registers a write. The caller stores its reply in the result's `told`. */
+  /** Registers a write and returns its record. The caller later stores the reply in the record's `told`. */
   sent(by: string, ttlMs: number | undefined, sentAt: number): Write {
     const write: Write = { id: this.writes.length + 1, by, ttlMs, sentAt, told: 'unknown' }
     this.writes.push(write)

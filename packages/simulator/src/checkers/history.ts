@@ -2,9 +2,9 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Verdict } from '../outcome.js'
 
 /**
- * Tracks how much change history the priests have dropped, and checks the snapshot from which a priest starts copying
- * history. That snapshot must not skip changes that every priest still has, unless the history after it already fills
- * the priest's retention limit.
+ * Checks that a priest that catches up does not needlessly skip change history (which watches replay). The priest
+ * fetches a snapshot, and copies only the history after it. That snapshot must not skip changes that every priest still
+ * has, unless the history after it already fills the priest's retention limit.
  */
 export class HistoryChecker {
   private readonly verdict: Verdict
@@ -25,8 +25,8 @@ export class HistoryChecker {
   }
 
   /**
-   * Returns the highest decree number that any priest's history has ever lacked. Call it also before a priest stops and
-   * its status is lost.
+   * Polls the priests, and returns the highest decree number that was ever missing from any priest's change history.
+   * Call it also before a priest stops, since its status is then lost.
    */
   look(): number {
     for (const status of this.priests) this.lost = Math.max(this.lost, (status()?.historyFrom ?? 1) - 1)

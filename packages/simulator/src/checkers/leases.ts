@@ -59,8 +59,8 @@ export class LeaseChecker {
   private readonly leases = new Map<number, KnownLease>()
   private readonly renewals: { readonly of: KnownLease; readonly decree: number; readonly lives: boolean }[] = []
   /**
-   * Locks that somebody has tried to free or steal. Their apparent violations are checked against the decrees at the
-   * end.
+   * Locks that somebody has tried to free or steal. Two owners may then rightly believe that they hold the lock, so
+   * such overlaps are judged at the end, from the decrees.
    */
   private readonly contested = new Set<string>()
   private readonly overlaps: (readonly [later: Grant, earlier: Grant])[] = []
@@ -120,14 +120,14 @@ export class LeaseChecker {
         this.verdict.wrong(
           `${grant.to.owner} was told that it holds ${grant.lock} with token ${grant.token}, and the law did not grant it`,
         )
-    // An overlap is allowed if either grant was freed or stolen: the later owner may have learned of its grant long
-    // after losing it.
+    // Two owners may rely on a lock together if it was freed or stolen from either of them. That includes the owner
+    // that learned of its grant later, since the news may arrive long after the loss.
     for (const both of this.overlaps)
       if (!both.some((grant) => replay.find(grant)?.isTaken)) this.verdict.wrong(overlapText(...both))
     for (const { of, decree } of this.endedEarly)
       if (!replay.wasDeprivedAt(of.lease, decree)) this.verdict.wrong(endedEarlyText(of))
-    // These owners renew like older clients, to which a lease is reported as ended once one of its locks was freed or
-    // stolen.
+    // These owners use the renewal request of older clients. Its reply says that a lease has ended as soon as one of
+    // the lease's locks was freed or stolen.
     for (const { of, decree, lives } of this.renewals)
       if (lives !== (replay.livedAt(of.lease, decree) && !replay.wasDeprivedAt(of.lease, decree)))
         this.verdict.wrong(`${of.owner} was told that lease ${of.lease} ${lives ? 'lives' : 'has ended'} at ${decree}`)

@@ -62,14 +62,16 @@ function withKnownEffects(calls: readonly Call[]): KnownCall[] {
     if (ended?.how.kind === 'answered') return { call, reply: ended.how.reply, ended: ended.at }
     const writes = wish.kind === 'put' || wish.kind === 'cas'
     const seen = writes ? seenAt.get(wish.token) : undefined
-    // If the value was read before the call began, the search will correctly find no order.
+    // `seen` may be earlier than the start of this write. That is a violation, and the search reports it by finding no
+    // order.
     return { call, reply: null, ended: seen ?? Number.POSITIVE_INFINITY }
   })
 }
 
 /**
- * Extends `seenAt` backwards along chains of unanswered cas calls. If such a call's value was read, the cas matched, so
- * the value that it expected existed earlier, even if no answer contains it.
+ * Adds to `seenAt` the values that unanswered cas (compare-and-set) calls prove to have existed. If a cas from A to B
+ * got no answer but somebody read B, then A existed by the time of that read. A may itself come from such a cas, so
+ * repeat until nothing changes.
  */
 function followCasChains(calls: readonly Call[], seenAt: Map<unknown, number>): void {
   for (let hasChanged = true; hasChanged; ) {
@@ -87,9 +89,9 @@ function followCasChains(calls: readonly Call[], seenAt: Map<unknown, number>): 
 const isUncertain = ({ ended }: { readonly ended: number }): boolean => ended === Number.POSITIVE_INFINITY
 
 /**
- * Whether the search can ignore this call: an unanswered cas that expects a value, and whose own value nobody read. It
- * could only replace a value that was read with an unread one. Only puts and deletes can follow an unread value, and
- * they have the same outcome after either.
+ * Whether the search can ignore this call: an unanswered cas (compare-and-set) from some value A to a value B that
+ * nobody read. Since nobody read B, only a put or a delete can have come next. Those give the same answer after A as
+ * after B, so the cas makes no difference.
  */
 const isIrrelevantCas = (each: KnownCall): boolean =>
   isUncertain(each) && each.call.wish.kind === 'cas' && each.call.wish.expected !== null
@@ -107,10 +109,11 @@ function registerCall(known: KnownCall, executedAs: ReadonlyMap<string, number>)
   const { position, ...rest } = timing(known, executedAs)
   return {
     ...rest,
-    // The search skips an uncertain call where it changes nothing. With its real position, the call would be retried
-    // after each later call.
+    // An uncertain call (one that may never have taken effect) is tried last. At its real position it may change
+    // nothing and be skipped, and the search would then retry it first after each later call.
     position: isUncertain(known) ? Number.POSITIVE_INFINITY : position,
-    // All uncertain writes are equivalent: they write `UNSEEN` to an empty register.
+    // Uncertain puts and cas calls are interchangeable, since nobody read their values: each writes `UNSEEN` to an
+    // empty register.
     kind: wish.kind === 'delete' ? 'delete' : 'write',
     apply: isUncertain(known) && wish.kind !== 'delete' ? writeUnseen : (state) => applyToRegister(known, state),
     isTooLate: () => false,
@@ -173,23 +176,33 @@ export interface TimedCall<S extends State> {
   readonly ended: number
   /** The call's likely position in the order, which is tried first. It affects only the search's speed. */
   readonly position: number
-  /** Uncertain calls of the same kind have the same effect, so only their number matters. */
+  /**
+   * Groups uncertain calls (those that may never have taken effect). Calls of one kind have the same effect, so the
+   * search only counts them.
+   */
   readonly kind: string
   /** Whether the call leaves the state unchanged. */
   readonly isReadOnly: boolean
   /** Returns the state after the call, or undefined if the call's answer contradicts `state`. */
   readonly apply: (state: S) => S | undefined
-  /** Whether the call's answer contradicts this state and all later ones. A false negative only costs time. */
+  /**
+   * Whether the call's answer contradicts `state` and every state that can follow it. Returning false is always safe,
+   * and only slows the search.
+   */
   readonly isTooLate: (state: S) => boolean
 }
 
 /** The step limit of the depth-first search, per call in the history. */
 const DEPTH_FIRST_STEPS_PER_CALL = 20
-/** The work limit of the breadth-first search, measured in numbers copied. Reaching it takes a few seconds at worst. */
+/**
+ * The work limit of the breadth-first search. Work is counted in array elements copied. Reaching the limit takes a few
+ * seconds at worst.
+ */
 const WORK_MAX = 16_000_000
 /**
- * The share of `WORK_MAX` for the search that does not count uncertain calls. It suffices if that search terminates at
- * all; a counter that can also decrease has infinitely many totals.
+ * The share of `WORK_MAX` for the first breadth-first pass, which lets calls of unknown outcome take effect any number
+ * of times. That pass either finishes within this share or never does: a counter that can also decrease reaches
+ * infinitely many totals.
  */
 const UNCOUNTED_SHARE = 1 / 16
 /** The fixed cost of each step, in the unit of `WORK_MAX`. */
@@ -197,17 +210,18 @@ const WORK_PER_STEP = 8
 
 /**
  * Decides whether calls on one object have an order that agrees with real time and with all answers. This is the search
- * of Wing and Gong, with Lowe's cache of visited configurations. It considers only calls that overlap the first one to
- * end, so its cost depends on the number of concurrent calls, not on the length of the history.
+ * of Wing and Gong, with Lowe's cache of visited configurations. Each step considers only the calls that began before
+ * any unplaced call ended. So the cost depends on the number of concurrent calls, not on the length of the history.
  *
- * Uncertain calls (those with unknown outcome) are counted by kind, and a state is pruned if it was already reached
- * with fewer of them. This avoids an explosion if there are few kinds. With many, such as the amounts added to a
- * counter, the problem includes subset sum and is inherently hard.
+ * Uncertain calls (those with unknown outcome) are grouped into kinds with the same effect, and only counted. A state
+ * is pruned if it was already reached with fewer of them. This avoids an explosion if there are few kinds. With many,
+ * such as the amounts added to a counter, the problem includes subset sum and is inherently hard.
  *
- * A depth-first search along the likely positions runs first, and soon finds an order if one exists. To prove that none
- * exists, a breadth-first search places one call after another, so that it never revisits a configuration by a better
- * path. Its first pass lets uncertain calls take effect any number of times. That pass has few configurations, and
- * still refutes most wrong histories.
+ * Up to three searches run:
+ * 1. Depth first, likeliest order first. This soon finds an order if one exists.
+ * 2. Breadth first, letting uncertain calls take effect any number of times. This has few configurations, and still
+ *    refutes most wrong histories.
+ * 3. Breadth first and exact. Unlike depth first, it never revisits a configuration by a better path.
  *
  * @param workMax the work limit of the breadth-first search, beyond which the result is 'undecided'
  */
@@ -260,9 +274,12 @@ function searchBreadthFirst<S extends State>(orders: Orders<S>, initial: S, work
 /** A prefix of a candidate order: the calls placed so far, and the state after them. */
 interface Prefix<S extends State> {
   readonly state: S
-  /** The index of the first certain call that is not placed yet. Certain calls are sorted by start time. */
+  /**
+   * The index of the first unplaced call among the certain calls (those known to have taken effect), sorted by start
+   * time.
+   */
   readonly low: number
-  /** The placed certain calls after `low`, ascending. */
+  /** The indexes above `low` of certain calls that are already placed, ascending. */
   readonly ahead: readonly number[]
   /** The number of certain calls in the prefix. */
   readonly placed: number
@@ -334,7 +351,8 @@ class Orders<S extends State> {
       const after = call.apply(state)
       if (after === undefined) continue
       const extension = { position: call.position, prefix: this.with(prefix, number, after) }
-      // Placing a read-only call next rules nothing out, so no alternative needs to be tried.
+      // A read-only call whose answer fits now can always go next, since it changes nothing for the other calls. So no
+      // alternative needs to be tried.
       if (call.isReadOnly) return [extension.prefix]
       extensions.push(extension)
     }
@@ -395,9 +413,9 @@ function prefixOf<S extends State>(
 }
 
 /**
- * One level of the breadth-first search: the distinct prefixes with the same number of certain calls. Those with the
- * fewest uncertain calls come first, since they prune others. During iteration, prefixes with at least as many
- * uncertain calls may be added.
+ * One level of the breadth-first search: the distinct partial orders that contain equally many certain calls (those
+ * known to have taken effect). Orders with the fewest other, uncertain calls are yielded first, since they make others
+ * redundant. An order may be added during iteration, if it has at least as many uncertain calls as the current one.
  */
 class Level<S extends State> {
   private readonly known = new Set<string>()
@@ -422,12 +440,15 @@ class Level<S extends State> {
   }
 }
 
-/** The most earlier visits that a new one is compared with. More slows the search; fewer makes it repeat work. */
+/**
+ * The most visits that `Visited` stores per partial order. More slows each lookup; fewer makes the search repeat work.
+ */
 const COMPARED_MAX = 64
 
 /**
- * The prefixes that a search has visited. A prefix is redundant if it was already visited with no more uncertain calls
- * of any kind. Beyond `COMPARED_MAX` visits, a redundant prefix may count as new.
+ * The partial orders that a search has visited. One is redundant if an earlier visit had the same `text`, and used no
+ * more calls of unknown outcome of any kind. Only `COMPARED_MAX` visits are stored per `text`, so a redundant order may
+ * count as new.
  */
 class Visited {
   private readonly visits = new Map<string, (readonly number[])[]>()

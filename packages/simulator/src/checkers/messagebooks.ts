@@ -55,13 +55,18 @@ export class Messagebooks {
     this.safeLines.set(name, lines.length)
   }
 
-  /** Disables the check. Damage also rolls a ledger back if its last page is lost (seed 4001024). */
+  /**
+   * Disables the check, since the priest has forgotten promises that its trace shows. Losing a ledger's last file to
+   * damage also counts as a rollback (seed 4001024).
+   */
   ledgerRolledBack(): void {
     this.hasRollback = true
   }
 
   /**
-   * @param destroyed priests whose messagebooks may have lost their last lines, with no later restart to reveal that
+   * Replays the message traces, and reports each step that the protocol forbids.
+   *
+   * @param destroyed priests that never restarted, so that their traces may lack the last lines without showing it
    */
   check(verdict: Verdict, destroyed: readonly string[] = []): void {
     if (!this.areKept || this.hasRollback) return

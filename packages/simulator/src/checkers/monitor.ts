@@ -27,7 +27,10 @@ import { majorityOf, RollModel } from './roll-model.js'
 import { SeatChecker } from './seats.js'
 import { SnapshotChecker } from './snapshots.js'
 
-/** The messages that checkers look at. Frames without any of them, and without a vouch, are not decoded. */
+/**
+ * The message types that checkers look at. A frame is decoded if it contains one of them, or the `vouch` field of a
+ * forwarded read.
+ */
 const CHECKED = ['"NextBallot"', '"LastVote"', '"BeginBallot"', '"Voted"', '"Page"']
 
 /** A machine whose ledger the checkers may read. */
@@ -62,7 +65,7 @@ export class Monitor {
   hasLostFounding = false
   /** All machines. Their ledgers are read when messages have not revealed which decrees passed. */
   hosts: readonly LedgerHost[] = []
-  /** Called when a president proposes a decree that changes the roll's names or completes such a change. */
+  /** Called when a president proposes a decree that adds or removes priests, or that completes such a change. */
   onRollStep: () => void = () => {}
   /** Called when a priest has sent a promise. */
   onPromise: (name: string) => void = () => {}
@@ -75,7 +78,8 @@ export class Monitor {
   /** The last decree number for which {@link onRollStep} was called. */
   private lastRollStep = 0
   /**
-   * Whether petitions have unique values. False in runs with programs, where the library resends values, as for `lead`.
+   * Whether each petition writes a unique value, which identifies it. False in runs that test the client library, since
+   * calls such as `lead` write the same value again.
    */
   private readonly hasTokens: boolean
   private readonly verdict: Verdict
@@ -158,14 +162,14 @@ export class Monitor {
     }
   }
 
-  /** Whether a decree that has passed, or the founding, gave this ledger a seat. */
+  /** Whether the founding or a passed decree ever put the ledger with this `birth` (storage id) on the roll. */
   hadSeat(birth: Birth): boolean {
     return this.foundings.hasSeated(birth) || this.rollsShow((model) => model.hadSeat(birth))
   }
 
   /**
-   * Evaluates `isTrue` on the roll model, reading the ledgers only if the decrees seen so far do not satisfy it. The
-   * predicate must stay true once it is true.
+   * Whether `isTrue` holds for the rolls known so far. If not, reads the ledgers to learn of more passed decrees, and
+   * tries again. More decrees must never turn `isTrue` from true to false.
    */
   private rollsShow(isTrue: (model: RollModel) => boolean): boolean {
     const isShown = () => {
@@ -178,9 +182,9 @@ export class Monitor {
   }
 
   /**
-   * Checks a roll change that was reported as done at `decree`, which allows destroying the removed priests. A majority
-   * of the new roll must have synced that all the old roll's decrees have passed. Impaired ledgers count, since they
-   * may have done so before their fault.
+   * Checks a roll change that was reported as done at `decree`. The removed priests may now be destroyed, so a majority
+   * of the new roll must have synced all of the old roll's decrees as passed. A ledger that suffered a fault counts,
+   * since it may have synced them before the fault.
    */
   checkSettled(decree: number): void {
     this.rollsShow(({ number }) => number >= decree)
@@ -253,8 +257,9 @@ export class Monitor {
   }
 
   /**
-   * Records that a wiped ledger was restored after another took its seat. Its priest will notice and start a new ledger
-   * without reading the old votes, so invariants I1 to I7 do not apply to them.
+   * Records that a wiped ledger was restored after a new ledger had replaced it on the roll. Its priest will notice and
+   * start yet another ledger without reading the old votes, so the paper's invariants I1 to I7 do not apply to those
+   * votes.
    */
   ledgerReturned(birth: Birth): void {
     this.invariants?.ledgerRolledBack(birth)

@@ -18,9 +18,11 @@ export interface Enrolment extends RollFrom {
 export const majorityOf = (seats: number): number => Math.floor(seats / 2) + 1
 
 /**
- * Computes the rolls from a founding and its decrees, independently of the law, so that the two can be compared. Each
- * newly seated ledger is the next incarnation of its name, no ledger is seated twice, and a step of a roll change
- * counts only if its `after` names the previous step.
+ * Computes the rolls from a founding and its decrees, independently of the law, so that the two can be compared. The
+ * rules:
+ * - A ledger that joins the roll gets the next incarnation number of its priest's name.
+ * - No ledger joins twice.
+ * - A step of a roll change counts only if its `after` is the decree number of the previous step.
  */
 export class RollModel {
   readonly rolls: RollFrom[]
@@ -29,7 +31,7 @@ export class RollModel {
   number = 0
   private readonly alpha: number
   private level: number
-  /** Every ledger that ever had a seat, by birth (storage id). */
+  /** Every ledger that was ever on the roll, by birth (storage id). */
   private readonly seated = new Map<string, Identity>()
   private readonly wantedAgain = new Set<Birth>()
   private wanted: readonly string[] = []

@@ -20,8 +20,10 @@ interface Poll {
 }
 
 /**
- * Checks that only ledgers with a seat (from the founding or a passed decree) begin ballots, promise or vote, that no
- * two ledgers act as the same incarnation of a priest, and that each decree had a majority of its own roll.
+ * Checks that:
+ * - only ledgers that were put on the roll begin ballots, promise or vote
+ * - no two ledgers begin ballots under the same name and incarnation number
+ * - each decree had a majority of the roll in effect for its number
  */
 export class SeatChecker {
   private readonly verdict: Verdict
@@ -30,7 +32,7 @@ export class SeatChecker {
   private readonly authors = new Map<string, Birth>()
   private readonly polls = new Map<string, Poll>()
 
-  /** @param hadSeat whether the decrees passed so far gave this ledger a seat */
+  /** @param hadSeat whether the decrees passed so far put this ledger on the roll */
   constructor(verdict: Verdict, hadSeat: (birth: Birth) => boolean) {
     this.verdict = verdict
     this.hadSeat = hadSeat

@@ -8,9 +8,15 @@ export interface Watched {
   readonly name: string
   readonly prefix: string
   readonly events: readonly WatchEvent[]
-  /** Whether a priest's law may be rebuilt, after which it corrects earlier events by sending a full state. */
+  /**
+   * Whether a priest's law may go wrong and be rebuilt in this run. That priest then corrects its earlier events by
+   * resending all watched keys.
+   */
   readonly mayBeCorrected: boolean
-  /** For each state event, the highest decree number that any priest's history had lacked when the event arrived. */
+  /**
+   * For each `state` event (a full listing of the watched keys), the highest decree number that any priest's change
+   * history had lost by then.
+   */
   readonly lostTo: ReadonlyMap<WatchEvent, number>
 }
 
@@ -18,9 +24,11 @@ export interface Watched {
 type Entries = ReadonlyMap<string, string | null>
 
 /**
- * Checks watch events against the decrees. Each state must be complete as of its decree, and no later change may be
- * missing, repeated or out of order. A history begins at a snapshot, so a later state may skip changes only across a
- * snapshot, and only if some priest's history had lost the next decree.
+ * Checks watch events against the decrees. A `state` event must list all watched keys as of its decree. After it, no
+ * change may be missing, repeated or out of order.
+ *
+ * A further `state` event skips changes. That is allowed only if some priest's change history had lost the first
+ * skipped decree. A snapshot must also lie in the skipped range, because a history always begins at one.
  */
 export function checkWatches(
   watched: readonly Watched[],
@@ -68,7 +76,7 @@ function complaintOf(
 ): string | null {
   const concerns = ([key]: readonly [string, unknown]) => key.startsWith(prefix)
   const own = new Map([...changed].filter(([, entries]) => [...entries].some(concerns)))
-  /** The decree up to which all events were received; null until a state is complete. */
+  /** The decree up to which all events were received; null until a full listing of the keys has arrived. */
   let toldTo: number | null = null
   let state = new Map<string, string | null>()
   for (const event of events) {

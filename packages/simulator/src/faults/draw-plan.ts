@@ -24,7 +24,7 @@ const SAFETY_MS = [2_000, 15_000] as const
 /** The product's default α (pipeline depth). */
 const ALPHA = 4_096
 
-/** The fraction of runs that gets each special condition below, by default. */
+/** The default fraction of runs that get a special condition, such as slow processors or low limits. */
 const SHARE = 1 / 8
 /** Runs with large values are rarer, since they take three times as long. */
 const LARGE_VALUES_SHARE = 1 / 12
@@ -54,13 +54,15 @@ const CLIENT_BYTES_PER_MS_MIN = 10_000
 const GRAY_SHARE = 1 / 6
 const PATIENT_SHARE = 1 / 4
 /**
- * The round trip that the "patient" priest expects, which makes its timeouts four to seven times as long. The upper end
- * is the most that a priest accepts.
+ * The range of the round trip that one priest is told to expect, which makes its timeouts four to seven times as long.
+ * The upper end is the most that a priest accepts.
  */
 const PATIENT_ROUND_TRIP_MS = [1_200, 2_000] as const
-/** At this latency, the heartbeat rounds that confirm reads are slow enough to overlap. */
+/**
+ * A link latency so high that the president starts a heartbeat round for new reads before the previous round has ended.
+ */
 const OVERLAP_LATENCY_MS = 6
-/** Starts at the slowest supported link, 512 kbit/s. */
+/** The range of throughputs for slow links. The lower end is the slowest supported link, 512 kbit/s. */
 const NARROW_BYTES_PER_MS = [64, 4_000] as const
 /** The factor by which runs with low limits divide the product's limits. */
 const LIMITS_DIVISOR = [500, 16_000] as const
@@ -74,8 +76,8 @@ const SNAPSHOT_DECREES = [2, 100] as const
 const SNAPSHOT_BYTES = [200, 50_000] as const
 const HISTORY_BYTES = [1, 256 * 1024] as const
 /**
- * CPU time per call. Even at the upper end, a president of five with several busy citizens needs well under half of the
- * smallest `PROCESSOR_SHARE`.
+ * The range of CPU time per call into a process. Even at the upper end, a busy president of five priests uses well
+ * under half of the smallest CPU quota (`PROCESSOR_SHARE`).
  */
 const CALL_MS = [0.01, 0.1] as const
 const PROCESSOR_SHARE = [0.12, 0.6] as const
@@ -84,14 +86,20 @@ const ROUND_TRIP_MS = [60, 300] as const
 const TTL_MS = [1_000, 5_000] as const
 /** How much rarer faults are in runs with leases. At the full rate, few presidents would last as long as a lease. */
 const RARER_FAULTS = [2, 30] as const
-/** Long enough for many locks to change hands. */
+/** The length of the fault phase in runs with leases: long enough for many locks to change hands. */
 const LEASES_SAFETY_MS = [8_000, 25_000] as const
-/** Runs with two gods have no roll changes, so about a third of all runs have some. */
+/** The fraction of runs with roll changes. Runs with two gods are excluded, which leaves about a third of all runs. */
 const ROLL_CHANGES_SHARE = 3 / 8
-/** Few roll changes if α is large: each fills α decree numbers with no-ops, which the checkers all examine. */
+/**
+ * The number of roll changes if α (pipeline depth) is large. It is low because each change fills α decree numbers with
+ * no-ops, which the checkers all examine.
+ */
 const LARGE_ALPHA_COMMANDS = 2
 
-/** The number of transient priests, chosen to straddle the 64 addresses that gods and priests remember. */
+/**
+ * The number of priests that register with god once and vanish. Gods and priests remember 64 addresses, so some runs
+ * exceed that limit and some do not.
+ */
 const VISITORS = [56, 70] as const
 
 /** Generates the plan for a seed. */
@@ -300,16 +308,16 @@ function drawDistance({ priests, citizens, links }: Plan, of: Chance): Partial<P
     ]),
     ...citizens.map(({ name }) => [name, chance.between(0, ROUND_TRIP_MS[1] / 4)]),
   ])
-  // A president resigns after an election timeout without answers, so a round trip plus one latency spike must fit
-  // within it.
+  // A president resigns after an election timeout without answers. So shorten latency spikes until a round trip plus
+  // one spike fits within that timeout.
   const apartMs = 2 * Math.max(...priests.map(({ name }) => distanceMs[name] ?? 0))
   const roundTripMs = 2 * (apartMs + links.latencyMs + links.jitterMs)
   return { links: { ...links, distanceMs, spikeMs: Math.min(links.spikeMs, TIMING.electionMs - roundTripMs) } }
 }
 
 /**
- * Sometimes limits messages to one decree per page (chunk). When all limits are low, too few decrees are in flight for
- * a LastVote to need several pages.
+ * Sometimes splits long messages into pages (chunks) of one decree, so that a LastVote needs several pages. Lowering
+ * all limits together does not achieve that, since too few decrees are then in flight.
  */
 function drawSmallPages({ alpha, largeValues, gray }: Plan, chance: Chance): Partial<Plan> {
   if (!chance.happens(SMALL_PAGES_SHARE) || (largeValues ?? gray) !== null || alpha > LOW_LIMITS_ALPHA_MAX) return {}
@@ -319,8 +327,8 @@ function drawSmallPages({ alpha, largeValues, gray }: Plan, chance: Chance): Par
 /** Sometimes divides the product's size limits by one factor, so that a few bytes have the effect of 1 MiB. */
 function drawLimits({ alpha, largeValues, gray, patient }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.limits)
-  // With a large α, a new president must propose thousands of no-op decrees, and low limits let only a few pass at a
-  // time.
+  // Not with a large α (pipeline depth): a new president must then propose thousands of no-op decrees, and low limits
+  // let only a few pass at a time.
   if (!chance.happens(SHARE) || largeValues !== null || alpha > LOW_LIMITS_ALPHA_MAX) return {}
   const share = 1 / chance.logBetween(...LIMITS_DIVISOR)
   const scaled = (bytes: number) => Math.ceil(bytes * share)
@@ -336,9 +344,9 @@ function drawLimits({ alpha, largeValues, gray, patient }: Plan, of: Chance): Pa
       requestLimits: {
         waitingMax: chance.integer(1, 50),
         waitingBytesMax: Math.round(chance.logBetween(200, 10_000)),
-        // If stored answers expire early, late retries wait until their deadlines. The gray failure phase would mistake
-        // that for a stall, and an election that needs a patient (long-timeout) priest takes longer than answers would
-        // be kept.
+        // How long a priest keeps answers for retried writes. A retry that comes later waits until its deadline. So
+        // keep the default in runs with gray failures, where that wait would look like a stall. Keep it also if one
+        // priest has long timeouts, since an election could outlast the answers.
         answersKeptMs: gray === null && patient === null ? chance.logBetween(1_500, 6_000) : undefined,
       },
     },
@@ -359,14 +367,15 @@ function drawProcessors({ priests, largeValues }: Plan, of: Chance): Partial<Pla
  */
 function drawLawError({ priests }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.lawError)
-  // A single priest is its own majority. Its wrong answer becomes binding, so the next start rightly halts its law.
+  // Not with a single priest: it is its own majority, so its wrong answer would become the agreed one. After a restart
+  // the law would compute a different answer, and the priest would rightly halt it.
   if (!chance.happens(SHARE) || priests.length === 1) return {}
   return { lawError: { priest: chance.pick(priests).name, from: chance.integer(1, LAW_ERROR_FROM_MAX) } }
 }
 
 /**
- * Sometimes enables frequent snapshots. Not with a large α: each ledger keeps 2α decrees, so nothing would be
- * truncated.
+ * Sometimes enables frequent snapshots. Not with a large α (pipeline depth): each ledger keeps its last 2α decrees, so
+ * nothing would be truncated.
  */
 function drawSnapshots({ alpha }: Plan, of: Chance): Partial<Plan> {
   const chance = of.split(PURPOSES.snapshots)
@@ -436,8 +445,8 @@ function drawLeases({ citizens, registers, faults, rival, largeValues }: Plan, o
 }
 
 /**
- * Derives writers from the lease holders. Their keys' TTLs do not exceed the holders' leases, whose expiry the run
- * waits for.
+ * Plans programs that write expiring keys, each with the settings of a lease holder. The run waits only for the leases
+ * to expire, so no key's TTL exceeds that holder's.
  */
 function drawWriters({ leases }: Plan, chance: Chance, initial: string): readonly WriterPlan[] {
   return (leases?.holders ?? []).slice(0, chance.pick([0, 1, 2, 2])).map((like, i) => {
@@ -456,8 +465,8 @@ function drawWriters({ leases }: Plan, chance: Chance, initial: string): readonl
 }
 
 /**
- * Derives programs that share, steal and free locks. Each copies a holder's TTL, since the run waits only for those to
- * expire.
+ * Plans programs that share, steal and free locks. Each copies an ordinary holder's settings, since the run waits only
+ * as long as those holders' TTLs for leases to expire.
  */
 function drawSharers({ leases }: Plan, of: Chance): readonly HolderPlan[] {
   const chance = of.split(PURPOSES.sharers)
@@ -503,8 +512,8 @@ function drawGray({ priests, rival }: Plan, chance: Chance): Partial<Plan> {
 }
 
 /**
- * Sometimes gives one priest much longer timeouts. Not with gray failures, whose bounds assume equal timeouts, nor with
- * large values, which would make each deposition slow.
+ * Sometimes gives one priest much longer timeouts, to provoke stale reads while it is deposed. Not with gray failures,
+ * whose progress checks assume equal timeouts, nor with large values, which would make deposing it slow.
  */
 function drawPatient({ priests, links, rival, gray, largeValues }: Plan, chance: Chance): Partial<Plan> {
   if (!chance.happens(PATIENT_SHARE) || priests.length === 1 || (rival ?? gray ?? largeValues) !== null) return {}

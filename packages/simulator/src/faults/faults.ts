@@ -107,7 +107,7 @@ export class Faults {
 
   private strikeLedgers(fault: LedgerFault, chance: Chance): void {
     const down = this.ledgerFaults.strike(fault, chance)
-    // No host is down if the fault was skipped, as when the parliament cannot tolerate it.
+    // `down` is empty if the fault was skipped, for example because the parliament could not tolerate it.
     if (down.length > 0) this.count(fault)
     for (const host of down) this.restartLater(host)
   }
@@ -173,7 +173,8 @@ export class Faults {
       case 'reset':
         return links.hub.reset(host.hostname, chance.pick(this.hosts).hostname)
       case 'black hole':
-        // A black hole lasts until all faults end. If it were as short as other faults, no priest would notice it.
+        // A black hole (connections that silently drop all data) lasts until all faults end. If it were as short as
+        // other faults, no priest would notice it.
         this.repairs.add(links.hub.blackhole(host.hostname, chance.pick(this.hosts).hostname))
     }
   }
@@ -275,7 +276,7 @@ export class LastingFaults {
     const wrong = this.world.plan.lawError?.priest
     const sound = order.filter((host) => !host.isImpaired && host.name !== wrong && this.isFounded(host))
     const spare = sound.length - Math.floor(this.hosts.length / 2) - 1
-    // Impaired priests do not count for the majority, so they may get a fault too.
+    // Priests that are not sound add nothing to the healthy majority, so they get the faults first.
     const impaired = this.hosts.filter((host) => !sound.includes(host))
     const struck = [...impaired, ...sound.slice(0, Math.max(0, spare))]
     if (spare < 0 || struck.length === 0) return false

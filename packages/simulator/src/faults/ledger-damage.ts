@@ -4,8 +4,8 @@ import type { PriestStatus } from '@paxon/wire'
 import type { Chance } from '../world/chance.js'
 
 /**
- * A fault applied to a ledger while its priest was down. `return` restores a wiped ledger, undamaged, after it has lost
- * its seat.
+ * A fault applied to a ledger while its priest was down. `return` restores a wiped ledger, undamaged, after a new
+ * ledger has replaced it on the roll.
  */
 export type Harm = 'damage' | 'wipe' | 'rollback' | 'return'
 
@@ -20,7 +20,7 @@ export class LedgerCondition {
   private isReturned = false
   /** Whether peers or the priest's own law may still detect a rollback, which makes the priest start a new ledger. */
   private mayBeDoubted = false
-  /** Whether the current ledger is still waiting for its first seat. */
+  /** Whether the current ledger is a replacement that has not yet been admitted to the roll. */
   private hasNoSeat = false
   /**
    * Whether the law's snapshots may be damaged. If they are, the priest does not participate until it has fetched one.
@@ -75,8 +75,8 @@ export class LedgerCondition {
       return hasHoles && harm === null && !hadHoles ? 'lacks decrees, though nothing harmed its ledger' : null
     }
     this.hasNoSeat = true
-    // If a restored ledger was also damaged, its priest has already started a new one, so no rollback is left to
-    // detect.
+    // A restored ledger is outdated, and its priest may notice that later. But if it was also damaged, the priest has
+    // already started a new ledger (`isOld` is false), so nothing is left to notice.
     this.mayBeDoubted = isReturned && isOld
     if (harm !== null || mayBeDoubted || isWantedAgain(birth)) return null
     return `doubts its ledger, though nothing harmed it: ${durableState.doubted}`
@@ -90,7 +90,8 @@ export class LedgerCondition {
   isImpaired(status: PriestStatus | null): boolean {
     if (this.harm !== null || this.mayBeDoubted) return true
     if (this.hasNoSeat && status !== null && status.state === 'legislator') this.hasNoSeat = false
-    // A priest whose law has halted still votes, although it may lack the snapshot taken when the law was paused.
+    // Normally a priest votes only once it has a good snapshot again. The exception is a priest that has halted its
+    // law: it votes even while it lacks a snapshot.
     if (this.mayLackSnapshot && status?.state === 'legislator' && !status.ownLaw?.halted) this.mayLackSnapshot = false
     if (this.holesTo > 0 && status !== null && status.applied >= this.holesTo) this.holesTo = 0
     return this.hasNoSeat || this.mayLackSnapshot || this.holesTo > 0
@@ -99,8 +100,8 @@ export class LedgerCondition {
 
 const SECTOR_BYTES = 512
 /**
- * The offsets of a ledger page's header, two seals (commit records) and restatement (checkpoint). The page is
- * unreadable without them.
+ * The offsets in a ledger file of its header, its two commit records and its checkpoint. The file is unreadable without
+ * them.
  */
 const VITAL_OFFSETS = [0, 4_096, 8_192, 12_288]
 const VITAL_BYTES = 400
@@ -109,7 +110,7 @@ const FLIPS_MAX = 3
 export interface Damage {
   /** A description for the log. */
   readonly what: string
-  /** Whether the last page was lost. The ledger then looks like an older one, which only peers can detect. */
+  /** Whether the ledger's last file was lost. The ledger then looks like an older one, which only peers can detect. */
   readonly isRollback: boolean
   /** Whether a sector of the last batch was zeroed. After a power loss, that batch looks as if it was never synced. */
   readonly isZeroed: boolean
@@ -170,7 +171,8 @@ export function damageSnapshot(disk: SimulatedDisk, folder: string, chance: Chan
     disk.wipe(path)
     return `${name}: lost`
   }
-  // Favor the first bytes, since the rest of the first block is empty.
+  // Favor the file's first 200 bytes. Most of its first block is padding, so a uniform choice would seldom hit the
+  // header.
   const at = chance.happens(0.3) ? chance.integer(0, Math.min(200, size - 1)) : chance.integer(0, size - 1)
   if (fault === 'flip') disk.flip(path, at, 1 << chance.integer(0, 7))
   else disk.cut(path, at)

@@ -32,8 +32,8 @@ export class LedgerFaults {
   }
 
   /**
-   * Whether all priests have had seats. No ledger fault is injected before that: if only some priests have voted for
-   * the founding, losing one ledger can make any founding impossible.
+   * Whether every priest has joined the roll. No ledger fault is injected before that. A founding needs the votes of
+   * all founders, so losing a ledger when only some have voted can make any founding impossible.
    */
   get allHadSeats(): boolean {
     return this.hadSeats
@@ -44,16 +44,19 @@ export class LedgerFaults {
     return this.hasLost
   }
 
-  /** Records that `names` is the settled roll, and that no pending command can change it. */
+  /** Records that `names` is the roll, with no change in progress or pending. */
   rollIs(names: readonly string[]): void {
     this.rolls = [names]
     this.hadSeats = true
   }
 
   /**
-   * Returns whether these roll changes are safe to request. If so, later faults take into account every roll they may
-   * produce, in either order. The president itself must wait for a priest that is down or wiped, but it cannot know of
-   * undetected damage.
+   * Returns whether these roll changes are safe to request. If so, later faults must spare a majority of every roll
+   * that the changes may produce, in either order.
+   *
+   * A roll is unsafe if it has fewer than `seatsMin` priests, or if it lacks a healthy majority and includes a ledger
+   * with undetected damage. Priests that are down or wiped are no obstacle, because the president must notice and wait
+   * for those.
    */
   rollMayChange(wishes: readonly RollWish[], seatsMin: number): boolean {
     const rolls = new Map(this.rolls.map((names) => [namesText(names), names]))
@@ -124,9 +127,10 @@ export class LedgerFaults {
   }
 
   /**
-   * Whether `impaired` includes a whole roll, so that no peer could notice what they forgot, or all founders of some
-   * god (supervisor). That god would rightly found a second parliament (seed 10400582, where a rival god had a single
-   * founder).
+   * Whether `impaired` includes either of these groups, which must never all lose their ledgers:
+   * - A whole roll. No peer could notice what those priests forgot.
+   * - All priests with which some god founds. That god would rightly found a second parliament (seed 10400582, where a
+   *   rival god had a single founder).
    */
   private areAllOfSomeRoll(impaired: readonly PriestHost[]): boolean {
     const areImpaired = (names: readonly string[]) =>

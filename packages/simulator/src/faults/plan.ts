@@ -54,19 +54,22 @@ export interface Plan {
   /** How long a fault lasts, for example how long a killed priest stays down or a link stays cut. */
   readonly faultMs: readonly [low: number, high: number]
   readonly pauseMs: readonly [low: number, high: number]
-  /** How long after the founding god (the supervisor) stops for good; null for never. */
+  /** The time from the founding until god (the supervisor) stops for good; null for never. */
   readonly godLeavesMs: number | null
   /** Null if no faults outlast the safety phase (see `safetyMs`). */
   readonly lastingFaults: LastingFaultsPlan | null
   /** Null if the run has no phase of gray failures (lasting faults under load). */
   readonly gray: GrayPlan | null
-  /** One priest with longer timeouts, which is deposed to provoke stale reads; null for none. */
+  /**
+   * One priest with longer timeouts, which keeps presiding after a successor is elected, to provoke stale reads; null
+   * for none.
+   */
   readonly patient: PatientPlan | null
   /** A second god (supervisor) that races to found the parliament; null for none. */
   readonly rival: RivalPlan | null
   /**
-   * The range for the number of calls into a god's code after which it is killed, chosen for each start. Null if only
-   * the 'god killed' fault kills it.
+   * A god is killed after a random number of calls into its code. This is the range of that number, chosen anew for
+   * each start. Null if only the 'god killed' fault kills it.
    */
   readonly godCalls: readonly [low: number, high: number] | null
   /**
@@ -101,7 +104,7 @@ export interface RollChangesPlan {
   readonly pauseMs: number
   /** The range of the commands' deadlines. */
   readonly deadlineMs: readonly [low: number, high: number]
-  /** The fewest seats that a roll may have. */
+  /** The fewest priests that a roll may have. */
   readonly seatsMin: number
   /** The probability that a removed priest is destroyed immediately instead of staying as a learner. */
   readonly destroyShare: number
@@ -331,8 +334,9 @@ export const CLOCK_RATES = [0.9, 1.1] as const
 export const ENTRY_SECRET = 'open sesame for clients'
 
 /**
- * Returns the secret that clients connect with. Rights entries are not used with priests of an older release, which
- * would break them.
+ * Returns the secret that clients connect with: that of a rights file entry if the plan asks for one, else the main
+ * secret. Runs with priests of an older release always use the main secret, since those priests would break such
+ * entries.
  */
 export const clientSecretOf = ({ secret, usesRights, olderReleaseShare }: Plan): string | null =>
   secret !== null && usesRights && olderReleaseShare === 0 ? ENTRY_SECRET : secret

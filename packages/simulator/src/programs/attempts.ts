@@ -62,7 +62,9 @@ export class Attempt {
     return fenceObjection(replay, decree, this.lock)
   }
 
-  /** Whether all reads match the state after one decree, numbered `from` or later. */
+  /**
+   * Whether there is one decree, numbered `from` or later, after which all keys had the values that this attempt read.
+   */
   wereTrueTogether(replay: Replay, from: number): boolean {
     const reads = [...this.reads]
     const moments = reads.flatMap(([key]) => replay.changesOf({ key }).map(({ version }) => Math.max(from, version)))
@@ -79,8 +81,8 @@ export function fenceObjection(replay: Replay, decree: number, lock: Lock | unde
 }
 
 /**
- * Checks that at most one attempt of a call passed: the last one if the call resolved, and none if its outcome is
- * `none`.
+ * Checks that only the last attempt of a call can have passed. It must have passed if the call resolved, and must not
+ * have if the call reported no effect (outcome `none`).
  */
 export function objectionToAttempts(replay: Replay, call: Call, attempts: readonly Attempt[]): string | null {
   for (const attempt of attempts) {

@@ -11,11 +11,14 @@ const NAME = 'consumer'
 /** Each batch reads and writes this key, like a running total. */
 const SUM = 'sum'
 const KEYS = { prefix: ORDERS }
-/** The probability that a program exits during a batch that continues the previous batch's decree. */
+/**
+ * One decree's changes may be split over several batches. This is the probability that a program exits during any but
+ * the first of them.
+ */
 const END_WITHIN_SHARE = 0.75
 /**
- * The probabilities, per batch, of a conflicting write to `SUM` (with a value ending in `RIVAL`) and of a call to
- * `end`.
+ * The probabilities, per batch, that the handler provokes a conflict by writing `SUM` outside its transaction, and that
+ * it calls `end`. The conflicting value ends in `RIVAL`.
  */
 const [CONFLICT_SHARE, END_SHARE] = [0.05, 0.05]
 const RIVAL = '-rival'
@@ -27,7 +30,7 @@ const markOf = ({ version, key }: KeyChange): string => `handled/${version}/${ke
 
 /** The instances of one consumer. Together they must commit each change once, and in order. */
 export class Consumers {
-  /** The decree numbers of the states passed to `onGap`. */
+  /** The decree numbers up to which `onGap` was told that changes were skipped. */
   private readonly gaps: number[] = []
   /** The decree that the cursor must reach by the end of the run. */
   private upTo = 0
@@ -164,8 +167,8 @@ class Instance {
   }
 
   /**
-   * Checks that a change is redelivered only after a lost lock, an abort, an error or a conflict, which was reported to
-   * `onError`.
+   * Checks that the changes of an earlier handler run are redelivered for a reason: a lost lock, an abort, an error or
+   * a conflict. `onError` must have been called since that run.
    */
   private checkRepeat(call: Call, { attempt, lock, reports, hasFailed }: Run): void {
     const what = `the changes of ${attempt.value} are handled again`
@@ -178,7 +181,7 @@ class Instance {
     this.program.check(call, (replay) => (hasConflict(replay) ? null : `${what} without a reason`))
   }
 
-  /** Calls `end`, and checks that the batch in flight has passed if it resolves. */
+  /** Calls `end`. If `end` resolves, the batch that was in flight must have passed. */
   private async end(attempt: Attempt): Promise<void> {
     this.isEnding = true
     const call = await this.program.call('end', async () => await this.consuming?.end?.(), { lasts: true })
@@ -204,15 +207,16 @@ class Instance {
     await guarded(() => attempt.put(tx, SUM))
     for (const [at, change] of changes.entries()) {
       if (change.version % this.badEvery === 0) throw new OwnError('a bad change')
-      // Deletions get no copies, so the library cannot predict a batch's size from earlier batches.
+      // Write extra keys for puts but not for deletions. Transaction sizes then vary, so the library cannot predict
+      // them from earlier batches.
       const copies = change.value === null ? 0 : this.copies
       await guarded(() => {
         for (let copy = 0; copy < copies; copy++) attempt.put(tx, `copies/${at}/${copy}`)
         attempt.put(tx, markOf(change))
       })
     }
-    // Exit on purpose between two batches of one decree. Random exits would seldom leave half a decree to the
-    // successor.
+    // This batch continues the previous batch's decree. Often exit here, so that the next consumer must resume in the
+    // middle of a decree. Random exits would seldom hit this moment.
     if (goesOn && chance.happens(END_WITHIN_SHARE)) program.endEarly()
     const meets = (share: number) => !program.scene.isCalm && chance.happens(share)
     if (meets(CONFLICT_SHARE)) await program.citizen.put(SUM, attempt.value + RIVAL).catch(() => {})
@@ -236,8 +240,8 @@ class Instance {
   }
 
   /**
-   * Checks that `consume` was allowed to reject: only for a single change, named to `onError`, whose handler fails or
-   * is always too slow.
+   * Returns why `consume` should not have rejected, or null. It may give up only on a batch of one change whose handler
+   * fails or is always too slow. It must first name that change to `onError`.
    */
   objectionToEnd(error: ParliamentError | OwnError, reports: readonly string[]): string | null {
     const [change, second] = this.batch

@@ -7,13 +7,16 @@ import { writeOnce } from './writing.js'
 /** The lock that programs use for leader election. */
 export const OFFICE = 'office'
 export const NODES = 'nodes/'
-/** Enough writes after a release that each kind of write soon meets a lost lock. */
+/**
+ * How many writes a careless callback makes after its lock is released: enough that each kind of write is soon tried
+ * with a lost lock.
+ */
 const LATE_WRITES = 3
 
 /** The `lead` callbacks that are running, by the lock they hold. */
 export type Terms = Map<HeldLock, Program>
 
-/** Starts the job that campaigns for leadership with `lead`. Most terms last until the lock is lost. */
+/** Starts the job that campaigns for leadership with `lead`. Most elected callbacks run until they lose the lock. */
 export function lead(program: Program, chance: Chance, terms: Terms): void {
   const term = async (lock: HeldLock) => {
     terms.set(lock, program)
@@ -47,7 +50,10 @@ export function locks(program: Program, chance: Chance): void {
   })
 }
 
-/** Makes fenced writes. With the flaw 'ignores its signal', it keeps writing long after the lock is lost. */
+/**
+ * Writes while holding a lock, passing the lock so that a write must fail once it is lost. With the flaw 'ignores its
+ * signal', it keeps writing long after that.
+ */
 async function work(program: Program, chance: Chance, held: HeldLock | HeldLocks, staysOn = false): Promise<void> {
   const isDeaf = program.draws('ignores its signal', chance)
   const { signal } = held
@@ -87,8 +93,8 @@ async function holding<T>(
 }
 
 /**
- * Starts the job that calls `runOnce`. All callers must get the recorded result, and no work may begin once it is
- * recorded.
+ * Starts the job that calls `runOnce`, which stores the work's result under a key. All callers must get that result,
+ * and the work must not begin again once it is stored.
  */
 export function runOnce(program: Program, chance: Chance): void {
   const { scene, citizen } = program

@@ -5,7 +5,10 @@ import { JOBS, type Job, type ProgramsPlan, type ServicePlan } from './services.
 /** The fraction of seeds that have an extra run with programs. It takes about half as long as the main run. */
 const SHARE = 1 / 5
 const LONG_TTL_MS = 12_000
-/** Among runs that truncate ledgers, the fraction whose history is shorter than a program's disconnection. */
+/**
+ * Among runs that truncate ledgers, the fraction in which priests keep so little change history that a disconnected
+ * program cannot catch up from it.
+ */
 const SHORT_HISTORY_SHARE = 3 / 4
 const SHORT_HISTORY = {
   alpha: 2,
@@ -23,14 +26,15 @@ export const drawsPrograms = (seed: number): boolean => new Chance(`${seed}`).sp
 export function planOfPrograms(plan: Plan): Plan {
   const chance = new Chance(`${plan.seed}`).split('plan of programs')
   const hasShortHistory = plan.snapshots !== null && chance.split('history').happens(SHORT_HISTORY_SHARE)
-  // Runs with a short history have few faults, since many decrees must pass before a history is truncated.
+  // Make faults rarer, most of all in runs with a short change history: many decrees must pass before any history is
+  // dropped.
   const rarer = chance.logBetween(hasShortHistory ? 10 : 1, 15)
   const programs = drawPrograms(plan, chance, hasShortHistory)
   const { afterMs = 0, forMs = 0 } = programs.outage ?? {}
   return {
     ...plan,
     programs,
-    // Each new seat costs α no-op decrees, so a large α would dominate the run time.
+    // Readmitting a priest costs α (pipeline depth) no-op decrees, so a large α would dominate the run time.
     alpha: Math.min(plan.alpha, 64),
     ...(hasShortHistory && SHORT_HISTORY),
     citizens: [],
@@ -61,11 +65,12 @@ export function planOfPrograms(plan: Plan): Plan {
 }
 
 function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance, hasShortHistory: boolean): ProgramsPlan {
-  // A forwarded write takes three round trips. The manual recommends a TTL of ten write latencies.
+  // Estimate a write's latency: three round trips if a follower forwards it. The TTL below is at least ten times that,
+  // as the manual recommends.
   const writeMs = 6 * (links.latencyMs + links.jitterMs) + 3 * Math.max(...priests.map(({ disk }) => disk.syncMs))
   const hasOutage = chance.happens(0.3) && !hasShortHistory
-  // Only a long TTL reveals whether somebody waited for a lease to expire. Most TTLs are short, since runs wait them
-  // out.
+  // A program may needlessly wait for a lease to expire, which shows as a stall only if the TTL is long. Most TTLs are
+  // short, since each run ends by waiting for all leases to expire.
   const wishedTtlMs = hasOutage && chance.happens(0.4) ? LONG_TTL_MS : chance.logBetween(1_000, 5_000)
   const ttlMs = Math.round(Math.max(10 * writeMs, wishedTtlMs))
   // Use few kinds of jobs per run, so that programs share jobs and contend.
@@ -107,8 +112,8 @@ function drawPrograms({ priests, links, snapshots }: Plan, chance: Chance, hasSh
 }
 
 /**
- * Makes the first service write steadily, and disconnects the second until the changes its mirror needs have left the
- * history.
+ * Forces a mirror (a client's live copy of keys) to reload. The first service writes steadily. The second keeps the
+ * mirror, and is disconnected until the priests have dropped the changes that it missed.
  */
 function withAbsence(service: ServicePlan, index: number): ServicePlan {
   const steady = { ...service, freezeEveryMs: null, cutEveryMs: null, lifeMs: 600_000, thinkMs: 150 }

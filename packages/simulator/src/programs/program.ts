@@ -13,7 +13,8 @@ export class Scene {
   readonly world: World
   readonly ttlMs: number
   /**
-   * Whether the faults have ended. From then on, new callbacks have no flaws, and only long-running calls are repeated.
+   * Whether the faults have ended. From then on, new callbacks behave well, and only long-running calls such as `lead`
+   * are started again.
    */
   isCalm = false
   /** The highest decree number returned to any program. Later calls must see that decree. */
@@ -31,8 +32,8 @@ export class Scene {
   }
 
   /**
-   * Whether every priest certainly still has every change. False if the plan damages files, since damage may go
-   * unnoticed until a read.
+   * Whether every priest certainly still has the whole history of key changes. False if the plan damages files, since a
+   * priest may not notice such a loss until it reads the file.
    */
   get hasWholeHistory(): boolean {
     const { plan, histories } = this.world
@@ -88,7 +89,10 @@ export class Call<T = unknown> {
     return 'result' in ending ? 'done' : ending.error instanceof ParliamentError ? ending.error.outcome : 'none'
   }
 
-  /** Omits error messages, because this string is part of the trace hash. */
+  /**
+   * Describes the call without error messages. The result goes into the hash that identifies a run, which rewording a
+   * message must not change.
+   */
   toString(): string {
     const { ending, error, tag, what } = this
     const failure = error instanceof ParliamentError ? `${error.code} (${error.outcome})` : 'its own error'
@@ -101,8 +105,8 @@ export class Call<T = unknown> {
 export const callOf = (value: string): number => Number(value.split('-')[1])
 
 /**
- * The ways a program ends. After `abort`, its process and citizen stay alive. The last two wait for all calls to settle
- * first.
+ * The ways a program ends. `abort` cancels its calls, but leaves its process and citizen alive. `abort and close` and
+ * `abort and exit` then wait for all calls to settle before they close or exit.
  */
 export const ENDS = ['kill', 'close', 'dispose', 'abort', 'abort and close', 'abort and exit'] as const
 export type End = (typeof ENDS)[number]
@@ -136,8 +140,8 @@ export class Program extends SimulatedProgram<ServicePlan> {
   }
 
   /**
-   * Returns options for `lead`, `register` and `consume`. Before the founding, these calls must report to `onError` why
-   * they wait.
+   * Returns options for the long-running calls `lead`, `register` and `consume`. If no parliament is founded by the
+   * call's deadline, checks that the call has told `onError` why it waits.
    */
   lasting(call: Call): LastingOptions {
     const { monitor } = this.world
@@ -180,7 +184,10 @@ export class Program extends SimulatedProgram<ServicePlan> {
     this.atDeadline(call, () => 'it has not settled at its deadline')
   }
 
-  /** Checks `objection` if the call is still pending after its deadline. Programs that get frozen are exempt. */
+  /**
+   * If the call is still pending after its deadline, fails the run with what `objection` returns, unless that is null.
+   * Programs that get frozen are exempt.
+   */
   private atDeadline(call: Call, objection: () => string | null): void {
     if (this.plan.freezeEveryMs !== null) return
     this.process.clock.after(this.plan.deadlineMs + LATE_MS, () => {
@@ -189,7 +196,7 @@ export class Program extends SimulatedProgram<ServicePlan> {
     })
   }
 
-  /** Repeats `step` with pauses until the program ends or, unless `lasts` is set, the faults end. */
+  /** Repeats `step` with pauses until the program ends. Without `lasts`, it also stops when the faults end. */
   async repeat(chance: Chance, step: () => Promise<unknown>, { lasts = false } = {}): Promise<void> {
     while (!this.isEnding && (lasts || !this.scene.isCalm)) {
       await step()

@@ -13,8 +13,8 @@ import type { Job, ProgramsPlan, ServicePlan } from './services.js'
 import { CELLS, ORDERS, write } from './writing.js'
 
 /**
- * The longest allowed time without a leader, excluding time in which an old leader's callback still runs or a dead
- * program holds the lock.
+ * The longest allowed time in which no program is leader. The count restarts while an old leader's callback still runs,
+ * or a dead program holds the lock.
  */
 const LEADERLESS_MS = 8_000
 /** The time allowed for a call to settle or a job to progress, in addition to waiting out dead programs' leases. */
@@ -79,7 +79,10 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     program.endEarly = end
   }
 
-  /** Stalls a program's connections at random times. If only replies stall, its writes pass without its knowledge. */
+  /**
+   * Stalls a program's connections at random times. Sometimes only the replies stall, so that writes pass without the
+   * program knowing.
+   */
   private cutNowAndThen(program: Program, chance: Chance): void {
     const { scheduler, links, trace } = this.world
     const { name, cutEveryMs, cutMs } = program.plan
@@ -169,7 +172,10 @@ export class Programs extends SimulatedProgram<ProgramPlan> {
     })
   }
 
-  /** Polls `missing` until it returns null. Each new answer counts as progress and restarts the `withinMs` timeout. */
+  /**
+   * Polls `missing`, which describes what is still awaited, until it returns null. Fails the run after `withinMs`
+   * without progress. Each description not seen before counts as progress.
+   */
   private async until(withinMs: number, missing: () => Promise<string | null>): Promise<void> {
     const { scheduler, verdict } = this.world
     const answers = new Set<string>()

@@ -5,7 +5,10 @@ import { type Call, type Goal, OwnError, type Program } from './program.js'
 import type { Keys } from './replay.js'
 import { CELLS, drawCell, ORDERS } from './writing.js'
 
-/** Starts the job that keeps a mirror. Each state it shows must match its decree, and it must catch up in the end. */
+/**
+ * Starts the job that keeps a mirror (a live local copy of keys). The copy must always equal the true state after the
+ * decree that it reports, and must catch up in the end.
+ */
 export function mirror(program: Program, chance: Chance): Goal {
   const keys = { prefix: chance.happens(0.25) ? CELLS : ORDERS }
   let latest: Mirror | null = null
@@ -19,7 +22,8 @@ export function mirror(program: Program, chance: Chance): Goal {
       program.note(`${call.tag} shows ${shown.size} keys as of decree ${decree}`)
       if (decree < before) program.wrong(call, `it shows decree ${decree}, after it has shown decree ${before}`)
       const [from, hasDeletion] = [before, changes.some(({ value }) => value === null)]
-      // One event covers several decrees only if the mirror has reloaded its state.
+      // Detect that the mirror has reloaded all its keys: only then does one event span several decrees that changed
+      // them.
       if (hasDeletion)
         program.reaches('a mirror starts over after a deletion', (replay) =>
           replay.changesOf(keys).some(({ version }) => version > from && version < decree),
@@ -61,7 +65,8 @@ export function history(program: Program, chance: Chance): void {
         .changesOf(keys)
         .filter(({ version }) => version > (after ?? from - 1) && version <= to)
         .map(({ version, key, value }) => `${version} ${key} ${value}`)
-      // Without `after`, an unfinished history has no known start, so compare from its first change.
+      // Without `after`, only the call's result says where the history began. If the call did not finish, compare from
+      // the first change that it yielded.
       const begin = after === undefined && !call.result ? all.indexOf(got[0] ?? '') : 0
       const expected = call.result ? all : all.slice(begin, begin + got.length)
       return expected.join() === got.join() ? null : `it gave [${got}] instead of [${expected}]`
@@ -78,7 +83,10 @@ export function history(program: Program, chance: Chance): void {
   void program.repeat(chance, async () => checkGone(program, await program.call('history', read)))
 }
 
-/** Starts the job that calls `past`, which must return the whole earlier state, or its first keys and then an error. */
+/**
+ * Starts the job that calls `past`, which lists keys as they were before a given decree. It must yield all those keys
+ * in order, or only the first ones and then an error.
+ */
 export function past(program: Program, chance: Chance): void {
   const read = async (call: Call<number>) => {
     const keys: Keys = chance.pick([{ prefix: '' }, { prefix: CELLS }, { prefix: ORDERS }, { key: drawCell(chance) }])
@@ -87,7 +95,8 @@ export function past(program: Program, chance: Chance): void {
     const { signal } = program.limits(chance)
     const got: string[] = []
     program.check(call, (replay) => {
-      // The programs' transactions have only one branch, so `past` knows each key's `lifetime`.
+      // Expect each key's exact `lifetime` (lease, TTL or permanent). `past` can always work it out here, because the
+      // programs' transactions have only one branch.
       const all = [...replay.stateAfter(before - 1, keys).values()]
         .sort((a, b) => (a.key < b.key ? -1 : 1))
         .map((write) => `${write.key} ${write.value} ${write.version} ${replay.lifetimeOf(write)}`)

@@ -1,4 +1,4 @@
-/** The programs of a run, and what happens to them. */
+/** The plan for the simulated applications that test the client library, and for the faults that they meet. */
 export interface ProgramsPlan {
   readonly services: readonly ServicePlan[]
   /** The TTL of all locks and registrations. */

@@ -9,7 +9,7 @@ export const CELLS = 'cells/'
 /** Keys that are written once. The consumer handles their changes. */
 export const ORDERS = 'orders/'
 
-/** More updates of one key than the client library can combine into one chain. */
+/** The most concurrent updates of one key. This is more than the client library pipelines at a time. */
 const BURST_MAX = 36
 
 export const drawCell = (chance: Chance): string => `${CELLS}${chance.integer(1, 3)}`
@@ -50,7 +50,9 @@ const plain: Write = (program, chance, options, lock) => {
 
 const update: Write = (program, chance, options, lock) => updateOf(drawCell(chance), program, chance, options, lock)
 
-/** Starts many updates of one key almost together, so that the library chains them. Each may be aborted separately. */
+/**
+ * Starts many updates of one key almost together, so that the library pipelines them. Each may be aborted separately.
+ */
 const updates: Write = (program, chance, options, lock) => {
   const key = drawCell(chance)
   const count = Math.round(chance.logBetween(2, BURST_MAX))
@@ -145,7 +147,10 @@ export async function tolerating(catches: boolean, step: () => unknown): Promise
   }
 }
 
-/** Writes keys under a new prefix, and may delete an earlier prefix, whose keys mirrors have had time to see. */
+/**
+ * Writes keys under a new prefix, and usually deletes the oldest earlier prefix. Clients that mirror the keys have had
+ * time to see those, and so must notice the deletion.
+ */
 const bulk: Write = async (program, chance, options, lock) => {
   const size = Math.round(chance.logBetween(1, 30))
   const prefixOf = ({ tag }: Call) => `${ORDERS}${tag}/`

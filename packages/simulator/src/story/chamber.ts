@@ -109,7 +109,9 @@ export class Chamber {
     this.isSilent = before
   }
 
-  /** Calls `deliver` immediately, and moves the letter that it queues to `delayed`. */
+  /**
+   * Delays a message. Calls `deliver` immediately, and moves the message that it adds to `letters` over to `delayed`.
+   */
   private delay(deliver: () => void): () => void {
     const before = this.letters.length
     deliver()
@@ -162,8 +164,8 @@ export class Chamber {
   }
 
   /**
-   * Delivers letters until none is in flight, dropping election messages. Yields after each letter, so that the caller
-   * may hold, lose or repeat others.
+   * Delivers letters (messages) until none is in flight, dropping election messages. Yields after each one, so that the
+   * caller may hold, lose or repeat others.
    */
   *deliverAll(): Generator<void> {
     do {
@@ -236,8 +238,8 @@ export class Chamber {
   }
 
   /**
-   * Fakes the election (the paper, section 3.3.1): all other priests answer that they know no live president, so that
-   * `asker` begins a ballot.
+   * Fakes the pre-vote (the paper, section 3.3.1): all other priests answer `asker`'s Ask by saying that they know no
+   * live president, so that `asker` begins a ballot.
    */
   answerAsks(asker: StoryPriest): void {
     const ask = this.letters.find(({ from, message }) => from === asker.seat.name && message.type === 'Ask')?.message
@@ -281,7 +283,8 @@ export class Chamber {
   }
 
   /**
-   * Advances time until this priest's election timeout expires and it begins a ballot, with the others' consent.
+   * Makes this priest begin a ballot: advances time until its election timeout expires, and fakes the others' pre-vote
+   * answers.
    *
    * @param whose 'all' advances every clock; 'own' only this priest's, so that the others still trust their president
    * @throws Error if the priest does not begin a ballot in time
@@ -363,7 +366,12 @@ export class Chamber {
     for (const event of lost) this.tell(event)
   }
 
-  /** Queues a letter. Messages to self and election messages bypass the faults. @returns false if the letter is lost */
+  /**
+   * Queues a message, which may be lost, duplicated or delayed. Messages to self and election messages bypass these
+   * faults.
+   *
+   * @returns false if the message is lost
+   */
   private send(letter: Omit<Letter, 'id'>): boolean {
     const onTheWay = () => this.letters.length + this.delayed.length
     const before = onTheWay()

@@ -15,8 +15,8 @@ export type StoryEvent =
       readonly unreliable: number
     }
   /**
-   * The roles for the next ballot were chosen at random. `number` counts the story's ballots, and `no` lists who will
-   * not vote.
+   * A ballot begins, with randomly chosen roles. `number` counts the demo's ballots, and `no` lists the present priests
+   * that will not vote.
    */
   | {
       readonly event: 'ballot'

@@ -39,7 +39,9 @@ const PETITIONS = [
   'wine is sold by the jar',
   'the fishing fleet sails at dawn',
 ]
-/** How long a president waits before it sends Success without another message to attach it to. */
+/**
+ * How long a president waits for another message to carry its Success (commit notice), before it sends Success alone.
+ */
 const SUCCESS_MS = 25
 /** How long priests wait before they record in their ledgers that decrees have passed. */
 const NOTED_MS = 75

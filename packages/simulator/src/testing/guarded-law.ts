@@ -42,7 +42,7 @@ function guarded(command: string, work: () => unknown): unknown {
   try {
     const result = work()
     leftovers.stop()
-    // The law itself refuses a result with promises, and handles their rejections.
+    // A result that contains promises is left to the law, which refuses it and handles the promises' rejections.
     if (places.length === 0 || hasPromises(result)) return result
     throw new Refused(`The command ${command} leaves asynchronous work behind ${places[0]}: make it synchronous.`)
   } finally {

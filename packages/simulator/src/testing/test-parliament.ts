@@ -107,7 +107,11 @@ export class TestParliament {
     return citizen
   }
 
-  /** Starts new priests, and waits until they have seats. @example await parliament.add('delta', 'epsilon') */
+  /**
+   * Starts new priests, and waits until they are on the roll and can vote.
+   *
+   * @example await parliament.add('delta', 'epsilon')
+   */
   async add(...names: string[]): Promise<void> {
     const priests = namesFrom(names).map((name) => this.priests.get(name) ?? this.newPriest(name))
     await Promise.all(priests.map((priest) => priest.start()))

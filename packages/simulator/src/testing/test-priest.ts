@@ -73,7 +73,7 @@ export class TestPriest {
       stoppedNote: new MemoryNote(),
       environment: {
         clock: process.clock,
-        // Keep error messages, which seeded runs strip, since tests read them.
+        // Pass frames unchanged. By default error messages are stripped from them, but tests read those.
         network: new ProcessNetwork(cuts.networkOf(name, network), process, null, (frame) => frame),
         disk: this.disk,
         chance: Math.random,

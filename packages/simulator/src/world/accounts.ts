@@ -113,8 +113,8 @@ export class Administrator extends SimulatedProgram<ProgramPlan> {
         const list = await attempt(this.citizen.accounts.list({ deadlineMs: CALL_MS }))
         isThere = list?.accounts.some(({ name }) => name === team.name) ?? isThere
       } else isThere = step !== 'remove'
-      // Call immediately, while followers do not know of the change yet. Then write keys that revoked watchers must not
-      // see.
+      // Have the clients call at once, while followers do not know of the change yet. Then write under the prefix just
+      // revoked, which its watchers must not see, and under one still allowed.
       for (const client of this.clients) client.call()
       for (const number of [team.from - 1, team.from])
         void attempt(this.citizen.put(`${prefixOf(team, number)}news`, `news-${++this.count}`, { deadlineMs: CALL_MS }))
@@ -191,7 +191,8 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
   private calls = 0
 
   override begin(): void {
-    // Most clients do not watch, because a priest with a watcher learns each decree immediately, and so hardly lags.
+    // Most clients do not watch. A priest with a watcher learns each decree immediately, and this test needs priests
+    // that lag behind a revocation.
     if (this.chance.happens(0.3)) void attempt(this.watch(prefixOf(this.plan.site.team, this.plan.site.team.from)))
     this.callOn()
   }
@@ -249,7 +250,11 @@ class TeamClient extends SimulatedProgram<ProgramPlan & { readonly site: ClientS
       checker.used({ secret, prefix }, `the history of ${prefix}`, decree)
   }
 
-  /** Awaits a call and reports its success to the checker. @param call must have just begun */
+  /**
+   * Awaits a call and reports its success to the checker.
+   *
+   * @param call must have just begun, so that the checker can tell whether its access was revoked beforehand
+   */
   private async judged<T extends { readonly decree: number }>(
     what: string,
     prefix: string,

@@ -211,7 +211,10 @@ export class SimulatedCitizen {
     return `${this.plan.name}-${this.tokens}`
   }
 
-  /** Returns a unique token that stands for a register's value, which may be large. */
+  /**
+   * Returns a unique token (short id) for a value to write. The token may end in a length, to which `valueOfToken` pads
+   * the value.
+   */
   private valueToken(): string {
     const token = this.world.largeValues.maybeEnlarge(this.token())
     return this.hasStore && !isLarge(token) && this.tokens % 3 === 0 ? enlarged(token, QUOTED_BYTES) : token
@@ -265,7 +268,7 @@ async function performInJson(citizen: Citizen, wish: Wish, deadlineMs: number): 
   return withToken({ ...rest, ...JSON.parse(textOf(answer)) })
 }
 
-/** Replaces the value in a reply of the built-in law by its token. */
+/** Replaces the value in a reply by its token, the short unique id without the padding. */
 const withToken = <R extends { readonly value: string | null }>(reply: R): R =>
   reply.value === null ? reply : { ...reply, value: tokenOfValue(reply.value) }
 

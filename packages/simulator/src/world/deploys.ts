@@ -11,8 +11,8 @@ import { type ProgramPlan, SimulatedProgram } from './programs.js'
 export const drawsDeploys = (seed: number): boolean => new Chance(`${seed}`).split('deploys').happens(1 / 8)
 
 /**
- * Derives the plan for the deploys run. Key-value clients cannot talk to a custom law, and older releases cannot
- * protect it.
+ * Derives the plan for the run that deploys a custom law. It has no key-value clients, which cannot talk to such a law,
+ * and no priests of older releases, which lack the safeguards for changing it.
  */
 export const planOfDeploys = (plan: Plan): Plan => ({
   ...plan,
@@ -36,7 +36,7 @@ interface Release {
   readonly flaw?: 'migrate throws' | 'differs'
 }
 
-/** The token of the call for which a law with the flaw 'differs' returns a different result. */
+/** A special argument. Called with it, a law with the flaw 'differs' returns a different result than other laws. */
 const ODD = 'odd'
 
 /** Builds a release's law. Each call stores its result, which depends on the current fee and on all earlier calls. */
@@ -70,7 +70,10 @@ const FAULTS_MS = 12_000
 const CALL_MS = 2_000
 const END_MS = 90_000
 
-/** A team that deploys, edits, migrates and rolls back its law while its program calls it, and checks each answer. */
+/**
+ * Simulates developers who deploy, edit, migrate and roll back a custom law while their application keeps calling it.
+ * Every answer is checked.
+ */
 export class Deploys extends SimulatedProgram<ProgramPlan> {
   private readonly hosts: readonly PriestHost[]
   private release: Release = { fee: 1, commands: 1, revision: 1 }
@@ -121,7 +124,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
       this.world.trace.log(this.world.scheduler.now, 'team', `deploy: ${step}`)
       if (step === 'add') await this.deploy({ ...release, commands: commands + 1 })
       else if (step === 'roll back') {
-        // If the removed command is already enabled, the priests halt their laws, and only redeploying it helps.
+        // Roll back the newest command, and then restore it. If the priests had already agreed to use that command,
+        // they halt their laws until it is back.
         await this.deploy({ ...release, commands: Math.max(1, commands - 1) })
         await this.deploy(release)
       } else {
@@ -131,7 +135,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
         if (step === 'migrate') await this.migrate({ ...release, revision: release.revision + chance.integer(1, 2) })
         await this.insist(
           () => this.citizen.resumeLaw(),
-          // A fault has restarted only some priests with the release, so deploy it to all.
+          // Resuming is refused if the priests run different releases, as when a fault restarted only some of them.
+          // Deploy the release to all.
           ({ code }) => code === 'BAD_REQUEST' && this.deploy(this.release),
         )
       }
@@ -139,8 +144,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * Deploys a new revision. The first `migrate` may fail, and one priest may restart with the old law while the others
-   * resume.
+   * Deploys a new revision of the paused law, with a new key layout. Sometimes a release whose `migrate` throws is
+   * tried first. Sometimes one priest restarts with the old law while the others resume.
    */
   private async migrate(release: Release): Promise<void> {
     const { chance, citizen, hosts, world } = this
@@ -166,8 +171,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * Runs a bare majority in which one priest's law differs. The faults are over, so all of them must detect the
-   * disagreement.
+   * Gives one priest a law that answers differently, and stops priests until only a bare majority is left, including
+   * that one. No answer then has a majority, and every running priest must detect that.
    */
   private async differ(): Promise<void> {
     const { chance, hosts, release, world } = this
@@ -203,8 +208,8 @@ export class Deploys extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * Keeps calling random commands. It uses raw `propose`, since the library would not send a command that its priest
-   * lacks.
+   * Keeps calling random commands, including one that does not exist yet. It uses raw `propose`, since the library
+   * would not send a command that its priest lacks.
    */
   private async callOn(): Promise<void> {
     while (!this.isFinished) {

@@ -84,7 +84,10 @@ export function wishText(wish: Wish): string {
   }
 }
 
-/** Formats a call as one line. The line is part of the trace hash, so rewording it changes every seed's hash. */
+/**
+ * Formats a call as one line. The line goes into the hash that identifies a run, so rewording it changes every seed's
+ * hash.
+ */
 export function callText(call: Call): string {
   const { wish, by, began, ended } = call
   const how = ended?.how

@@ -96,11 +96,11 @@ export class PriestHost {
   /** A sector of the ledger was overwritten with zeros since the ledger was last opened. */
   private hasZeroedSector = false
   /**
-   * The oldest retained ledger page, according to the newest page header that this process wrote; null until a header
-   * names one.
+   * The number of the oldest ledger file still needed, according to the newest file header that this process wrote;
+   * null until a header names one.
    */
   private keptPage: number | null = null
-  /** The boot id at the time when the ledger was last opened. */
+  /** The machine's boot id when the ledger was last opened. A different id means that it has lost power since. */
   private openedInBoot: string | null = null
 
   constructor(world: World, plan: PriestPlan, chance: Chance) {
@@ -139,7 +139,7 @@ export class PriestHost {
     return this.inService
   }
 
-  /** Whether the priest has a seat, which implies that the founding is durable in its ledger. */
+  /** Whether the priest is a voting member, which implies that the founding is durable in its ledger. */
   get isSeated(): boolean {
     return this.status?.role === 'legislator'
   }
@@ -274,12 +274,13 @@ export class PriestHost {
     return {
       carry: (hello, frame, deliver) => {
         monitor.frameSent(hello, frame)
-        // `frameSent` may have killed the priest to suppress this frame. See `RollbackChecker`.
+        // `frameSent` kills the priest if this frame is a promise or vote from a ledger that was rolled back unnoticed
+        // (see `RollbackChecker`). Then drop the frame.
         if (process.isAlive) messengers.carry(frame, deliver)
       },
       onHelloSent: (hello) => {
-        // A priest that distrusts its ledger starts a new one without a restart, which shows as a new birth (storage
-        // id).
+        // A priest that distrusts its ledger starts a new one without restarting. Its handshake then carries a new
+        // birth (storage id), so check the new ledger as after a start.
         if (monitor.helloSent(hello) !== this.ledger.birth && process === this.running?.process)
           this.ledgerOpened(this.running)
       },
@@ -298,8 +299,8 @@ export class PriestHost {
 
   /** Simulates a power loss: any unsynced data may be lost. */
   losePower(): void {
-    // A ledger cannot distinguish a last batch with a zeroed sector from one torn by a power loss (seed 8000497). Both
-    // faults together would make it forget synced data, so only kill the process.
+    // An earlier fault zeroed a sector of the ledger's last write batch. After a power loss, the ledger would take that
+    // for an unfinished write and drop the batch, although it was synced (seed 8000497). So only kill the process.
     if (this.hasZeroedSector) return this.kill()
     this.disk.crash()
     this.stopProcess()
@@ -347,15 +348,15 @@ export class PriestHost {
     this.stoppedNote.remove()
   }
 
-  /** Kills the priest and damages its ledger. @returns what was done; null if there is no page to damage */
+  /** Kills the priest and damages its ledger. @returns what was done; null if there is no ledger file to damage */
   damage(chance: Chance): string | null {
     this.kill()
     this.recordLedger()
     const damage = damagePage(this.disk, this.folder, chance)
     if (damage === null) return null
     this.hasZeroedSector ||= damage.isZeroed
-    // If the machine lost power since the ledger was opened, zeros in the last batch look like a torn write, so the
-    // ledger rolls back by one batch (seed 10463275).
+    // If the machine lost power since the ledger was opened, zeros in the last write batch look like an unfinished
+    // write. The ledger drops that batch, which amounts to a rollback (seed 10463275).
     const isCutShort = damage.isZeroed && this.disk.bootId !== this.openedInBoot
     if (damage.isRollback || isCutShort) this.ledgerRolledBack()
     else this.ledger.harmed('damage')
@@ -373,8 +374,9 @@ export class PriestHost {
   }
 
   /**
-   * Kills the priest and restores its folder from a backup of an earlier start. If the folder was wiped and another
-   * ledger has the seat by now, the wiped folder is restored instead.
+   * Kills the priest and restores its folder from a backup of an earlier start. If the folder was once wiped, and the
+   * priest has since rejoined with a new ledger, the wiped folder is restored instead.
+   *
    * @returns what was done; null if there is no backup
    */
   restoreBackup(chance: Chance): string | null {
@@ -409,8 +411,8 @@ export class PriestHost {
   }
 
   /**
-   * Shows the ledger to the checkers before a new page makes the older pages obsolete. That page may truncate them, or
-   * start a new ledger, as when a removed priest is added again.
+   * Lets the checkers read the ledger before a new ledger file is renamed into place and makes older files obsolete.
+   * The new file may truncate the ledger, or start a new one, as when a removed priest is added again.
    */
   private beforeRename(from: string, to: string): void {
     const { plan, monitor } = this.world
@@ -456,8 +458,8 @@ export class PriestHost {
   }
 
   /**
-   * Returns whether the disk has stopped during a ledger write. If so, kills the process, which must not write its
-   * messagebook (message trace) or send anything after that write.
+   * Returns whether a fault has stopped the disk during a ledger write. That stands for the machine going down, so this
+   * also kills the process before it can trace or send another message.
    */
   private hasStoppedInWrite(process: SimulatedProcess, network: MemoryNetwork): boolean {
     if (this.disk.operationsLeft > 0) return false
@@ -477,7 +479,8 @@ export class PriestHost {
 
   private ledgerOpened(running: RunningPriest): void {
     const { monitor, scheduler } = this.world
-    // A priest that shut down before opening its ledger has not noticed the faults in it yet (seed 23001847).
+    // Skip a priest that shut down before opening its ledger: it has had no chance to notice the ledger's faults (seed
+    // 23001847).
     if (running !== this.running || running.priest.status().ledgerBytes === 0) return
     this.hasZeroedSector = false
     this.openedInBoot = this.disk.bootId
@@ -535,7 +538,7 @@ interface GodPlan {
 
 /** A machine that runs a god (supervisor). God stores nothing, so nothing survives a restart. */
 export class GodHost {
-  /** Called when god is killed because of the plan's `godCalls`. */
+  /** Called when god is killed for reaching the plan's limit on calls into its code (`godCalls`). */
   onDown: () => void = () => {}
   private readonly world: World
   private plan: GodPlan
@@ -616,8 +619,8 @@ export class GodHost {
   }
 
   /**
-   * Restarts god without founders, so that it only relays addresses. With the names of destroyed priests it could found
-   * a second parliament.
+   * Restarts god without its list of founding priests, so that it only relays addresses. Otherwise, if destroyed
+   * founders came back with empty disks, god could found a second parliament with them.
    */
   dropNames(): void {
     if (this.names.length === 0) return
@@ -627,7 +630,7 @@ export class GodHost {
     this.start()
   }
 
-  /** Stops killing god after the plan's `godCalls`. */
+  /** Stops killing god after a random number of calls into its code (the plan's `godCalls`). */
   endPlannedKills(): void {
     this.isKilledByPlan = false
     this.running?.process.killAfter(Number.POSITIVE_INFINITY, () => {})
@@ -652,8 +655,8 @@ export class GodHost {
   }
 
   /**
-   * Checks that god gave up founding for a valid reason: priests have voted for its rival's different roll, or a priest
-   * has lost the ledger that identified its parliament.
+   * Checks that god gave up founding for a valid reason. Either the priests voted for a different roll from a rival
+   * god, or a priest has lost its ledger, so that god cannot tell which parliament it belongs to.
    */
   private gaveUp(why: string): void {
     this.stopped = why

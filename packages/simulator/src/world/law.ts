@@ -13,7 +13,9 @@ export type OnExecuted = (number: number, body: Uint8Array) => void
 
 /** The law of simulated parliaments: the built-in key-value law and counters. It reports which decrees it executes. */
 export class SimulatedLaw implements Law {
-  /** The name is part of each founding, so another name would change the trace hash of every seed. */
+  /**
+   * The law's name is sent in each founding, and frames are hashed, so another name would change the hash of every run.
+   */
   readonly name = 'witness'
   readonly version = 1
   private readonly registers = new KeyValueLaw()
@@ -138,24 +140,25 @@ export function tokenOfBody(body: Uint8Array): string | null {
   const addition = readAddition(body)
   if (addition !== null) return addition.token
   const { op, value, to } = parseAttached(body) as Partial<Record<'op' | 'value' | 'to', string>>
-  // These values are not unique: the library resends one after losing a lease, and all of a citizen's steals share one.
+  // A value serves as the petition's unique id, but not for these lock requests. The library resends a `share` value
+  // after losing a lease, and all of a citizen's steals have the same value.
   if (op === 'share' || op === 'steal') return null
   const written = value ?? to
   return written === undefined || written === '' ? null : tokenOfValue(written)
 }
 
-/** Separates a token from the length of its value. */
+/** Separates a value's unique id from the length to which the value is padded, as in `c1-7~65536`. */
 const LENGTH_MARK = '~'
 const PADDING = '.'
 /**
- * Values of this length are padded with quotes too, which makes the client send them as attachments instead of inside
- * its JSON.
+ * Values of this length have quotes in their padding. The client then sends them as raw bytes after the request's JSON,
+ * rather than escaped inside it.
  */
 export const QUOTED_BYTES = 48
 
 /**
  * Makes some values of a run large, until together they have as many bytes as the plan allows. Checkers compare only
- * the short tokens, while priests and citizens carry the whole values.
+ * each value's token (short unique id), while priests and citizens carry the whole values.
  */
 export class LargeValues {
   private readonly plan: LargeValuesPlan | null
@@ -180,13 +183,13 @@ export const enlarged = (token: string, bytes: number): string => `${token}${LEN
 
 export const isLarge = (token: string): boolean => token.includes(LENGTH_MARK)
 
-/** The value that a citizen writes for a token. For most tokens it is the token itself. */
+/** Returns the value that a citizen writes for a token (unique id): the token itself, padded if it ends in a length. */
 export const valueOfToken = (token: string): string =>
   token.padEnd(lengthOf(token), lengthOf(token) === QUOTED_BYTES ? `${PADDING}"` : PADDING)
 
 /**
- * Returns the token of a value that was read. A truncated or extended value is returned unchanged, and so matches no
- * token.
+ * Strips the padding from a value that was read, leaving its token (unique id). A value of the wrong length is returned
+ * unchanged, and so matches no token.
  */
 export function tokenOfValue(value: string): string {
   const end = value.indexOf(PADDING)

@@ -66,7 +66,7 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
     await held.release()
   }
 
-  /** Registers and campaigns with `lead`, until one term is over or a timeout expires. */
+  /** Registers a key and campaigns with `lead`, until the program has been leader once or a timeout expires. */
   private async lead(lock: string, chance: Chance): Promise<void> {
     const { name, ttlMs, patienceMs, holdMs } = this.plan
     const stop = new AbortController()
@@ -120,7 +120,10 @@ export class LibraryHolder extends SimulatedProgram<HolderPlan> {
 
 type Granted = Pick<HeldLock, 'name' | 'token' | 'signal'>
 
-/** Awaits a call, and returns null if it fails or a stolen lock is lost again. */
+/**
+ * Awaits a call. Returns null if it fails with a `ParliamentError`, or with the `AbortError` that reports that its lock
+ * was taken away.
+ */
 const orNull = <T>(call: Promise<T>): Promise<T | null> =>
   call.catch((error: unknown) => {
     if (error instanceof ParliamentError || (error instanceof DOMException && error.name === 'AbortError')) return null
@@ -146,7 +149,10 @@ export class LibraryLock implements OwnLease {
     this.process = process
   }
 
-  /** False while the program is frozen, since it cannot notice a lost lock then. Fencing tokens cover that case. */
+  /**
+   * Whether the program relies on the lock. False while it is frozen, since it cannot notice a lost lock then; fencing
+   * tokens protect its writes in that case.
+   */
   get isSafe(): boolean {
     return !this.isReleased && !this.held.signal.aborted && this.process.isUpToDate
   }

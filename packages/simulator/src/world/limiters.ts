@@ -5,11 +5,11 @@ import { bodyOf } from './law.js'
 import { SimulatedProgram } from './programs.js'
 
 /**
- * Some of these prefixes are nested. `ab/` sorts between the prefix `a` and its key `az`, so a key's nearest prefix in
- * sort order does not always cover it.
+ * The prefixes that get size limits. Some are nested, to catch a lookup that tries only the nearest prefix in sort
+ * order: the key `az` belongs to `a`, but `ab/` sorts between them.
  */
 const PREFIXES = ['', 'a', 'a/', 'ab/', 'b/'].map((end) => LIMITED + end)
-/** Limits that fit from less than one key to about ten. */
+/** The range of size limits. The smallest has no room for one key, and the largest for about ten. */
 const LIMIT_BYTES = [150, 3_000] as const
 const DEADLINE_MS = 2_000
 
@@ -37,7 +37,10 @@ export class PrefixLimiter extends SimulatedProgram<WriterPlan> {
     })
   }
 
-  /** Proposes raw JSON, since the library's error for a refusal lacks the decree number. */
+  /**
+   * Sends the request as raw JSON. The checker needs the decree number even of a refused write, and the library's error
+   * lacks it.
+   */
   private async ask(asked: Asked): Promise<void> {
     const { scheduler, trace } = this.world
     try {

@@ -12,7 +12,7 @@ const OPERATOR = 'roll'
 
 /** The delay before retrying a failed call. */
 const RETRY_MS = 150
-/** How long after a command a late newcomer is started. */
+/** The delay from a command that adds a priest until that priest starts, if it starts late. */
 const LATE_MS = [50, 3_000] as const
 /** The delay before a second, overlapping command. */
 const SECOND_MS = [1, 1_000] as const
@@ -20,7 +20,7 @@ const SECOND_MS = [1, 1_000] as const
 const DEATH_SHARE = 0.25
 /** The largest roll that a command asks for. */
 const WANTED_MAX = 5
-/** The most priests left running without a seat, since each slows the run. */
+/** The most priests left running that are not on the roll, since each slows the run. */
 const LEARNERS_MAX = 2
 
 type Wish = { readonly add: readonly string[]; readonly remove: readonly string[] }
@@ -67,8 +67,8 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * Called after the faults. Cancels a pending change, or starts its priests so that it must complete. If the roll has
-   * never changed, changes it.
+   * Brings the roll to a final state after the faults. A pending change is cancelled, or its new priests are started so
+   * that it must complete. If the roll has never changed, one change is made now.
    *
    * @returns the names on the final roll, whose priests are all in service
    */
@@ -126,7 +126,8 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
     const isRepeated = roll.waitsFor !== null && chance.happens(0.5)
     const wish = isRepeated ? waitingWish(roll) : this.drawWish(roll)
     if (wish === null) return
-    // A second command names other priests, so that those removed by the first may still be destroyed.
+    // Sometimes overlap a second command that adds a priest. It never adds back one that the first command removes,
+    // since that priest may be destroyed.
     const add = chance.happens(0.1) ? this.pickSome(this.sparesOf(roll, wish), 1) : []
     const second = add.length > 0 ? { add, remove: [] } : null
     if (chance.happens(DEATH_SHARE)) this.loseOneForGood(wish)
@@ -141,8 +142,8 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
   }
 
   /**
-   * Awaits the commands and updates `isInDoubt`. A successful command decrees the target roll, after which no earlier
-   * command can pass.
+   * Awaits the commands, and records whether one with an unknown outcome may still take effect (`isInDoubt`). A
+   * successful command ends earlier doubts: once its decree has passed, no earlier command can.
    */
   private async awaitAll(calls: readonly Promise<RollStatus | ParliamentError>[]): Promise<void> {
     const results = await Promise.all(calls)
@@ -183,7 +184,7 @@ export class SimulatedOperator extends SimulatedProgram<ProgramPlan> {
 
   /** Destroys the priest that is about to be removed, or another that the new roll may need for a majority. */
   private loseOneForGood({ remove }: Wish): void {
-    // The priest might be needed to outvote the law that gives a wrong answer.
+    // Destroy no priest if the plan makes one law answer wrongly: the others may all be needed to outvote it.
     if (this.world.plan.lawError !== null) return
     const { chance } = this
     const { hosts, faults } = this.site

@@ -119,7 +119,7 @@ export class SimulatedProcess {
     if (this.state === 'running') this.state = 'paused'
   }
 
-  /** Like SIGCONT: the calls that waited run now, each as its own action, and new calls queue behind them. */
+  /** Like SIGCONT: the queued calls now run one at a time, and new calls queue behind them. */
   resume(): void {
     if (this.state !== 'paused') return
     this.state = 'running'
@@ -202,7 +202,8 @@ class Processor {
 /** Observes a process's traffic with its peers, and carries the frames that it sends. */
 export interface PeerTraffic {
   /**
-   * Called for each frame to a peer after the hello.
+   * Called for each frame to a peer after the `hello` (handshake).
+   *
    * @param deliver sends the frame, now or later, any number of times
    */
   readonly carry: (hello: Uint8Array, frame: FrameParts, deliver: (frame: FrameParts) => void) => void
@@ -222,7 +223,8 @@ export class ProcessNetwork implements Network {
 
   /**
    * @param traffic null for a process that has no peers
-   * @param rewrite transforms frames to citizens; a seeded run needs the default
+   * @param rewrite transforms frames to citizens. The default strips error messages, so that rewording one does not
+   * change a seed's run.
    */
   constructor(inner: Network, process: SimulatedProcess, traffic: PeerTraffic | null, rewrite = withoutErrorTexts) {
     this.rewrite = rewrite

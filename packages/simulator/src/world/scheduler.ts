@@ -9,8 +9,9 @@ interface Action {
 }
 
 /**
- * How many rounds of microtasks run after each action. This exceeds the longest promise chain from a frame's arrival to
- * a citizen's reaction. Microtasks run in order, so a run is reproducible even if a chain is longer.
+ * How many rounds of microtasks run after each scheduled action, so that promises settle before virtual time advances.
+ * This exceeds the longest promise chain from a frame's arrival to a citizen's reaction. A longer chain would finish
+ * later but reproducibly, since microtasks run in order.
  */
 const MICROTASK_TURNS = 8
 
@@ -27,7 +28,10 @@ export class Scheduler {
   private executed = 0
   private isStopped = false
 
-  /** @param drain resolves when no microtask is left; for runs with promise chains of any length */
+  /**
+   * @param drain awaited after each action, and resolves when no microtask is left. Without it, only a fixed number of
+   * microtask rounds run.
+   */
   constructor(trace: Trace, drain: (() => Promise<void>) | null = null) {
     this.trace = trace
     this.drain = drain

@@ -8,7 +8,7 @@ import { SimulatedProcess } from './process.js'
 import type { Scheduler } from './scheduler.js'
 
 const HOST = 'visitors'
-/** The time between two visitors. */
+/** The time between the connections of two transient priests to god. */
 const APART_MS = 3
 const DIAL_MS = 3_000
 

@@ -50,8 +50,8 @@ export class SimulatedWatcher extends SimulatedProgram<ProgramPlan> implements W
     for await (const event of events) {
       this.events.push(event)
       if (event.kind === 'state') this.lostTo.set(event, this.world.histories.look())
-      // No restarts after the faults: each resends the backlog, which on a slow link could use up the time for catching
-      // up.
+      // Occasionally restart the watch, but not after the faults have ended. Each restart resends the backlog, which on
+      // a slow link could use up the time allowed for catching up.
       if (!this.chance.happens(RESTART_SHARE) || this.isFinished) continue
       await events.return?.()
       await new Promise<void>((done) => this.process.clock.after(this.chance.logBetween(1, RESTART_MS_MAX), done))

@@ -22,11 +22,14 @@ export interface ChronicleOptions {
   readonly mayBegin?: (priest: string, ballot: Ballot) => boolean
   /** The decree numbers to keep records of; all by default. */
   readonly numbers?: ReadonlySet<number>
-  /** Whether events are reported in global order, not priest by priest. Default false. */
+  /**
+   * Whether the events of all priests are reported in the order in which they happened, not priest by priest. Default
+   * false.
+   */
   readonly isInOrder?: boolean
   /**
-   * Whether messages that priests send to themselves go unreported. The LastVote of a ballot's own author is then
-   * assumed to be correct. Default false.
+   * Whether messages that priests send to themselves go unreported. The promise that a candidate gives itself then
+   * cannot be checked, and is assumed correct. Default false.
    */
   readonly omitsOwnMessages?: boolean
 }
@@ -132,7 +135,8 @@ export class Chronicle {
         return
       case 'Voted': {
         p.nextBal = record.ballot
-        // If BeginBallot reached nobody else, the author's ledger is the only evidence of the ballot.
+        // A president's Begun record, followed by its own vote, shows that it began the ballot. If its BeginBallot
+        // reached nobody, this is the only evidence.
         if (p.noted !== null && sameBallot(p.noted.ballot, record.ballot))
           this.begun(record.ballot, record, p.noted.quorum)
         const text = ballotText(record.ballot)
@@ -152,7 +156,8 @@ export class Chronicle {
   }
 
   /**
-   * Reports a gap in the priest's ledger. The gap may hide a Begun record, so the last recorded quorum is forgotten.
+   * Reports that records are missing from the priest's ledger. One may be a Begun record with a newer quorum, so the
+   * last known quorum is forgotten.
    */
   missing(by: string): void {
     this.priest(by).noted = null
@@ -226,7 +231,8 @@ export class Chronicle {
   }
 
   /**
-   * Returns the priest's own proposal for `number` if it announced "passed up to n", with n ≥ `number`, in that ballot.
+   * Infers the outcome from the priest's announcements. If it announced a commit index ≥ `number` in a ballot, returns
+   * that ballot's decree for `number`; otherwise null.
    */
   private saidToHavePassed(p: PriestRecord, number: number, record: NumberRecord | undefined): Decree | null {
     return record?.begun.find(({ text }) => (p.passedIn.get(text) ?? 0) >= number)?.decree ?? null
@@ -246,8 +252,8 @@ export class Chronicle {
   }
 
   /**
-   * Returns the LastVotes for `number`. One sent before its sender was asked to vote in the ballot must predate that
-   * vote.
+   * Returns the LastVotes for `number`. `mayHaveVoted` is false only if the sender is known to have answered before it
+   * received that ballot's BeginBallot.
    */
   private lastVotesIn(number: number, pages: readonly SentPage[], record: NumberRecord | undefined): MessageOnRecord[] {
     return pages.flatMap(({ by, page, at }) =>
@@ -273,8 +279,8 @@ export class Chronicle {
   }
 
   /**
-   * Records a begun ballot. Reusing its ballot number with another decree or quorum adds a second entry, which violates
-   * B1.
+   * Records that a ballot proposed these decrees. If it already has another decree or quorum for a number, both are
+   * kept, so that the uniqueness check (B1) fails.
    */
   private begun(ballot: Ballot, run: Run, quorum: readonly Legislator[]): void {
     const text = ballotText(ballot)
@@ -297,7 +303,10 @@ export class Chronicle {
     })
   }
 
-  /** Records decrees that a priest reported as passed, which makes them its own outcomes too. */
+  /**
+   * Records decrees that a priest reported as passed. The report also shows that the priest itself knows them as
+   * passed.
+   */
   private toldAsPassed(p: PriestRecord, { from, decrees }: Run): void {
     for (const [place, decree] of decrees.entries()) {
       const record = this.recordOf(from + place)
@@ -348,7 +357,7 @@ export class Chronicle {
 }
 
 /**
- * Extracts the vote for one decree number from a LastVote page.
+ * Extracts the vote for one decree number from one page (part) of a LastVote.
  * @returns an empty list if the page does not cover the number, or reports it as passed
  */
 function lastVoteFor(number: number, by: string, page: LastVote): LastVoteOnRecord[] {
@@ -395,7 +404,7 @@ interface SentPage {
   readonly at: number
 }
 
-/** An active ballot's in-memory state (the paper's slips of paper): the LastVotes received. */
+/** In-memory state of a ballot that a priest conducts: the LastVotes received. */
 interface BallotSlips {
   readonly ballot: Ballot
   readonly text: string

@@ -106,7 +106,10 @@ export interface LastVoteOnRecord {
   readonly mayHaveVoted?: boolean
 }
 
-/** A priest's in-memory state (the paper's slips of paper) for the ballot `lastTried`. */
+/**
+ * A priest's in-memory state for its last ballot. `trying`: it is collecting LastVotes (promises). `polling`: it is
+ * collecting votes.
+ */
 export type SlipOnRecord =
   | { readonly status: 'idle' }
   | { readonly status: 'trying'; readonly prevVotes: readonly LastVoteOnRecord[] }
@@ -119,8 +122,8 @@ export type SlipOnRecord =
     }
 
 /**
- * One priest's variables in the paper's appendix. All but `slip` are durable. `prevVote` combines the paper's prevBal
- * and prevDec.
+ * One priest's variables in the paper's appendix. All are durable except `slip`, the state of its current ballot.
+ * `prevVote` combines the paper's prevBal and prevDec.
  */
 export interface PriestOnRecord {
   readonly name: string
@@ -147,8 +150,8 @@ export interface SynodOnRecord {
   /** The priests whose ledgers are known. LastVotes and votes of other priests are not checked. */
   readonly priests: readonly PriestOnRecord[]
   /**
-   * Each priest's state during its earlier ballots; only `lastTried` and `slip` are used. I4 and I5 must still hold for
-   * these, since promises only rise and votes are never retracted.
+   * Each priest's state during its earlier ballots; only `lastTried` and `slip` are used. The LastVotes and votes
+   * collected then are still checked (I4, I5), since promises and votes are never retracted.
    */
   readonly earlier?: readonly PriestOnRecord[]
   /** All messages that were ever sent. */
@@ -175,8 +178,8 @@ export const breachesOfI1 = ({ ballots, priests, isMajority }: SynodOnRecord): B
   })
 
 /**
- * I2: `lastTried` is the priest's own ballot. The priest has sent BeginBallot for no higher ballot, nor for `lastTried`
- * while still collecting LastVotes.
+ * I2: `lastTried` is the priest's own ballot, and it has sent no BeginBallot for a higher one. While still collecting
+ * LastVotes, it has sent none for `lastTried` either.
  */
 export const breachesOfI2 = ({ ballots, priests, owner }: SynodOnRecord): BrokenInvariant[] =>
   priests.flatMap(({ name, lastTried, slip }) => {
@@ -189,8 +192,8 @@ export const breachesOfI2 = ({ ballots, priests, owner }: SynodOnRecord): Broken
   })
 
 /**
- * I3: prevVote is the priest's latest vote in any ballot, and nextBal is not below it. A ledger that has the outcome
- * may have dropped the vote for it, or may have kept an older vote for the same decree (see docs/internals/PROTOCOL.md,
+ * I3: prevVote is the priest's latest vote in any ballot, and nextBal is not below it. Exception: once the priest knows
+ * which decree passed, prevVote may be missing, or an older vote for that decree (see docs/internals/PROTOCOL.md,
  * "Ballots and votes").
  */
 export const breachesOfI3 = ({ ballots, priests }: SynodOnRecord): BrokenInvariant[] =>
@@ -204,9 +207,9 @@ export const breachesOfI3 = ({ ballots, priests }: SynodOnRecord): BrokenInvaria
   })
 
 /**
- * I4: each LastVote that a priest has collected is still true, and its sender has kept the promise. A LastVote resent
- * after voting in the ballot may omit earlier votes, because the ballot's decree is already chosen (see
- * docs/internals/PROTOCOL.md, "Ballots and votes").
+ * I4: each collected LastVote reports its sender's latest vote below the ballot, and the sender has kept its promise.
+ * Exception: a LastVote resent after voting in the ballot may report no vote, because the ballot's decree is already
+ * chosen (see docs/internals/PROTOCOL.md, "Ballots and votes").
  */
 export const breachesOfI4 = (synod: SynodOnRecord): BrokenInvariant[] =>
   withBallotsInHand(synod).flatMap(({ name, lastTried, slip }) => {
@@ -249,9 +252,10 @@ export const breachesOfI6 = ({ ballots, isMajority }: SynodOnRecord): BrokenInva
 ]
 
 /**
- * I7: every message that was sent stays true. The ballot of a NextBallot was tried. A LastVote has its author's latest
- * vote below its ballot, and the promise in it is kept, as in I4. For a BeginBallot there is a recorded ballot, for a
- * Voted a vote, and for a Success an outcome.
+ * I7: every message that was sent stays true.
+ * - NextBallot: its ballot was tried.
+ * - LastVote: it has its sender's latest vote below the ballot, and the promise is kept.
+ * - BeginBallot, Voted, Success: the ballot, vote or outcome is recorded.
  */
 export const breachesOfI7 = (synod: SynodOnRecord): BrokenInvariant[] =>
   synod.messages.flatMap((message) => {

@@ -33,14 +33,14 @@ export class CatchingUp {
   /** The last priest to send a page or report having more decrees. Asked first while there is no president. */
   private lastGiver: Name | null = null
   /**
-   * The president, if it could not supply a passed decree during this catch-up, for example after compacting its
-   * ledger.
+   * The president's name, if it could not supply a passed decree during this catch-up, for example after compacting its
+   * ledger. It is then no longer asked first.
    */
   private lacking: Name | null = null
   /** The last decree number that could not be read from the local ledger, and must come from peers. */
   private unreadable = 0
   /**
-   * Ledger write positions after storing the last page and the one before it. The next page is requested only once
+   * Ledger write positions after storing the last two fetched chunks of decrees. The next chunk is requested only once
    * `previous` is synced.
    */
   private learntAt = { last: 0, previous: 0 }
@@ -62,10 +62,12 @@ export class CatchingUp {
       this.request = this.lacking = null
       return
     }
-    // An election may need this priest's promise, which would queue behind pages in the socket, event loop and disk.
+    // Fetch nothing while an election is likely. It may need this priest's promise, which would queue behind the
+    // fetched decrees in the socket, event loop and disk.
     if (this.presidentWatch.expectsSuccessor) return
     const { now, me, synced, effects } = this.context
-    // Wait for the disk: pages arriving faster than it can write would stall it and block voting.
+    // Fetch no more until the last-but-one chunk is synced. Otherwise writes would pile up, stall the disk and block
+    // voting.
     if (this.request === null && synced < this.learntAt.previous) return
     if (this.request !== null && now - this.request.at < this.request.timeoutMs) return
     const after = this.log.missingAfter
@@ -85,12 +87,18 @@ export class CatchingUp {
     this.tickedAt = now
   }
 
-  /** Records the `heldTo` from a peer's reply. A reply shows that the peer is reachable in both directions. */
+  /**
+   * Remembers a peer that has decrees which this priest lacks, to fetch from it. `heldTo` must come from a reply, which
+   * proves that messages get through both ways.
+   */
   heldBy(name: Name, heldTo: number): void {
     if (heldTo > this.log.missingAfter && name !== this.context.me.name) this.lastGiver = name
   }
 
-  /** Picks the priest to ask: the president, else `lastGiver`; after a timeout, the others round-robin. */
+  /**
+   * Picks the priest to ask: the president or, without one, the last priest known to have more decrees. After a
+   * timeout, tries the others round-robin.
+   */
   private nextGiver(): Name | null {
     const president = this.presidentWatch.president()
     const otherPresident = president === this.context.me.name || president === this.lacking ? null : president
@@ -100,7 +108,8 @@ export class CatchingUp {
   private nextInTurn(): Name | null {
     const { context } = this
     const possible = context.others().filter((name) => !this.lost.has(name))
-    // Prefer connected priests: while catching up, the known rolls may list only priests removed long ago.
+    // Prefer connected priests: a priest that is far behind knows only old rolls, whose members may have been removed
+    // long ago.
     const connected = possible.filter((name) => context.isConnected(name))
     const others = connected.length > 0 ? connected : possible
     const name = others[this.nextIndex % Math.max(1, others.length)]
@@ -117,7 +126,7 @@ export class CatchingUp {
   }
 
   pageWanted(from: Identity, message: PageWanted): void {
-    // Flush `passedTo` first: the ledger serves only decrees covered by a PassedTo record.
+    // Write the commit index (`passedTo`) first: the ledger serves decrees only up to the index recorded in it.
     this.log.writePassedTo(true)
     this.context.effects.pages.push({ to: from.name, after: message.after })
   }
@@ -132,13 +141,13 @@ export class CatchingUp {
     if (message.decrees.length === 0) {
       if (from.name === this.presidentWatch.president() && message.passedTo >= message.from) this.lacking = from.name
       if (isOwn) this.cannotRead(message.from)
-      // Shorten the timeout: no page is in flight that a retry could delay.
+      // The peer lacks the decrees, so ask another sooner. The long timeout only allowed for a large reply in transit.
       else if (this.request?.from === from.name)
         this.request = { ...this.request, timeoutMs: this.context.timing.pageMs }
       return
     }
     if (!isOwn) this.lastGiver = from.name
-    // With a full buffer, accept only a page that starts at or before the first missing decree.
+    // When the buffer is full, drop decrees that would only wait in it behind a gap.
     if (this.log.isBufferFull && message.from > this.log.missingAfter + 1) return
     this.log.learn(message)
     this.learntAt = { last: this.context.position, previous: this.learntAt.last }

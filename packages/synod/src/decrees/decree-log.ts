@@ -8,7 +8,10 @@ import { type DurableState, type Entry, heldToOf, holdsDecree } from './durable-
 /** A full buffer, in per mille. */
 const FULL = 1_000
 
-/** An entry above `heldTo`: this priest's latest vote, or a passed decree learnt from a peer. */
+/**
+ * A buffered entry above `heldTo` (the durable commit index): this priest's latest vote, or a passed decree learnt from
+ * a peer.
+ */
 export type LogEntry = Entry & {
   /** Write position of the entry's ledger record; durable once `context.synced` reaches it. */
   readonly position: number
@@ -135,7 +138,10 @@ export class DecreeLog {
     return highest
   }
 
-  /** The `heldTo` that would survive a crash. It can lag because PassedTo records are written lazily. */
+  /**
+   * The `heldTo` (durable commit index) that a restart would recover. It can be lower, because the commit index is
+   * written to the ledger lazily.
+   */
   get durableTo(): number {
     return Math.min(this.heldTo, this.passedToSynced)
   }
@@ -145,7 +151,10 @@ export class DecreeLog {
     return Math.min(FULL, Math.floor(FULL * this.context.shareOfBuffer(this.entries.size, this.entryBytes)))
   }
 
-  /** Whether the buffer is full. Until it drains, this priest votes for nothing above `heldTo` + α. */
+  /**
+   * Whether the buffer is full. Until it drains, this priest votes only for the α (pipeline depth) decrees after
+   * `heldTo`.
+   */
   get isBufferFull(): boolean {
     return this.bufferFill === FULL
   }
@@ -160,24 +169,21 @@ export class DecreeLog {
     return this.passedTo
   }
 
-  /** Up to here decrees may have been lost to damage. */
+  /** Decrees up to this number had passed before the ledger was opened, so only they can have been lost to damage. */
   get lostTo(): number {
     return Math.min(this.openedPassedTo, this.passedTo)
   }
 
   /**
-   * Whether a passed decree still has to be loaded: it was lost to damage, or follows a lost one in the ledger and has
-   * not been read yet.
+   * Whether a passed decree is unavailable because of ledger damage. Either it was destroyed, or it follows a destroyed
+   * decree and has not been read from disk yet.
    * @param number at most {@link lostTo}
    */
   isLost(number: number): boolean {
     return number > this.heldTo && !this.entries.has(number)
   }
 
-  /**
-   * Whether the ledger held this passed decree when it was opened, so it need not be written again. A decree after a
-   * lost one is read from disk once the lost one has been fetched.
-   */
+  /** Whether the ledger's files held this passed decree when they were opened, so it need not be written again. */
   isInPages(number: number): boolean {
     return holdsDecree(this.pages, number)
   }
@@ -188,7 +194,7 @@ export class DecreeLog {
   recordVotes(run: Run, ballot: Ballot, position: number): void {
     invariant(run.from > this.passedTo, 'nobody votes for a number that has passed')
     forEachDecree(run, (decree, from, to) => this.setEntry(from, { ballot, decree, position, passed: false }, to))
-    // This ballot's commit index may have arrived before its BeginBallot.
+    // The announcement that these decrees passed may have overtaken their BeginBallot. If so, mark them now.
     if (this.announced !== null && run.from <= this.announced.to && sameBallot(this.announced.ballot, ballot))
       this.pass(run.from, Math.min(lastOf(run), this.announced.to))
   }
@@ -277,8 +283,8 @@ export class DecreeLog {
   }
 
   /**
-   * Advances `passedTo` over passed entries and `heldTo` over those also synced, and emits the newly held decrees for
-   * the law to apply.
+   * Advances `passedTo` (the commit index) over passed entries, and `heldTo` over those that are also synced. Hands the
+   * latter to the law to apply.
    */
   advance(): void {
     while (this.entries.get(this.passedTo + 1)?.passed === true) this.passedTo = this.entries.sameTo(this.passedTo + 1)
@@ -297,8 +303,8 @@ export class DecreeLog {
         this.context.effects.passed.push({ number, decree })
       }
     }
-    // A fetched page may bring more decrees than the law can keep up with. Count them as apply lag until the law
-    // reports its own.
+    // Catch-up may deliver decrees faster than the law applies them. Count them as apply lag until the law next reports
+    // its real lag.
     if (this.learntTo > heldBefore) this.context.lawBehind += this.heldTo - heldBefore
   }
 
@@ -308,8 +314,8 @@ export class DecreeLog {
   }
 
   /**
-   * Writes `passedTo` if it has changed: with this step's other records if there are any, otherwise only after
-   * `passedToMs`.
+   * Writes the commit index (`passedTo`) to the ledger if it has changed. If no other record is being written, waits up
+   * to `passedToMs` for one to share the fsync.
    * @param atOnce write without waiting
    */
   writePassedTo(atOnce: boolean): void {

@@ -21,8 +21,8 @@ export interface DurableState {
   /** Commit index: all decrees up to here are known to have passed. Never decreases. */
   passedTo: number
   /**
-   * All decrees up to here have passed and were written to the ledger's files, though `holes` are since lost. At most
-   * `passedTo`.
+   * All decrees up to here have passed and were written to the ledger's files. Those in `holes` were later lost to
+   * damage. At most `passedTo`.
    */
   writtenTo: number
   /**
@@ -40,8 +40,8 @@ export interface DurableState {
   peerLedgers: readonly PeerLedger[]
   agreed: Agreed
   /**
-   * The incarnation under which a decree gave this ledger a seat on the roll; null if it has had no seat, or only a
-   * founder's.
+   * The incarnation number that this ledger got when a decree put it on the roll. Null if none has, as for a founding
+   * member.
    */
   incarnation: number | null
   /** Why this ledger must never vote again; null when it may. */
@@ -128,9 +128,9 @@ function raisePromise(state: DurableState, ballot: Ballot): void {
 }
 
 /**
- * Whether a vote in `ballot`, or a learnt decree if `ballot` is null, replaces the entry for `number`. A vote never
- * replaces a learnt decree or a vote in a higher ballot. It is ignored for a number known to have passed, since a vote
- * in an older ballot may be for another decree.
+ * Whether a new vote in `ballot` replaces the entry for `number`. A null `ballot` stands for a passed decree learnt
+ * from a peer. A vote never replaces such a decree, nor a vote in a higher ballot. It is also ignored once the number
+ * has passed, since it may be for a decree that lost.
  */
 export function replacesEntry(state: DurableState, number: number, ballot: Ballot | null): boolean {
   if (number <= state.writtenTo) return ballot === null && !holdsDecree(state, number)

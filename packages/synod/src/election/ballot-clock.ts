@@ -3,9 +3,9 @@ import type { LegislatorContext } from '../legislator-context.js'
 import { Wait } from '../transit.js'
 
 /**
- * For a candidate, learning passed decrees counts as progress only if it is missing at most `DECREES_LEARNT_MAX`, and
- * only for `LEARNING_ELECTIONS_MAX` election timeouts. A priest further behind should leave the presidency to one with
- * a fuller ledger.
+ * A candidate gives up after a timeout without progress. Fetching passed decrees counts as progress only within these
+ * limits: how many it lacks, and for how many election timeouts. A priest further behind should leave the presidency to
+ * one with a fuller ledger.
  */
 const DECREES_LEARNT_MAX = 64
 const LEARNING_ELECTIONS_MAX = 2
@@ -43,7 +43,10 @@ export class BallotClock {
     this.nextBallotSentAt = this.context.now
   }
 
-  /** Records a new LastVote page. Not called for duplicates, since a stuck ballot receives those too. */
+  /**
+   * Counts a new part of a LastVote (promise) as progress. Not called for duplicates, since a stuck ballot receives
+   * those too.
+   */
   promised(): void {
     if (!this.isFarBehind) this.progressed()
   }

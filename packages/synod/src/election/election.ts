@@ -7,7 +7,10 @@ import type { President } from '../president/president.js'
 import type { Heartbeats } from './heartbeats.js'
 import type { PresidentWatch } from './president-watch.js'
 
-/** Extra delay, in election timeouts, before a last-resort priest becomes a candidate. */
+/**
+ * Extra delay, in election timeouts, before a last-resort priest (one that should preside only if no other can) becomes
+ * a candidate.
+ */
 const LAST_RESORT_ELECTIONS = 3 / 4
 
 /** A peer's answer to Ask, the pre-vote request. */
@@ -59,8 +62,8 @@ export class Election {
   }
 
   /**
-   * @param lateMs how long the process was paused. Not counted as waiting, since another candidate's NextBallot may be
-   * unread.
+   * @param lateMs how long the process was paused. The pause does not count towards the delay before becoming a
+   * candidate, since a rival's NextBallot may still be unread.
    */
   tick(chance: number, lateMs: number): void {
     const { asking } = this
@@ -72,9 +75,10 @@ export class Election {
   }
 
   /**
-   * Starts a pre-vote after an election timeout without a president, and tries a ballot when it is this priest's turn.
-   * @param isRemoved a removed priest never tries a ballot, but still sends Ask: its `heldTo` prompts its replacements
-   * to fetch the decree that seats them.
+   * Starts a pre-vote after an election timeout without a president. Once a majority hears none either, waits for
+   * better-ranked candidates and then tries a ballot.
+   * @param isRemoved a removed priest never tries a ballot, but still sends pre-votes. They reveal how many decrees it
+   * has, so its replacements fetch the one that puts them on the roll.
    */
   askOrStand(isRemoved: boolean): void {
     const { now, timing, rolls, me, canServeCitizens, isLastResort } = this.context
@@ -105,7 +109,8 @@ export class Election {
     }
     this.asking.majoritySince ??= now
     const otherAnswersMs = roll.isAll(withoutPresident | gone) ? 0 : timing.beatMs * (1 + this.chance)
-    // A priest that is unfit to serve citizens, or a last resort, gives the others a head start.
+    // Wait longer if this priest is unhealthy or should preside only as a last resort, so that others become candidates
+    // first.
     const fitterPriestsMs = timing.electionMs * (!canServeCitizens ? 1 : isLastResort ? LAST_RESORT_ELECTIONS : 0)
     const waitMs = this.rank() * timing.rankMs + otherAnswersMs + fitterPriestsMs
     if (now - this.asking.majoritySince < waitMs) return
@@ -125,8 +130,8 @@ export class Election {
   }
 
   /**
-   * Returns how many priests should stand before this one: those with more decrees, then those with later names. Only
-   * priests with the same `isLastResort` are compared, since a last resort has its own extra delay.
+   * Returns how many priests should become candidates before this one: those with more decrees or, on a tie, later
+   * names. Priests with a different `isLastResort` are skipped, since a separate delay already orders the two groups.
    */
   private rank(): number {
     const { me, isLastResort } = this.context
@@ -140,9 +145,9 @@ export class Election {
   }
 
   /**
-   * Answers a pre-vote request, and notes the sender's `heldTo`: only the sender may hold the decree that gives this
-   * priest its seat. The request does not count towards this priest's own pre-vote, since it does not show that our
-   * messages reach the sender.
+   * Answers a pre-vote request. Notes how many decrees the sender has, since it may be the only holder of the decree
+   * that puts this priest on the roll. The request is no support for our own pre-vote: our messages may not be reaching
+   * the sender.
    */
   asked(from: Identity, message: Ask, role: 'legislator' | 'learner'): void {
     this.log.knownTo = Math.max(this.log.knownTo, message.heldTo)

@@ -6,10 +6,12 @@ import type { President } from '../president/president.js'
 import type { Office } from './office.js'
 
 /**
- * Decides whether this priest may promise, vote and try ballots. It needs a seat and a trustworthy ledger. After
- * startup it also waits for its peers, whose handshakes reveal if its ledger was replaced by an old copy. The wait ends
- * when a majority of the roll has completed the handshake, every peer has done so or was reported unreachable, or
- * `enterMs` has elapsed.
+ * Decides whether this priest may promise, vote and try ballots. It must be on the roll, with a trustworthy ledger.
+ * After startup it also waits for its peers, whose handshakes reveal if its ledger was replaced by an old copy. Any of
+ * these ends the wait:
+ * - A majority of the roll has completed the handshake.
+ * - Every peer has completed it or was reported unreachable.
+ * - `enterMs` has elapsed.
  */
 export class Participation {
   private readonly context: LegislatorContext

@@ -10,8 +10,8 @@ import type { President } from '../president/president.js'
 /** An idle president sends heartbeats this many times less often, since each one wakes every priest. */
 const QUIET_BEATS = 3
 /**
- * Cap on `countedBeats`. A follower counts as delayed after a third of an election timeout, which is far fewer
- * heartbeats.
+ * How many recent heartbeats `countedBeats` remembers. It only has to cover a third of an election timeout, which is
+ * far fewer.
  */
 const COUNTED_BEATS_MAX = 128
 
@@ -47,7 +47,7 @@ export class Heartbeats {
 
   /**
    * Whether the president urgently needs heartbeat answers: its ballot has passed no decree, it has no majority, or it
-   * is throttling.
+   * is slowing proposals for a lagging follower.
    */
   needsAnswers({ hasPassedDecree, progress }: BallotInHand): boolean {
     return !hasPassedDecree || !this.hasMajority() || progress.throttle.isActive
@@ -64,8 +64,8 @@ export class Heartbeats {
   }
 
   /**
-   * Sends a heartbeat that only confirms reads, in addition to the regular ones. Many can be in flight together, so
-   * they are not used to measure time: a follower several of them behind does not count as lagging or delayed.
+   * Sends an additional heartbeat, just to confirm reads. Many can be in flight together, so they are not counted when
+   * a follower's lag is measured in unanswered heartbeats.
    */
   sendExtraBeat(): void {
     const { inHand } = this.president
@@ -88,14 +88,14 @@ export class Heartbeats {
     inHand.progress.onPace(from.name, message)
     if (message.stalled) inHand.progress.onStalled(from, message.beat)
     else inHand.progress.onAnswer(from, message, this.log.passedTo)
-    // `beat` 0 marks an unsolicited answer: a citizen is waiting at that follower, so send the commit index
-    // immediately.
+    // `beat` 0 marks an answer to no heartbeat. With `isWatched`, it means that a citizen is waiting at that follower,
+    // so send the commit index immediately.
     if (message.beat === 0 && message.isWatched) this.president.announce(inHand)
   }
 
   /**
-   * Whether a majority, including this priest, has answered this ballot within the election timeout. A new roll gets
-   * one timeout of grace, since its new members sent no such answers as learners.
+   * Whether a majority, including this priest, has answered this ballot within the election timeout. Also true for one
+   * timeout after a roll change, because new members did not answer heartbeats as voters before.
    */
   hasMajority(): boolean {
     const { inHand } = this.president

@@ -1,8 +1,13 @@
 import type { Name } from '../names.js'
 
-/** A last-resort president hands over once another priest has been fit to preside for this long, ms. */
+/**
+ * A priest that should preside only as a last resort hands over once another has been fit to preside for this long, ms.
+ */
 const FIT_MS_FIRST = 5_000
-/** Cap on the doubling wait. The wait resets after this long out of office. */
+/**
+ * Cap on the wait before a handover, which doubles each time. The wait resets once this priest has not presided for
+ * this long.
+ */
 const FIT_MS_MAX = 3_600_000
 
 /**

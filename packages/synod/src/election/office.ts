@@ -62,8 +62,10 @@ export class Office {
   }
 
   /**
-   * How many more petitions may be proposed. Zero while the roll is about to change, a handover is pending, priests
-   * needed for a majority lag in replicating or applying, or many local votes await a stalled disk.
+   * How many more petitions may be proposed. Zero while:
+   * - the roll is about to change, or a handover is pending;
+   * - priests needed for a majority lag in replicating or applying;
+   * - many local votes await a stalled disk.
    */
   get room(): number {
     const { inHand } = this.president
@@ -94,7 +96,7 @@ export class Office {
   /**
    * Returns when the next tick is needed, for a heartbeat or a resend. Outside the steady state, returns the current
    * time.
-   * @param mayAwaitSuccess whether a citizen may be waiting at a priest that cannot report it
+   * @param mayAwaitSuccess whether a follower may urgently need the commit index without being able to say so
    */
   dueAt(inHand: BallotInHand, mayAwaitSuccess: () => boolean): number {
     const { president, heartbeats, context } = this
@@ -135,7 +137,8 @@ export class Office {
   private tickAsLastResort({ progress }: BallotInHand): void {
     const { now, rolls } = this.context
     const isFit = (name: Name) => progress.unmarkedSuccessor(rolls.current, (each) => each === name) !== null
-    // Prefer a successor that reaches a majority without this priest; any other may reach nobody else.
+    // Prefer a successor that reports it can reach a majority without this priest. Any other might be connected to this
+    // priest alone.
     const best = () => progress.reliever(rolls.current) ?? progress.unmarkedSuccessor(rolls.current, () => true)
     this.lastResort.tick(now, isFit, best)
   }
@@ -149,8 +152,8 @@ export class Office {
   private tickPresiding(inHand: BallotInHand): void {
     const { clock } = inHand
     const isBeatDue = this.heartbeats.isBeatDue(inHand)
-    // Send Success before the heartbeat, which also carries the commit index. Otherwise an idle parliament would never
-    // show a Success message.
+    // The heartbeat carries the commit index too, which would make Success unnecessary. Send Success first, so that it
+    // still appears in an idle parliament's messages.
     if (this.context.now >= clock.lastBeatAt + this.heartbeats.quietMs) this.president.announce(inHand)
     if (isBeatDue) this.heartbeats.sendBeat()
     // Resends need their own timer: reads send heartbeats too, so under read load `isBeatDue` is never true.
@@ -182,9 +185,9 @@ export class Office {
   }
 
   /**
-   * Extends the ballot's progress timeout while data that it depends on is being transferred: traffic with a priest
-   * whose vote is missing and, for a candidate, LastVotes and a few passed decrees. Data from a priest that answers
-   * heartbeats promptly is not delaying its vote, so it does not count.
+   * Extends the ballot's timeout while a vote may be queued behind a data transfer. Only traffic with priests whose
+   * vote is missing counts. For a candidate, that includes LastVotes and a few passed decrees. A president ignores
+   * incoming data from a priest that answers heartbeats promptly, since that link is not congested.
    */
   private followTransit({ status, progress, clock, countedBeats }: BallotInHand): void {
     const { president, context } = this
@@ -204,9 +207,9 @@ export class Office {
   }
 
   /**
-   * Whether a longer election timeout might have avoided this resignation. Not if the process was paused, since the
-   * others did not wait for it. Nor if it was partitioned, which is likely when it loses its majority after the current
-   * timeout has long sufficed.
+   * Whether a longer election timeout might have avoided this resignation. False in two cases:
+   * - This process was paused: the others have not waited for it anyway.
+   * - It lost its majority after presiding for long with the current timeout: that suggests a partition.
    */
   private mayHaveLackedTime({ status, clock }: BallotInHand, reason: ResignReason, lateMs: number): boolean {
     const { now, timing, electionTime } = this.context
@@ -262,8 +265,9 @@ export class Office {
   }
 
   /**
-   * Hands over if this president was removed from the roll, and returns whether it did. It first waits up to an
-   * election timeout for a ready successor, since its heartbeats tell the new members that they have seats.
+   * Hands over if this president was removed from the roll, and returns whether it did. It first keeps presiding until
+   * a successor is ready, for at most an election timeout, because new members learn from its heartbeats that they are
+   * on the roll.
    */
   private handOverIfRemoved(inHand: BallotInHand): boolean {
     if (this.context.rolls.knows(this.context.me.name)) return false
@@ -281,7 +285,8 @@ export class Office {
     const { me, now } = this.context
     if (this.president.inHand?.status !== 'presiding') return
     this.president.inHand.askedSuccessor = name === me.name ? null : { name, at: now }
-    // The citizen retries until the requested priest answers, so its request also arrives here after a handover.
+    // A request that names this president means that a citizen wants it to stay. This also happens after a requested
+    // handover, because the citizen retries until the chosen priest answers.
     if (name === me.name) this.lastResort.override()
   }
 

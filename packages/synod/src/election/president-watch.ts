@@ -26,7 +26,10 @@ export class PresidentWatch {
   private promise: (Heard & { readonly proposes: boolean }) | null = null
   /** The last promised ballot that `findsPromiseInVain` reported as failed. */
   private lastInVain: Ballot | null = null
-  /** Start of the election timer: when a president was last heard, or there was last a reason to wait for one. */
+  /**
+   * Start of the election timer: the last sign of life from a president or candidate, or the failure of this priest's
+   * own ballot.
+   */
   waitingSince = Number.NEGATIVE_INFINITY
 
   constructor(context: LegislatorContext) {
@@ -69,8 +72,8 @@ export class PresidentWatch {
   }
 
   /**
-   * Whether the last promised ballot failed: its author neither proposed nor presided. Returns true at most once per
-   * ballot.
+   * Whether the last promised ballot failed, because its author never proposed or presided. Returns true at most once
+   * per ballot, so that the election timeout backs off only once.
    */
   findsPromiseInVain(): boolean {
     const { promise, beat, lastInVain } = this

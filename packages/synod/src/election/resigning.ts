@@ -16,8 +16,8 @@ export type ResignReason =
   | 'its disk or its loop stalled'
   | 'no majority answers its beats'
   | 'decrees are under way and none passes'
-  // Another priest should preside: see `whoShouldPreside`. A president with a halted law resigns immediately; a removed
-  // one when a successor is ready, or after an election timeout.
+  // Another priest should preside: see `whoShouldPreside`. Two cases differ. A president whose law has halted resigns
+  // immediately. A removed president waits up to an election timeout for a ready successor.
   | 'it was asked to hand over'
   | 'its law answers nothing'
   | 'its disk is nearly full'
@@ -45,13 +45,18 @@ export interface Standing {
   readonly stalledMs: number
   /** Whether a majority answered heartbeats within the election timeout. */
   readonly hasMajority: boolean
-  /** How long every majority has included a stalled disk. Nothing is proposed meanwhile. */
+  /**
+   * For how long no majority has been possible without a priest whose disk is stalled. Nothing is proposed meanwhile.
+   */
   readonly blockedMs: number
   /** Whether a fit follower reports that it reaches a majority without this priest and would take over. */
   readonly canBeRelieved: boolean
   /** This priest's typical recent fsync latency. */
   readonly usualSyncMs: number
-  /** The slowest fsync within the fastest majority. `othersPaceMs` is the same without this priest. */
+  /**
+   * Fsync latency that a commit must wait for: the slowest within the fastest majority. `othersPaceMs` is the same
+   * without this priest.
+   */
   readonly paceMs: number
   readonly othersPaceMs: number
 }
@@ -63,20 +68,21 @@ export interface Standing {
 export function whyResign(standing: Standing): ResignReason | null {
   const { electionMs, presidedMs, waitedMs, lateMs, stalledMs, hasMajority, blockedMs } = standing
   const { canBeRelieved, usualSyncMs, paceMs, othersPaceMs } = standing
-  // A candidate waits for twice as many fsyncs: a slow priest may have to write missing decrees and start a ledger file
-  // before its first vote. The next candidate would face the same delay.
+  // A candidate allows for twice as many fsyncs as a president. Before its first vote, a slow priest may have to write
+  // missing decrees and start a ledger file. Giving up would not help: the next candidate would face the same delay.
   if (presidedMs === null) return waitedMs >= patienceMs(electionMs, 2 * paceMs) ? 'its ballot was not answered' : null
   // Give a new president one election timeout to hear from the others.
   const isSettled = presidedMs >= electionMs
-  // Resign for a stalled fsync only if it outlasts an election, which costs the others two fsyncs. A disk usually as
-  // slow as theirs gets twice that, to allow for outliers.
+  // Resign over a stalled local fsync only once it has taken longer than an election would: two of the others' fsyncs.
+  // If this disk is usually as slow as theirs, wait twice as long, to allow for outliers.
   const isSlowest =
     isSettled && stalledMs >= Math.max(electionMs, 2 * (othersPaceMs + Math.min(usualSyncMs, othersPaceMs)))
   if (isSlowest || lateMs >= electionMs) return 'its disk or its loop stalled'
   if (isSettled && !hasMajority) return 'no majority answers its beats'
   if (waitedMs >= patienceMs(electionMs, paceMs)) return 'decrees are under way and none passes'
-  // Yield early only to a follower that may reach healthy disks this priest cannot. Without one, a short timeout would
-  // depose each president before a slow disk had voted, and nothing would pass.
+  // If every majority that we reach includes a stalled disk, resign early only if a follower may reach healthy disks
+  // that we cannot. Otherwise wait long: each successor would need the same slow disk and resign too, so nothing would
+  // pass.
   const givesWay = canBeRelieved && blockedMs >= 2 * Math.max(electionMs, othersPaceMs)
   return givesWay || blockedMs >= DISK_ELECTIONS_MAX * electionMs ? 'no majority answers its beats' : null
 }
@@ -90,7 +96,10 @@ export interface Rivals {
   readonly disk: { readonly slowForMs: number; readonly usualMs: number }
   /** The successor that a citizen requested, if it is ready. */
   readonly asked: Name | null
-  /** For a last-resort president: a regular priest that has been fit to preside for a while. */
+  /**
+   * If this president should preside only when no other can: a priest without that restriction, which has been fit for
+   * a while.
+   */
   readonly unmarked: Name | null
   readonly withLaw: () => Name | null
   readonly withRoom: () => Name | null
@@ -98,9 +107,9 @@ export interface Rivals {
 }
 
 /**
- * Returns the priest to hand over to once nothing is in flight, and why. The president tolerates its own trouble for an
- * election timeout, during which the others report their health. If none is better, it keeps presiding so that decrees
- * pass.
+ * Returns the priest to hand over to once nothing is in flight, and why. With an unavailable law or a full disk, the
+ * president first waits an election timeout for the others' health reports. If no priest is healthier, it keeps
+ * presiding so that decrees pass.
  */
 export function whoShouldPreside(rivals: Rivals): readonly [successor: Name | null, why: ResignReason] {
   const { electionMs, asked, unmarked, lawSilentMs, diskFullMs, disk } = rivals

@@ -33,10 +33,10 @@ export type FoundingStatus =
    * restarting god, so that an operator notices the loss.
    */
   | { readonly state: 'lost'; readonly founding: Founding }
-  /** Nothing was founded, and an operator must act. `why` explains in one sentence. */
+  /** Nothing was founded, and an operator must act. `why` says in one sentence what is wrong. */
   | { readonly state: 'stopped'; readonly why: string }
 
-/** The parliament that a priest reports, and whether its ledger has ever had a seat there. */
+/** The parliament that a priest reports, and whether its ledger has ever been on that parliament's roll. */
 type SeatedHello = Pick<FoundingHello, 'name' | 'founding'> & { readonly seated: boolean }
 
 /** How many priests a god with empty `names` considers when choosing which parliament to join. */
@@ -71,9 +71,14 @@ export class Founder {
   private readonly connectedNames = new Set<Name>()
   /** The parliament of each connected priest, named or not, whose ledger holds one. */
   private readonly ledgers = new Map<Name, string>()
-  /** The parliament in which each named priest claims a seat. Includes rejected priests. */
+  /**
+   * For each named priest, the parliament whose roll it says it is or was on. Includes priests that god has rejected.
+   */
   private readonly seated = new Map<Name, string>()
-  /** Connected priests that do not know their parliament's current roll yet. That roll may include one of `names`. */
+  /**
+   * Connected priests that do not know their parliament's current roll yet. No founding begins meanwhile, since that
+   * roll may include one of `names`.
+   */
   private readonly undecided = new Set<Name>()
   private phase: Phase = { state: 'waiting' }
   /** The highest round begun, or heard of in a refusal. */
@@ -100,7 +105,8 @@ export class Founder {
    */
   toldParliament({ name, founding, seated }: SeatedHello): void {
     const { names } = this.options
-    // Ignore learners: they only joined the parliament that some god named, which proves nothing.
+    // Count only priests that have been on the roll. A learner just joined whichever parliament a god told it of, so it
+    // is no evidence.
     const counts = names.length === 0 ? this.seated.size < SEATED_MAX : names.includes(name)
     if (founding === null || !seated || !counts) return
     this.seated.set(name, founding.parliament)
@@ -142,14 +148,15 @@ export class Founder {
     const objection = objectionToLaw(hello, this.connected())
     if (objection !== null) return this.stop(objection)
     if (this.phase.state === 'waiting') return this.begin()
-    // The priest has a new ledger, so start over: its old promise is void, and the founding roll differs.
+    // The priest has reconnected with a new ledger, so start a new ballot. Its old promise is lost, and the roll to be
+    // founded must list the new ledger.
     if (before !== undefined && !sameIdentity(before, hello)) return this.begin()
     return this.toSilent([hello.name])
   }
 
   /**
-   * Handles a priest outside `names`. Joins its parliament if a named priest has or had a seat there: that priest may
-   * have lost its ledger, and must not found a second parliament.
+   * Handles a priest outside `names`. God joins that priest's parliament if one of `names` is or was on its roll. The
+   * named priest may have lost its ledger, and must not found a second parliament.
    */
   private metUnnamed(hello: FoundingHello): FounderMessage[] {
     const { founding } = hello
@@ -172,8 +179,8 @@ export class Founder {
       case 'FoundingSuccess':
         this.ledgers.set(from, message.founding.parliament)
         if (phase.state === 'founded') return []
-        // A priest that just learnt of a parliament knows only its first roll. Undecided priests may soon report a
-        // later one.
+        // This priest just learnt of the parliament, so it knows only the first roll. If other priests may still report
+        // a later one, treat the roll as unknown (null).
         return this.join(message.founding, { name: from, roll: this.undecided.size > 0 ? null : undefined })
       case 'LastFoundingVote':
         if (phase.state !== 'trying' || compareFoundingBallots(message.ballot, phase.ballot) !== 0) return []
@@ -277,8 +284,9 @@ export class Founder {
   }
 
   /**
-   * Whether the priest has a seat in this parliament, or can catch up from a connected priest that holds it. If not,
-   * the founding is withheld: priests waiting to catch up from a lost parliament could never found a new one.
+   * Whether the priest is on the founding roll, or can catch up from a connected priest of this parliament. If not, it
+   * is not told of the founding. Were all ledgers lost, it would wait forever to catch up, and could never found a new
+   * parliament.
    */
   private canEnter(name: Name, { parliament, roll }: Founding): boolean {
     const hello = this.hellos.get(name)
@@ -404,8 +412,8 @@ function objectionToVote(
 }
 
 /**
- * Returns why god cannot join an existing parliament, or null. One of `names` must have or have had a seat there,
- * possibly with another ledger.
+ * Returns why god cannot join an existing parliament, or null. One of `names` must be on its current or an earlier
+ * roll; the ledger need not match.
  */
 function objectionToJoining({ name: by, roll }: Teller, founding: Founding, names: readonly Name[]): string | null {
   const seats = roll?.seats ?? founding.roll

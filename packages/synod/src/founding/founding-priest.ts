@@ -27,10 +27,11 @@ export interface FoundingEffects {
  * How a priest relates to a founding that it learns has passed.
  * - `known`: it belongs to a parliament already, this one or another.
  * - `passed`: it voted for this founding, and is a legislator.
- * - `learner`: it has no seat, because its ledger is not on the roll.
- * - `in doubt`: it has a seat, so it must have voted for this founding, but its ledger has lost that vote. It must
+ * - `learner`: its ledger is not on the roll.
+ * - `in doubt`: it is on the roll, so it must have voted for this founding, but its ledger has lost that vote. It must
  *   never vote with this ledger again.
- * - `elsewhere`: it has no seat, and voted for another founding, which may have passed too. It does not join this one.
+ * - `elsewhere`: it is not on the roll, and voted for another founding, which may have passed too. It does not join
+ *   this one.
  */
 export type HeardFounding = 'known' | 'passed' | 'learner' | 'in doubt' | 'elsewhere'
 
@@ -46,9 +47,9 @@ export class FoundingPriest {
 
   /**
    * @param durableState what the ledger holds; it is updated with the records that this object writes
-   * @param empty the folder was empty when this ledger was made, and the ledger has not been in doubt since. This
-   * stays true over restarts until the founding: a priest that stopped between its promise and its vote must still
-   * be able to vote.
+   * @param empty whether the priest may take part in a founding: its folder was empty when this ledger was made, and
+   * the ledger is still trusted. It stays true over restarts until the founding, so that a priest that has promised can
+   * still vote.
    */
   constructor(me: Identity, durableState: DurableState, empty: boolean) {
     this.me = me

@@ -61,8 +61,8 @@ export class FeatureLevel {
    */
   peerMet({ name, birth }: Identity, level: number): void {
     const { context, supporters } = this
-    // Forget only unknown peers, not learners: a learner that joins the roll does not reconnect to announce its level
-    // again.
+    // Drop the levels of peers that are neither on a roll nor connected. Keep those of learners: a learner that joins
+    // the roll does not announce its level again.
     for (const other of supporters.keys()) if (!context.others().includes(other)) supporters.delete(other)
     supporters.set(name, { birth, level, hasAnswered: false })
   }

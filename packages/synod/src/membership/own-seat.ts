@@ -3,8 +3,8 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { RollChange } from './rolls-in-force.js'
 
 /**
- * This priest's membership status. `readmitted`: its seat on the roll takes effect at a later decree, but it already
- * votes.
+ * This priest's membership status. `readmitted`: a decree has put it on a roll that takes effect later, and it may
+ * already vote.
  */
 export type SeatState = 'legislator' | 'learner' | 'catching up' | 'readmitted'
 
@@ -16,9 +16,9 @@ export const IS_WANTED_AGAIN = 'it was removed from the roll, and its name is wa
 export const LAW_IS_BEHIND = 'its law is behind the decree that gave it its seat'
 
 /**
- * Decides whether this priest may vote with its current ledger, which is identified by its birth (storage id). The law
- * must have given that birth a seat on the roll (section 3.3.6), and the ledger must be trustworthy: one that may have
- * forgotten a promise or a vote never votes again (section 3.3.5).
+ * Decides whether this priest may vote with its current ledger. The roll must list that ledger's storage id, its
+ * "birth" (section 3.3.6). The ledger must also be trustworthy: one that may have forgotten a promise or a vote never
+ * votes again (section 3.3.5).
  */
 export class OwnSeat {
   private readonly context: LegislatorContext
@@ -29,11 +29,11 @@ export class OwnSeat {
    * (storage id).
    */
   private doubted: string | null
-  /** Whether the ledger records that it has had a seat. The law never gives the same ledger a second one. */
+  /** Whether the ledger records that it has been on the roll. The same ledger is never added twice. */
   private hadSeat: boolean
   /**
-   * Whether this priest's law has applied the decree that gave this ledger its seat. If so, and no roll lists the
-   * ledger, it has lost the seat.
+   * Whether this priest's law has applied the decree that put this ledger on the roll. If so, and no roll lists it now,
+   * it was removed or replaced.
    */
   private wasSeatedByLaw: boolean
 
@@ -57,7 +57,7 @@ export class OwnSeat {
     return this.context.rolls.knows(this.context.me.name) ? (this.lostReason ?? NOT_ON_ROLL) : NAME_HAS_NO_SEAT
   }
 
-  /** Whether this ledger has no seat and is eligible to be given one. */
+  /** Whether this ledger is not on the roll and may be added to it. */
   get isWanted(): boolean {
     return this.learnerReason !== null && this.doubted === null && !this.hadSeat && !this.hasLostSeat
   }
@@ -68,9 +68,9 @@ export class OwnSeat {
   }
 
   /**
-   * Why this priest must start over with a new ledger, or null if it need not. A removed priest keeps its ledger, since
-   * it may be the only one that knows of its removal. Its name can be requested again only after that roll change is
-   * settled, and by then nobody needs the old ledger.
+   * Why this priest must start over with a new ledger, or null if it need not. A removed priest keeps its ledger at
+   * first, since the others may have to learn of the removal from it. It starts over once its name is requested for the
+   * roll again. That is possible only after the removal is complete, when nobody needs the old ledger.
    */
   get beginsAnewReason(): string | null {
     if (!this.hasLostSeat) return null
@@ -91,10 +91,9 @@ export class OwnSeat {
   }
 
   /**
-   * Adopts the seat that the law has given this ledger, if any. From then on the priest uses that seat's incarnation
-   * number.
-   * @param changes the roll changes that the law has just reported. A priest that learns many decrees together may both
-   * gain and lose its seat within them.
+   * If a decree has put this ledger on the roll, adopts the incarnation number assigned there.
+   * @param changes the roll changes that the law has just reported. During catch-up, they may both add this ledger and
+   * remove it again.
    */
   take(changes: readonly RollChange[]): void {
     const { rolls, me } = this.context

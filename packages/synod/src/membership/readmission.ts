@@ -7,7 +7,7 @@ import type { BallotInHand } from '../president/ballot-in-hand.js'
 import type { ReplicaProgress } from '../president/replica-progress.js'
 import { Roll } from './rolls-in-force.js'
 
-/** Encodes the decree that gives the seat of `name` to the ledger identified by `birth`. */
+/** Encodes the decree that replaces priest `name`'s lost ledger on the roll with its new one, whose id is `birth`. */
 export type EncodeReadmission = (name: Name, birth: Birth) => Decree
 
 /** A priest that lost its ledger and is asking to rejoin the roll. */
@@ -15,8 +15,8 @@ interface Learner {
   readonly who: Identity
   readonly heldTo: number
   /**
-   * Whether the learner was caught up at its last request. Evaluated when the request arrives, since many more decrees
-   * pass before the next heartbeat.
+   * Whether the learner was caught up when its last request arrived. Judged later, its reported position would be stale
+   * and make it seem behind.
    */
   readonly keepsUp: boolean
   /** Time of its last request, monotonic ms. */
@@ -48,7 +48,7 @@ export class Readmission {
     this.encode = encode
   }
 
-  /** Handles a learner's request to get the seat of its name back. */
+  /** Handles the request of a priest that lost its ledger to get back on the roll. */
   seatWanted(who: Identity, { heldTo, answers }: SeatWanted, progress: ReplicaProgress): void {
     const { rolls, now, me } = this.context
     if (who.name === me.name || rolls.latest.roll.named(who.name) === undefined) return
@@ -64,9 +64,12 @@ export class Readmission {
 
   /**
    * Returns the learner to readmit next, or null if there is none or this priest is shutting down. Picks the first by
-   * name that is present, has nearly caught up, has not been proposed in this ballot yet, and would leave the new roll
-   * with a working majority. While there is such a learner, petitions wait, because its decree is proposed together
-   * with no-ops that fill the whole pipeline.
+   * name that:
+   * - is present and has nearly caught up;
+   * - has not been proposed in this ballot yet;
+   * - would leave the new roll with a working majority.
+   *
+   * Petitions wait meanwhile, because a readmission and the no-ops after it need the whole pipeline.
    */
   nextLearner(inHand: BallotInHand): Learner | null {
     if (this.learners.size === 0 || this.context.isLeaving) return null
@@ -81,7 +84,8 @@ export class Readmission {
   }
 
   /**
-   * Returns the decree that readmits the next learner, or null until that learner is fewer than alpha decrees behind.
+   * Returns the decree that readmits the next learner. Returns null while that learner is still alpha (the pipeline
+   * depth) or more decrees behind.
    */
   nextDecree(inHand: BallotInHand): Decree | null {
     const learner = this.nextLearner(inHand)
@@ -111,8 +115,9 @@ export class Readmission {
   }
 
   /**
-   * Whether the learner is fewer than alpha decrees behind, or is keeping up and so will be soon after petitions are
-   * paused. If it makes no progress for an election timeout, petitions stop waiting for it.
+   * Whether the learner is worth pausing petitions for. Either it is fewer than alpha (the pipeline depth) decrees
+   * behind, or it keeps pace and will close the gap during the pause. The latter no longer counts after an election
+   * timeout without progress.
    */
   private hasNearlyCaughtUp({ heldTo, keepsUp, lastProgressAt }: Learner): boolean {
     const { rolls, now, timing } = this.context

@@ -6,8 +6,8 @@ import type { Identity, Name } from '../names.js'
 import type { Readiness, ReplicaProgress } from '../president/replica-progress.js'
 
 /**
- * A step of a roll change, proposed by the president. It has no effect unless `after` is the number of the roll
- * change's previous decree.
+ * A step of a roll change, proposed by the president. `enrol` installs the new roll, and `settle` declares the old one
+ * unnecessary. A step is ignored unless `after` is the number of the latest decree about the change.
  */
 export type RollStep =
   | { readonly kind: 'enrol'; readonly after: number; readonly newcomers: readonly Identity[] }
@@ -25,19 +25,22 @@ interface Newcomer extends Readiness {
 /**
  * The president's side of a roll change (section 3.3.6), for one ballot. A citizen's decree lists the wanted names. The
  * president then proposes `enrol`, which makes them the roll, and `settle`, which declares the old roll unnecessary. It
- * checks preconditions before each, because no decree can undo a change to a roll that has no working majority or lacks
- * the earlier decrees.
+ * checks first that the new roll has a working majority and the earlier decrees. Otherwise nothing could pass any more,
+ * not even a decree to undo the change.
  */
 export class RollChanger {
   private readonly context: LegislatorContext
   private readonly progress: ReplicaProgress
   private readonly newcomers = new Map<Name, Newcomer>()
   /**
-   * The pending readiness check. `after` is the decree that requested the change, and `beat` is the first heartbeat
-   * sent after the new roll appeared ready.
+   * The pending check that the new roll's priests are still ready. `after` is the decree that requested the change.
+   * They must answer heartbeat `beat`, the first one sent after they appeared ready.
    */
   private check: { readonly after: number; readonly beat: number } | null = null
-  /** The `after` of the last step proposed in this ballot, so that no step is proposed twice. */
+  /**
+   * The `after` (preceding decree's number) of the last step proposed in this ballot, so that no step is proposed
+   * twice.
+   */
   private proposedAfter = 0
 
   constructor(context: LegislatorContext, progress: ReplicaProgress) {
@@ -49,7 +52,8 @@ export class RollChanger {
   seatWanted(who: Identity, { heldTo, lawAt, beat = 0, answers, hasRoom }: SeatWanted, passedTo: number): void {
     const { plan, rolls, now } = this.context
     if (plan?.wanted.includes(who.name) !== true || rolls.knows(who.name)) return
-    // Use `lawAt`, not `heldTo`: a newcomer cannot promise until its law has applied the decree that gives it a seat.
+    // Judge by decrees applied (`lawAt`), not stored (`heldTo`): a newcomer cannot promise until it has applied the
+    // decree that puts it on the roll.
     const keepsUp = lawAt !== undefined && this.progress.keepsUp(lawAt, passedTo)
     const state = !keepsUp ? 'behind' : answers !== true ? 'no law' : hasRoom !== true ? 'disk full' : 'ready'
     this.newcomers.set(who.name, { who, at: now, beat, state, lag: Math.max(0, passedTo - (lawAt ?? heldTo)) })
@@ -97,9 +101,9 @@ export class RollChanger {
   }
 
   /**
-   * Returns the `settle` step once a majority of the new roll has durably recorded that all decrees of the old roll
-   * have passed; otherwise null. Before that, a restart could leave the new roll with votes that only removed priests
-   * can confirm.
+   * Returns the `settle` step, which declares the old roll unnecessary, or null if it is too early. A majority of the
+   * new roll must have synced a commit index that covers all the old roll's decrees. Otherwise, after a restart, only
+   * the removed priests could tell them which of those decrees passed.
    */
   settle(log: DecreeLog): RollStep | null {
     const { plan, rolls } = this.context

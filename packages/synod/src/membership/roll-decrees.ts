@@ -49,7 +49,8 @@ export class RollDecrees {
     if (!this.isChangingRoll(inHand) || freeNumbers(inHand, rolls) < rolls.alpha) return
     const decree =
       this.readmission.nextLearner(inHand) !== null ? this.readmission.nextDecree(inHand) : this.enrol(inHand)
-    // The new roll takes effect only alpha decrees later, so fill the numbers in between with no-ops immediately.
+    // A new roll takes effect only alpha (the pipeline depth) decrees later, so fill the numbers in between with no-ops
+    // immediately.
     if (decree !== null) this.president.propose(inHand, [{ decree, tag: null }, oliveDays(rolls.alpha - 1)])
   }
 
@@ -82,8 +83,8 @@ export class RollDecrees {
   }
 
   /**
-   * Whether this priest's name is missing from the latest roll. If so, it finishes the old roll's decrees and proposes
-   * no others of its own choice.
+   * Whether this priest's name is missing from the latest roll. If so, it completes the decrees that the old roll votes
+   * on, and starts nothing new.
    */
   get isBeingRemoved(): boolean {
     const { rolls, me } = this.context
@@ -100,9 +101,9 @@ export class RollDecrees {
   }
 
   /**
-   * Whether all priests support a higher feature level, or a decree that raises it may already be in flight, from this
-   * president or an earlier one. Petitions wait until the law has applied that decree, so that none is encoded for the
-   * old level and applied at the new one.
+   * Whether petitions must wait for a raise of the feature level. True if all priests support a higher level, or if a
+   * raise may be in flight, even from an earlier president. Without the wait, a petition could be encoded for the old
+   * level and applied at the new one.
    */
   private isRaising(inHand: BallotInHand): boolean {
     const { rolls, lawUnavailableSince, isLeaving } = this.context

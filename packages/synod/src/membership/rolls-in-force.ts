@@ -36,9 +36,8 @@ export class Roll {
   }
 
   /**
-   * Returns the set containing only the seat of `who`, or the empty set unless both its name and its birth (storage id)
-   * match the roll. The incarnation is not compared: a ledger gets at most one seat, and a priest does not know its
-   * incarnation until it learns of that seat.
+   * Returns the bit for `who` on this roll, or 0 unless both its name and its birth (storage id) match. The incarnation
+   * number is not compared: the birth already determines it, and a newly added priest may not know its own yet.
    */
   seatOf(who: Identity): SeatSet {
     const index = this.byName.get(who.name)
@@ -103,8 +102,8 @@ export interface RollsOptions {
 }
 
 /**
- * Maps decree numbers to the rolls that vote on them (section 3.3.6). A roll change takes effect alpha decrees after
- * the decree that makes it. So the roll is known for up to alpha decrees past the last one applied, and no further.
+ * Maps decree numbers to the rolls that vote on them (section 3.3.6). A roll change in decree n takes effect at n +
+ * alpha (the pipeline depth). So the roll is known for up to alpha decrees past the last one applied, and no further.
  */
 export class Rolls {
   readonly alpha: number
@@ -215,8 +214,9 @@ export class Rolls {
   }
 
   /**
-   * Whether the sender `from` may act as `legislator`, for example as the author of a ballot. A sender whose ledger is
-   * on no known roll is accepted, unless `legislator` is known to have a different ledger.
+   * Whether the sender `from` may act as `legislator`, for example as a ballot's author. The names must match. If a
+   * known roll lists the sender's ledger, so must the incarnations. Otherwise the sender is accepted, unless a roll
+   * lists `legislator` with another ledger.
    */
   speaksAs(from: Identity, legislator: Legislator): boolean {
     if (from.name !== legislator.name) return false
@@ -232,6 +232,6 @@ export interface RollPlan {
   readonly wanted: readonly Name[]
   /** The last decree that changed `wanted` or the names on the roll; 0 for none. */
   readonly changedAt: number
-  /** False from a roll change until the `settle` decree declares the old roll unnecessary. */
+  /** False from a roll change until the `settle` decree declares that the old roll's priests are no longer needed. */
   readonly isSettled: boolean
 }

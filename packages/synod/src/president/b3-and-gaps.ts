@@ -19,8 +19,8 @@ interface ChosenRun extends Run {
 interface Chosen {
   readonly runs: readonly ChosenRun[]
   /**
-   * The first number left without a decree, because LastVotes from a majority do not cover it or `bytesMax` was
-   * reached. Null if there is none.
+   * The first number left without a decree, or null if there is none. Either no majority has reported its votes for
+   * that number yet, or `bytesMax` was reached.
    */
   readonly firstOpen: number | null
 }
@@ -36,8 +36,8 @@ export interface Settled {
 const fillGap = (): Decree => OLIVE_DAY
 
 /**
- * Chooses a decree for each number from `from` to `to` (section 3.1): that of the highest-ballot vote in a majority's
- * LastVotes (rule B3), or an olive-day (no-op) if they report no vote.
+ * Chooses a decree for each number from `from` to `to` (section 3.1). Takes the decree of the highest-ballot vote that
+ * a majority's LastVotes report (rule B3), or an olive-day (no-op) if they report none.
  * @param to at most `rolls.knownTo`
  * @param bytesMax stop once the chosen decrees total this many bytes
  */
@@ -76,15 +76,16 @@ export function chooseRuns(
 
 interface LostDecrees {
   readonly found: readonly Run[]
-  /** Whether some decrees are still missing, because a majority's LastVotes do not cover them yet. */
+  /** Whether some decrees are still missing, because no majority has reported its votes for them yet. */
   readonly areMore: boolean
 }
 
 /**
- * Recovers, from LastVotes, passed decrees that this ledger has lost to damage. Normal catch-up may not find them,
- * because the priests that voted for them may not know that they passed. This is safe because they passed before this
- * ballot began, so the highest-ballot vote in any majority (rule B3) is for the decree that passed. Numbers that no
- * majority covers yet are skipped.
+ * Recovers passed decrees that this ledger has lost to damage, from the votes in LastVotes. Normal catch-up may not
+ * find them, because their voters may not know that they passed.
+ *
+ * These decrees passed before this ballot began. So in any majority, the highest-ballot vote is for the decree that
+ * passed (rule B3). Numbers on which no majority has reported yet are skipped.
  */
 export function lostDecrees(lastVotes: LastVotes, log: DecreeLog, rolls: Rolls): LostDecrees {
   const found: (Run & { readonly decrees: Decree[] })[] = []
@@ -103,8 +104,8 @@ export function lostDecrees(lastVotes: LastVotes, log: DecreeLog, rolls: Rolls):
 }
 
 /**
- * The maximum number of LastVote pages kept per legislator. A page holds 256 KiB or one decree, so all the votes that a
- * legislator can buffer need fewer.
+ * The maximum number of LastVote pages (parts) kept per legislator. A page holds 256 KiB or one decree, so even a full
+ * buffer of votes stays below this limit.
  */
 const PAGES_MAX = 4_096
 
@@ -121,9 +122,9 @@ interface Answer {
 /**
  * The LastVotes (promises) collected for one ballot. They are stored per legislator, so duplicates count once.
  *
- * A legislator covers number n once it has sent a page whose range includes n and whose own `passedTo` is below n. Each
- * page is evaluated separately, because pages of two LastVotes from one priest may arrive interleaved, with different
- * values of `passedTo`.
+ * A LastVote arrives in pages, each reporting the votes for a range of decree numbers. A page "covers" the numbers in
+ * its range that are above its `passedTo` (commit index). Each page is judged by its own `passedTo`, because pages of
+ * two replies from one priest may arrive interleaved.
  */
 export class LastVotes {
   /** The highest decree number that any page reports as voted for or passed. */
@@ -184,12 +185,15 @@ export class LastVotes {
     return same
   }
 
-  /** The seats of this roll whose LastVotes cover the number. */
+  /** Returns the members of this roll whose LastVotes say how they voted, if at all, for `number`. */
   covering(number: number, roll: Roll): SeatSet {
     return this.seatsWith(roll, (page) => number > page.passedTo && isIn(number, page))
   }
 
-  /** Returns the seats whose LastVotes cover `number` and all higher numbers. Only a LastVote's final page does so. */
+  /**
+   * Returns the members whose LastVotes report all their votes from `number` on. Only a LastVote's final page (part)
+   * does so.
+   */
   coveringOnwards(number: number, roll: Roll): SeatSet {
     return this.seatsWith(roll, (page) => number > page.passedTo && isIn(number, page) && page.to === null)
   }
@@ -201,8 +205,8 @@ export class LastVotes {
   }
 
   /**
-   * Returns the end of the contiguous range above `after` that this legislator's pages cover, or `after` if they do not
-   * cover the next number.
+   * Returns the number up to which this legislator's LastVote has arrived without gaps, starting above `after`. Returns
+   * `after` if the next part is missing.
    */
   toldTo({ name, birth }: Identity, after: number): number {
     const pages = [...this.answers.values()].filter(({ who }) => who.name === name && who.birth === birth)
@@ -223,7 +227,8 @@ export class LastVotes {
   }
 
   /**
-   * Frees the stored votes once this priest holds all those decrees as passed, since a ballot may last for months.
+   * Frees the reported votes once all their numbers have passed and are in this priest's ledger. Otherwise they would
+   * stay for the whole ballot, possibly months.
    * @param heldTo this priest's durable commit index
    */
   freeVotes(heldTo: number): void {

@@ -29,8 +29,9 @@ export interface BallotInHand {
   /** While presiding: the next number that has not been proposed. */
   nextNumber: number
   /**
-   * While presiding: the last decree that this ballot had to take over from lower ballots, or that raises the feature
-   * level. Inquiries wait until the law has applied it. So do petitions, if the level can still rise.
+   * While presiding: the number of the last decree that was taken over from lower ballots or raises the feature level.
+   * Inquiries wait until the law has applied it. Petitions wait too, unless the feature level is already the highest
+   * supported.
    */
   boundTo: number
   /** Whether a decree proposed in this ballot has passed. */
@@ -39,13 +40,16 @@ export interface BallotInHand {
   lastPassed: { readonly number: number; readonly roll: Roll; readonly voters: SeatSet } | null
   /** When BeginBallot was last retransmitted to each priest. */
   readonly repeatedAt: Map<Name, number>
-  /** The quorum in the last `Begun` record written to the ledger. */
+  /** The priests whose LastVotes the latest proposals are based on, as last recorded in the ledger (`Begun`). */
   quorum: readonly Legislator[]
   /** The highest commit index announced in this ballot. */
   announcedTo: number
   /** The sequence number of the last heartbeat sent. */
   lastBeat: number
-  /** The sequence numbers of recent heartbeats, excluding the extra ones sent for overlapping read confirmations. */
+  /**
+   * The sequence numbers of recent heartbeats, for measuring a follower's delay. Excludes extra heartbeats that only
+   * confirm reads.
+   */
   readonly countedBeats: number[]
   readonly inheritedPetitions: InheritedPetitions
   /** The ledgers whose readmission this ballot has proposed, so that each is proposed only once. */
@@ -91,8 +95,8 @@ export function newBallotInHand(
 
 /**
  * Returns the commit index to piggyback on an outgoing message, and records it as announced. It acts as the paper's
- * Success (step 5) for many decrees (section 3.1). Everything that this ballot proposed up to that number has passed as
- * proposed: had a different decree passed, the president would have resigned.
+ * Success (step 5) for many decrees (section 3.1). Followers may take this ballot's proposals up to that index as
+ * passed, because a president resigns on learning that a different decree won.
  */
 export function announcePassedTo(inHand: BallotInHand, log: DecreeLog): number {
   inHand.announcedTo = log.passedTo
@@ -101,8 +105,8 @@ export function announcePassedTo(inHand: BallotInHand, log: DecreeLog): number {
 
 /**
  * Returns how many numbers, starting at `nextNumber`, this ballot may use for new decrees. Their roll must be known,
- * and a majority of that roll must have reported no votes for them in LastVotes (section 3.1). This ensures that a
- * decree proposed after another has passed gets a higher number (decree ordering, section 3.2.1).
+ * and a majority of it must have reported no votes from there on (section 3.1). So no higher number has passed in a
+ * lower ballot, and a new decree comes after all that passed before (decree ordering, section 3.2.1).
  */
 export function freeNumbers(inHand: BallotInHand, rolls: Rolls): number {
   const { nextNumber, lastVotes } = inHand
@@ -110,7 +114,10 @@ export function freeNumbers(inHand: BallotInHand, rolls: Rolls): number {
   return Math.min(rolls.knownTo, rolls.nextFrom(nextNumber) - 1) - nextNumber + 1
 }
 
-/** Whether a majority's LastVotes cover `number` and all higher numbers. @param number at most `rolls.knownTo` */
+/**
+ * Whether a majority's LastVotes report all their votes from `number` on.
+ * @param number at most `rolls.knownTo`
+ */
 export function isFreeFrom({ lastVotes }: BallotInHand, rolls: Rolls, number: number): boolean {
   const roll = rolls.of(number)
   return roll.isMajority(lastVotes.coveringOnwards(number, roll))
@@ -151,9 +158,9 @@ export class InheritedPetitions {
   }
 
   /**
-   * Removes the petition that was proposed as `number`, once `decree` is chosen for that number.
-   * @returns the petition's tag, or null if there is no such petition or a different decree won, in which case the
-   * petition fails as abandoned
+   * Removes the petition that was proposed as `number`, once `decree` is chosen for that number. If `decree` is not the
+   * petition's own, the petition fails as abandoned.
+   * @returns the petition's tag; null if it failed or there is none
    */
   take(number: number, decree: Decree): Tag | null {
     const petition = this.byNumber.get(number)

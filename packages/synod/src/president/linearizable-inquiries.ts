@@ -6,7 +6,10 @@ import type { LegislatorContext } from '../legislator-context.js'
 import type { Roll } from '../membership/rolls-in-force.js'
 import type { President } from './president.js'
 
-/** Confirmation rounds may overlap only if each of the last `ROUNDS_JUDGED` took at least this many ms. */
+/**
+ * A round is a heartbeat exchange that confirms reads. Rounds may overlap only if each of the last `ROUNDS_JUDGED` took
+ * at least this many ms.
+ */
 const SLOW_ROUND_MS = 10
 const ROUNDS_JUDGED = 4
 /** The maximum number of rounds in flight. */
@@ -81,9 +84,9 @@ export class LinearizableInquiries {
   }
 
   /**
-   * Returns the roll that must confirm reads, which is that of the next decree: as long as a majority of it has
-   * promised no higher ballot, no higher ballot can have passed that decree. Null if this priest may not confirm reads
-   * yet, or does not know that roll yet.
+   * Returns the roll whose majority must confirm reads: the one that votes on the next decree. If that majority has
+   * promised no higher ballot, no other president can have passed the next decree. Null if this priest may not confirm
+   * reads yet, or does not know that roll yet.
    */
   private confirmingRoll(): Roll | null {
     const { rolls } = this.context
@@ -92,8 +95,8 @@ export class LinearizableInquiries {
   }
 
   /**
-   * Whether a follower's vouch confirms an inquiry without a heartbeat: the follower and this priest form a majority,
-   * and neither had promised a higher ballot when the inquiry arrived.
+   * Whether a forwarded inquiry needs no heartbeat. The follower attests (`Vouch`) that it had promised no higher
+   * ballot when the inquiry arrived. That suffices if this priest has not either, and the two form a majority.
    */
   private isEnough({ by, ballot }: Vouch, roll: Roll): boolean {
     if (!sameBallot(ballot, this.president.ballot) || !this.heartbeats.keepsBallot) return false
@@ -150,9 +153,9 @@ export class LinearizableInquiries {
   }
 
   /**
-   * Whether a new round may start for the waiting inquiries. If rounds are fast, overlapping them would only cost
-   * throughput. The fastest recent round estimates the network latency, since a busy machine also causes an occasional
-   * slow round.
+   * Whether another heartbeat round may start to confirm the waiting inquiries. Rounds overlap only on a slow network;
+   * on a fast one that would just cost throughput. Latency is judged by the fastest recent round, since a busy machine
+   * also causes an occasional slow one.
    */
   private hasRoomForRound(): boolean {
     const { rounds, context } = this
@@ -162,8 +165,8 @@ export class LinearizableInquiries {
     if (roundMs < SLOW_ROUND_MS || rounds.length >= ROUNDS_MAX) return false
     if (rounds.reduce((sum, { tags }) => sum + tags.length, this.waiting.length) > context.bounds.inquiries)
       return false
-    // Space out the second half of the rounds. If a burst used them all, later inquiries would wait a full round trip
-    // to start.
+    // Once half of `ROUNDS_MAX` are in flight, space out further rounds. If a burst used them all, later inquiries
+    // would wait a full round trip to start.
     return rounds.length < ROUNDS_MAX / 2 || context.now - last.sentAt >= roundMs / (ROUNDS_MAX / 2)
   }
 

@@ -87,8 +87,8 @@ export class President {
   // Phase 1b, promise (step 3): collect LastVotes, and re-propose the decrees that they report.
 
   /**
-   * Handles a page of a LastVote, even if a majority has already answered. Once this priest presides, it stores pages
-   * only while it lacks LastVotes from a majority of a newer roll.
+   * Handles one part of a LastVote, even if a majority has already answered. A priest that already presides stores the
+   * votes only after a roll change, until a majority of the new roll has answered.
    */
   lastVote(from: Identity, message: LastVote): void {
     const { inHand, context, log } = this
@@ -104,7 +104,7 @@ export class President {
       log.learn(run)
       if (this.inHand !== inHand) return
     }
-    // Request the following pages immediately. The voter does not resend those already in flight.
+    // The LastVote is incomplete, so request the rest immediately. The voter does not resend parts already in flight.
     if (isNew && message.to !== null && !lastVotes.isWhole(from)) {
       const after = lastVotes.toldTo(from, log.heldTo)
       context.sendAfterSync(from.name, { type: 'NextBallot', ballot: inHand.ballot, after })
@@ -113,10 +113,10 @@ export class President {
   }
 
   /**
-   * Resolves every number that a lower ballot may have decided, and starts presiding once none is left. Decrees known
-   * to have passed are fetched, or recovered from LastVotes if ledger damage destroyed them. Every other number gets
-   * the decree of the highest-ballot vote in a majority's LastVotes (rule B3), or an olive-day (no-op) if they report
-   * none.
+   * Resolves every number that a lower ballot may have decided, and starts presiding once none is left.
+   * - A decree known to have passed is fetched, or recovered from LastVotes if ledger damage destroyed it.
+   * - Any other number gets the decree of the highest-ballot vote in a majority's LastVotes (rule B3), or a no-op if
+   *   they report none.
    */
   tryToPreside(inHand: BallotInHand): void {
     const { log, context } = this
@@ -128,7 +128,8 @@ export class President {
     for (const run of found) log.learn(run)
     const highest = Math.max(lastVotes.highest, log.highestPassed)
     const freeFrom = highest + 1
-    // Phase 1 is over once a majority has shown that no later number has a vote, and each earlier one has a proposal.
+    // Phase 1 is over once a majority has reported no votes from `freeFrom` on, and every earlier number has passed or
+    // been proposed.
     if (freeFrom <= rolls.knownTo && !isFreeFrom(inHand, rolls, freeFrom)) return
     const firstOpen = this.proposer.proposeInherited(inHand, log.passedTo + 1, Math.min(highest, rolls.knownTo))
     if (firstOpen === null && !areMore && freeFrom <= rolls.knownTo) this.preside(inHand, highest)
@@ -198,8 +199,8 @@ export class President {
     const oldest = inFlight.get(this.log.passedTo + 1)
     const votersBefore = oldest?.voters
     const passed = inFlight.vote(from, first, last)
-    // A new vote for the oldest decree counts as progress. Each priest votes once, so a minority cannot keep a
-    // president in office this way.
+    // A new vote for the oldest decree restarts the timeout for resigning. Each priest votes only once, so a minority
+    // cannot postpone it forever.
     if (oldest?.voters !== votersBefore) inHand.clock.progressed()
     const [earliest] = passed
     if (earliest === undefined) return
@@ -244,9 +245,9 @@ export class President {
   }
 
   /**
-   * Called on learning from another priest that `decree` has passed for these numbers. If this ballot proposed a
-   * different decree for one of them, or could still propose one, a higher ballot decided it and this president must
-   * resign. Otherwise its next commit announcement would make its voters treat the wrong decree as passed.
+   * Called on learning from another priest that `decree` has passed for these numbers. Resigns if this ballot proposed
+   * a different decree for one of them, or presides and has not used one yet. Either means that a higher ballot decided
+   * it. Otherwise our next commit announcement could make voters treat our losing proposal as passed.
    */
   private learntFromOthers(decree: Decree, from: number, to: number): void {
     const { inHand } = this

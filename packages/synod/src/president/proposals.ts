@@ -14,8 +14,8 @@ import { chooseRuns, type Settled } from './b3-and-gaps.js'
 import { announcePassedTo, type BallotInHand, freeNumbers } from './ballot-in-hand.js'
 
 /**
- * Large retransmissions are costly, so a priest gets 1 ms to sync and vote per this many bytes in flight before
- * BeginBallot is resent.
+ * Before BeginBallot is resent, a priest gets time to sync and vote: 1 ms per this many bytes in flight. This avoids
+ * costly retransmissions of large decrees.
  */
 const COPIED_BYTES_PER_MS = 20
 
@@ -93,7 +93,8 @@ export class Proposer {
 
   /**
    * Sends BeginBallot for consecutive decrees of one roll, and casts this priest's own vote (step 4). `quorum` holds
-   * the seats whose LastVotes were used to choose the decrees. See section 3.2.2 of the paper for the cost of a decree.
+   * the priests whose LastVotes were used to choose the decrees. See section 3.2.2 of the paper for the cost of a
+   * decree.
    */
   private beginBallot(inHand: BallotInHand, from: number, decrees: readonly Proposed[], quorum: SeatSet): void {
     const { context } = this

@@ -80,15 +80,17 @@ export const busiestFirst = (a: Counted, b: Counted): number =>
   loadOf(b.recent) - loadOf(a.recent) || loadOf(b.total) - loadOf(a.total)
 
 /**
- * Up to these load scores, a command or console counts as quiet. Planning an undo reads thousands of keys and should
- * stay hidden, while a loop of `parliament put` should show.
+ * A command or console with load scores up to these may be hidden from the client list. A command that reads thousands
+ * of keys to plan an undo stays below them, while a loop of `parliament put` does not.
  */
 const QUIET_LOAD_MAX = 20_000
 const QUIET_WRITES_MAX = 20
 
 /**
  * Whether a displayed list may hide this client: a console, a finished command, or a connection that closed before
- * giving a name. Any client can choose such a name, so one that is busy or holds a lock is never hidden.
+ * giving a name. Names are self-reported, so any client could pose as a console. A client that is busy or holds a lock
+ * is therefore never hidden.
+ *
  * @param counts the counts by which the list is sorted
  */
 export function isBystander(client: ClientRow, counts: 'recent' | 'total' = 'recent'): boolean {
@@ -135,8 +137,8 @@ export function sumOfCounts<Counts extends ClientCounts>(a: Counts, b: Counts, f
 export const withoutPort = (address: string): string => address.replace(/:\d+$/, '')
 
 /**
- * Groups connections by program. Without a process id, the port distinguishes programs on one machine, except over
- * HTTP, where one program has many connections.
+ * Groups connections by program. Programs that report no process id are told apart by their port. HTTP callers are not,
+ * since one of them uses many ports.
  */
 export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...T[]][] {
   const groups = new Map<string, [T, ...T[]]>()
@@ -157,7 +159,11 @@ type Program = Pick<SecretUse, 'via' | 'name' | 'host' | 'address'>
 export const programOf = ({ via, address, host, name }: Program): string =>
   `${via}\n${withoutPort(address)}\n${host}\n${name}`
 
-/** Returns the latest use by each program. @param uses sorted newest first */
+/**
+ * Returns each program's latest use of a secret.
+ *
+ * @param uses sorted newest first
+ */
 export function latestUses<T extends Program>(uses: readonly T[]): T[] {
   const latest = new Map<string, T>()
   for (const use of uses) if (!latest.has(programOf(use))) latest.set(programOf(use), use)
@@ -226,8 +232,8 @@ export function clientLabel(client: ClientIdentity | null, ended = 'has left'): 
 }
 
 /**
- * Returns the label of a lock's holder or waiter. Priests report the connection that last used the lease, so a program
- * that has reconnected looks disconnected until it renews.
+ * Returns the label of a lock's holder or waiter. Priests know only the connection that last used the holder's lease.
+ * If that one is closed, the program may have left, or reconnected and not yet renewed the lease.
  */
 export const keeperLabel = (client: ClientIdentity): string => clientLabel(client, 'has left or reconnected')
 
@@ -255,12 +261,17 @@ export function leasesOf(locks: readonly HeldAndAwaited[]): number[] {
   return [...new Set(places.map(({ lease }) => lease))].slice(0, LEASES_NAMED_MAX)
 }
 
-/** Adds the client to each holder and waiter. @param list the clients queried for {@link leasesOf} these locks */
+/**
+ * Adds the client to each holder and waiter.
+ *
+ * @param list the priests' answer to a query for the leases in `leasesOf(locks)`
+ */
 export function withClients<L extends HeldAndAwaited>(
   locks: readonly L[],
   list: Pick<ClientList, 'clients'>,
 ): WithClients<L>[] {
-  // A priest still reports a client that has moved elsewhere, so attribute each lease to the most recently active one.
+  // A client that has moved is reported by both its old and its new priest. Sort the most recently active last, so that
+  // it wins in `keepers`.
   const lastHeardLast = [...list.clients].sort(
     (a, b) => Math.sign(a.connections) - Math.sign(b.connections) || b.idleMs - a.idleMs,
   )

@@ -85,7 +85,10 @@ export interface PriestClients {
   readonly leftOut: number
   /** The entry names in the priest's rights file. Priests up to 0.8 omit them. */
   readonly entries?: readonly string[] | undefined
-  /** Sent to a caller with the main secret that asks with `only`. Priests up to 0.9 omit it. */
+  /**
+   * Who still uses superseded account secrets. Sent if the caller has the main (all-rights) secret and its request sets
+   * `only`. Priests up to 0.9 omit it.
+   */
   readonly rotations?: Rotations | undefined
   /** Sent on request to a caller with the main secret. */
   readonly charter?: LoadedCharter | undefined
@@ -107,7 +110,10 @@ export interface Rotations {
     /** The last few programs, the latest first. */
     readonly uses: readonly SecretUse[]
   }[]
-  /** The other priests that this one has met, and how long ago each was connected. They may have seen other uses. */
+  /**
+   * The other priests that this one has met, and how long ago each was connected. Clients may have used an old secret
+   * at those priests instead.
+   */
   readonly peers: readonly { readonly name: string; readonly agoMs: number }[]
 }
 
@@ -117,7 +123,8 @@ export type CharterFile = (typeof CHARTER_FILES)[number]
 /** The parts of the charter (cluster configuration) that a priest has loaded. Nothing here derives from a secret. */
 export interface LoadedCharter {
   /**
-   * Whether the priest dials with the caller's secret. `otherSecrets` counts the other main secrets that it accepts.
+   * Whether the caller's secret is the one that the priest uses for its own connections. `otherSecrets` counts the
+   * further main (all-rights) secrets that the priest accepts.
    */
   readonly isOwnSecret: boolean
   readonly otherSecrets: number
@@ -132,7 +139,7 @@ export interface LoadedCharter {
   /** The known priests, including this one, with their peer addresses. */
   readonly peers: readonly { readonly name: string; readonly url: string | null; readonly isConnected: boolean }[]
   readonly uses: readonly CharterUse[]
-  /** Whether uses of another secret, or over HTTP, were left out. */
+  /** Whether the truncation of `uses` dropped a client that uses HTTP, or another main secret than the caller's. */
   readonly hasMoreUses: boolean
 }
 

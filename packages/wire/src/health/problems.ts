@@ -69,9 +69,9 @@ export function absenceOf(seat: Sighting, isCutOff: (seat: Told) => boolean): Pr
 }
 
 /**
- * Returns the members that lost their votes with their ledgers, if too few others remain to readmit them; otherwise
- * none. A new ledger knows only the first roll, so nothing is concluded while a priest outside that roll does not
- * answer.
+ * Returns the members that lost their ledgers, if the rest are no majority and so can never readmit them; otherwise
+ * none. A priest with a new ledger reports the founding roll, which may be outdated. So the result is also empty while
+ * a priest outside that roll is unreachable, since it may be a member.
  */
 export function lostForGood(seats: readonly Sighting[], all: readonly Sighting[]): Told[] {
   const mayHeal = all.some((one) =>
@@ -93,7 +93,10 @@ export function lostProblem(lost: readonly Told[]): Problem {
   return problem('lost', null, text)
 }
 
-/** Reports founders that have no seat. Priests before 0.7 are skipped, since they do not report `--no-seat`. */
+/**
+ * Reports priests that the charter lists as founders, but that are not on the roll. Priests before 0.7 are skipped:
+ * they do not say whether that is intended (`--no-seat`).
+ */
 export const founderProblems = (founders: readonly string[], all: readonly Sighting[]): Problem[] =>
   all
     .filter((one) => one.pid !== null && one.noSeat === false && founders.includes(one.name))
@@ -121,8 +124,9 @@ export const strayProblems = (
 export const progressOf = ({ applied, held = applied }: PriestStatus): number => Math.min(applied, held)
 
 /**
- * Reports voters behind `decree`. A passed decree is synced on a majority, so if a majority seems to lag, load is
- * reported instead.
+ * Reports the voters that have not reached `decree`. That decree has passed, so a majority has synced it. If a majority
+ * still seems to lag, they were only slow to answer, and overload is reported instead.
+ *
  * @param late the priests whose status predates the decree
  */
 export function lagProblems(voters: readonly Told[], seats: number, decree: number, late: readonly string[]) {
@@ -170,8 +174,8 @@ export function lawTrouble({ law, ownLaw }: Pick<PriestStatus, 'law' | 'ownLaw'>
 }
 
 /**
- * Reports a law that does not answer. A halted law is reported even on a non-voting priest, since it is why that priest
- * gets no vote.
+ * Reports a priest whose law does not answer. Learners are reported only if their law has halted, since that keeps them
+ * from getting a vote.
  */
 export function lawProblems(priest: Told): Problem[] {
   const trouble = lawTrouble(priest)

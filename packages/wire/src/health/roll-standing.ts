@@ -5,8 +5,11 @@ import { type Sighting, type Told, toldIn } from './sightings.js'
 // Derives the state of the roll (membership) and of `--hold-level` from the statuses of several priests.
 
 /**
- * A priest's membership. `still needed`: removed by a change that has not settled. `no seat`: a learner that is not to
- * be added.
+ * A priest's place in the membership:
+ *
+ * - `seat`: a voting member.
+ * - `still needed`: removed, but must keep running until that change is complete.
+ * - `no seat`: a learner that is not to be added.
  */
 export type Standing = 'seat' | 'to be added' | 'to be removed' | 'still needed' | 'removed' | 'no seat'
 
@@ -33,7 +36,8 @@ export function standingOf({ name }: Pick<Sighting, 'name'>, all: readonly Sight
 }
 
 /**
- * Describes the effect of `--hold-level` on the parliament, in sentence fragments. Empty if there is nothing to report.
+ * Describes the effect of `--hold-level`, the flag that stops the parliament from enabling newer features. Returns
+ * sentence fragments, or none if there is nothing to report.
  */
 export function holdTexts(all: readonly Sighting[]): string[] {
   const lines = all.filter((one) => one.pid !== null)

@@ -49,9 +49,9 @@ export interface Majority {
 }
 
 /**
- * Judges the majority from the priests' reports, since the observer may reach a partitioned priest and miss a working
- * one. The president's view is preferred, since only it hears from all others. Priests that have lost contact with the
- * president count too, since they may form a majority without it.
+ * Judges whether a majority is working. It goes by whom the priests say they hear, since the caller may reach a
+ * partitioned priest and miss a working one. The president's report is preferred, since only the president hears from
+ * all others. Reports of priests that have lost the president count too, since those may form a majority without it.
  */
 export function majorityIn(all: readonly Sighting[]): Majority {
   const seated = seatedIn(all)
@@ -61,7 +61,8 @@ export function majorityIn(all: readonly Sighting[]): Majority {
   const [president] = there
     .filter((one) => one.president === one.name && !isDeserted(one.name))
     .sort((a, b) => (b.ballot?.[0] ?? 0) - (a.ballot?.[0] ?? 0))
-  // Require contact in both directions, since the last status of a priest that has just died still lists all others.
+  // Whether priest `name` says that it does not hear `one`. This exposes a dead `one`, whose last status still lists
+  // all others as present.
   const isMissedBy = (name: string, one: Told) => there.some((other) => other.name === name && misses(other, one.name))
   // Fall back on learners, since one may be the only priest that the observer reaches.
   const witnesses = there.length > 0 ? there : toldIn(all).filter((one) => !one.absent && one.president !== null)

@@ -177,7 +177,10 @@ function failureIn(all: readonly Sighting[]): { readonly code: ErrorCode; readon
   return together - full.length < majorityOf(seats) ? { code: 'DISK_FULL', why: 'too many disks are full' } : null
 }
 
-/** Collects the notes. An unreachable founder without a seat is only a note, since that may be intended. */
+/**
+ * Collects remarks that do not affect the verdict. One concerns an unreachable founder that is not on the roll, which
+ * may be intended.
+ */
 function notesOn(all: readonly Sighting[], founders: readonly string[]): Note[] {
   const note = (text: string, section?: string) => ({ text, runbook: section ? runbookAt(section) : null })
   const change = changeOf(rollOf(all))
@@ -201,7 +204,8 @@ export function secretTexts(all: readonly Sighting[]): string[] {
     (one) => one.oldSecretClients === undefined && one.onOtherSecrets && one.entry === undefined,
   )
   const counts = unsure.map(({ name, onOtherSecrets }) => `${onOtherSecrets} at ${name}`).join(', ')
-  // Clients are not counted at a priest that did not answer, or that lacks the new charter.
+  // Clients with the old secret go uncounted at a priest that did not answer, or that has not received the rotated
+  // secret files.
   const silent = seatedIn(all).filter((one) => one.pid === null)
   const uncounted = [...told.filter((one) => one.oldSecretClients === undefined), ...silent]
   const where = uncounted.map(({ name, url }) => name ?? url).join(', ')

@@ -34,7 +34,8 @@ export function shellWord(word: string): string {
   // zsh expands a leading =. PowerShell expands a leading @, and splits a word at its commas.
   if (/^(?![=@])[\w@%+=:./-]+$/.test(word)) return word
   if (showInvisible(word) === word) return `'${word.replaceAll("'", "'\\''")}'`
-  // Every shell has printf, but `$(…)` strips trailing newlines. Those need $'…', which old versions of dash lack.
+  // Write invisible characters as printf escapes, which work in every shell. `$(…)` strips trailing newlines, so append
+  // those as $'\n', although old versions of dash lack that syntax.
   let end = word.length
   while (word[end - 1] === '\n') end -= 1
   const octal = (char: string) => Array.from(utf8(char), (byte) => `\\${byte.toString(8).padStart(3, '0')}`).join('')
@@ -42,7 +43,7 @@ export function shellWord(word: string): string {
 }
 
 /**
- * @internal Like `shellWord`, for command lines in JSON output. Scripts split those at spaces, so it omits quotes that
- * only PowerShell needs.
+ * @internal Like `shellWord`, for command lines in JSON output. It omits the quotes that only PowerShell needs, since a
+ * script that splits the line at spaces would keep them.
  */
 export const posixWord = (word: string): string => (/^(?!=)[\w@%+=:,./-]+$/.test(word) ? word : shellWord(word))

@@ -7,8 +7,9 @@ export const badRequest = (message: string, reason?: ErrorReason): ParliamentErr
   new ParliamentError('BAD_REQUEST', message, 'none', { reason })
 
 /**
- * Lists a call's options; the type ensures that none is missing. Near misspellings are rejected, except of options
- * marked `rare`: a caller's own field `lock` is not a misspelt `clock`.
+ * Lists all options of a call; the type ensures that none is missing. A field that closely resembles an option is
+ * rejected as a typo, unless that option is marked `rare`. For example, marking `clock` as rare lets a caller pass its
+ * own field `lock`.
  */
 export type OptionNames<Options = Record<string, unknown>> = Readonly<Record<keyof Options, true | 'rare'>>
 
@@ -67,7 +68,8 @@ export function optionChecks(warn: (code: string, message: string) => void) {
 }
 
 /**
- * Excludes promises: a lock that was not awaited would otherwise look like empty options, leaving the write unfenced.
+ * Whether `given` can be an options object. A promise cannot: a lock passed without `await` would look like empty
+ * options, and the write would go ahead without the lock's protection.
  */
 const isObject = (given: unknown): given is object =>
   typeof given === 'object' && given !== null && !Array.isArray(given) && !isThenable(given)
@@ -78,7 +80,8 @@ const REMEMBERED_MAX = 1_000
 const harmless = new Set<string>()
 
 /**
- * Rejects non-objects and misspelt option names. Use it alone if the caller rejects other fields itself.
+ * Rejects non-objects and misspelt option names. Other unknown fields are left for the caller to handle.
+ *
  * @param what names the argument in messages: `the range of keys`
  * @throws ParliamentError BAD_REQUEST
  */

@@ -73,7 +73,11 @@ export function placeIn(text: string, offset: number): string {
   return `line ${line}, column ${offset - lineStart + 1}`
 }
 
-/** Parses a JSON file. @throws RangeError as {@link fileText} does, or with the position of a syntax error */
+/**
+ * Parses a JSON file.
+ *
+ * @throws RangeError as {@link fileText} does, or with the position of a syntax error
+ */
 export function fileJson(bytes: Uint8Array): unknown {
   const text = fileText(bytes)
   try {

@@ -9,7 +9,10 @@ export interface Credentials {
 }
 
 interface Offer extends Readonly<Credentials> {
-  /** Whether the offering tab is visible. A hidden tab may be left over from an earlier server on the same port. */
+  /**
+   * Whether the tab that offers these credentials is visible. A hidden tab may hold stale ones from an earlier server
+   * on the same port.
+   */
   readonly isSeen: boolean
 }
 

@@ -17,7 +17,10 @@ const ACCOUNTS_SHOWN = 4
 const PREFIXES_SHOWN = 3
 const HEADS = ['account', 'may write', 'may read', ...RATES, 'limits']
 
-/** The accounts above the list of clients, with their rights, limits and use. A team sees its own. */
+/**
+ * The table of accounts above the list of clients, with their rights, limits and use. With an account's secret, it
+ * shows only that account.
+ */
 export class AccountsPanel {
   readonly element = html('section', { class: 'list accounts', 'aria-label': 'Accounts' })
   private readonly follower: Follower

@@ -27,7 +27,10 @@ const NO_PROGRAM = 'No program is connected.'
 const COUNTED =
   'Rates are averages of the last 10 s, and at first of up to a minute. Writes count only if they were not refused.'
 
-/** @param contents skipped if no priest has reported its clients */
+/**
+ * Renders the state of the client list: an error, a loading note, or `contents`. `contents` is skipped if no priest has
+ * reported its clients.
+ */
 function shown({ clients: { answer, failure } }: UseReading, contents: (list: RatedList) => Child[]): Child[] {
   if (failure !== null) return [html('p', { class: 'bad' }, `Not read: ${failure}`)]
   if (answer === null) return [remark('The priests are being asked…')]
@@ -80,7 +83,7 @@ const hasLeft = ({ connections }: ListedClient) => connections === 0 && 'has lef
 
 const nameOf = ({ name }: ListedClient): string => oneLine(name ?? 'no name')
 
-/** Renders the client's team, and the button that rate-limits it. */
+/** Renders the client's account or rights-file entry, and the button that rate-limits it. */
 function teamCell(follower: Follower, client: ListedClient): Child {
   const { entry, isAccount } = client
   const team =

@@ -6,7 +6,8 @@ export function openDialog(title: string, ...children: readonly Child[]): HTMLDi
   const dialog = html('dialog', { 'aria-label': title }, html('h2', {}, ...breakable(oneLine(title))), ...children)
   dialog.addEventListener('close', () => {
     dialog.remove()
-    // The focus may have nowhere to return to, if the opening button was removed with its key or lock.
+    // The browser returns the focus to the button that opened the dialog. If that button is gone, as after deleting its
+    // key, focus the main area.
     if (document.activeElement === document.body) byId('views').focus()
   })
   document.body.append(dialog)

@@ -19,7 +19,10 @@ const shown = (value: string): HTMLElement => html('pre', { tabindex: 0 }, witho
 class Editor {
   readonly dialog: HTMLDialogElement
   private readonly viewer: Viewer
-  /** Null when creating a key. Stored separately since a text field cannot hold every key name. */
+  /**
+   * The key being edited; null when creating one. It is not read from the name field, since a text field cannot hold
+   * every key name.
+   */
   private readonly key: string | null
   private basis: Basis = { version: null }
   private isEdited: boolean

@@ -73,7 +73,8 @@ export class HourPanel {
     charts.append(this.pointer)
     const head = html('div', { class: 'head' }, html('h2', {}, 'The last hour'), span)
     byId('hour').replaceChildren(head, this.body, this.notes)
-    // Only the last-used input device clears the cursor on leaving, since the page can scroll away under an idle mouse.
+    // The input device that last moved the cursor. Only that device clears it by leaving, so a keyboard user keeps the
+    // cursor when the charts scroll away from an idle mouse.
     let pointedBy = ''
     const leave = (what: string) => what !== pointedBy || this.point(null)
     charts.onpointerdown = charts.onpointermove = ({ clientX, pointerType }) => {
@@ -96,7 +97,7 @@ export class HourPanel {
   }
 
   draw({ told }: HourReading, { priests, team }: Follower): void {
-    // Hide the charts from teams: they include every team's activity, so they need the main secret.
+    // Show the charts only with the main secret, since they reveal every account's activity.
     byId('hour').hidden = team !== null
     const isEmpty = told === null || told.lives.length === 0
     this.body.hidden = this.span.hidden = isEmpty
@@ -111,7 +112,7 @@ export class HourPanel {
     const drawn = [told, span.value, charts.clientWidth, getComputedStyle(charts).color]
     if (drawn.every((part, at) => part === this.drawn[at])) return
     this.drawn = drawn
-    // A replaced priest keeps its lane, built from the other priests' observations.
+    // A priest that was removed keeps its row in the timeline, built from the other priests' observations.
     const { sampled, terms, absences } = told.marks
     const present = priests.map(({ name }) => name)
     const names = new Set([...present, ...sampled.keys(), ...terms.keys(), ...absences.keys()])
@@ -219,8 +220,8 @@ function notesOn(priests: readonly LivePriest[], told: HourReading['told']): str
 }
 
 /**
- * Warns of gaps in the samples. Clients prefer the president, so a flat read curve may just mean that its samples were
- * lost.
+ * Warns of gaps in a priest's samples. Most clients use the president, so if its samples were lost, the read chart
+ * would wrongly suggest that there were no reads.
  */
 function lacksIn({ hour }: Shown, priests: readonly LivePriest[]): string[] {
   const known = hour.writes.flatMap((writes, step) => (writes === null ? [] : step))

@@ -20,7 +20,10 @@ export class KeysView extends ListView<KeyPage, string> {
   private readonly changedAt = new WeakMap<KeyRow, number>()
 
   private readonly sizes: SizesPanel
-  /** The key or history that the URL asks to open, deferred until it is known whether there is a majority. */
+  /**
+   * The key or history that the URL asks to open. It waits until all priests were polled, since the read level depends
+   * on whether there is a majority.
+   */
   private wanted: Place | null = null
 
   constructor(follower: Follower, onChange: () => void) {
@@ -71,8 +74,8 @@ export class KeysView extends ListView<KeyPage, string> {
   protected async read(prefix: string, from: string | null, before: KeyPage | null): Promise<KeyPage> {
     const known = before?.rows ?? []
     const { citizen, priests } = this.follower
-    // A null `ballot` freezes the displayed TTLs. Use it only if decrees cannot pass, since TTLs keep running under a
-    // president that only this page cannot reach.
+    // A null `ballot` stops the displayed TTL countdowns. Pass null only if decrees cannot pass. If this page merely
+    // cannot reach the president, the TTLs are still running.
     const ballot = pauseOf(priests) === null ? ballotText(presidentOf(priests)?.ballot ?? null) : null
     const page = await readKeys(citizen, { prefix, from, level: this.level, known, ballot, now: systemClock.now })
     const isKnown = (row: KeyRow) =>

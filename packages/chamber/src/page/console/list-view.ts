@@ -64,8 +64,8 @@ export abstract class ListView<T, P> {
   protected abstract nextOf(answer: T): P | null
 
   /**
-   * Returns the toolbar's buttons. Class `reads` requires read access to the whole prefix, and `writes` write access
-   * within it.
+   * Returns the toolbar's buttons. One with the CSS class `reads` is shown only if the user may read the whole prefix.
+   * One with `writes` is shown only if the user may write somewhere under it.
    */
   protected tools(): Child[] {
     return []
@@ -99,7 +99,7 @@ export abstract class ListView<T, P> {
     if (answer === null && failure === null) return
     const next = answer === null ? null : this.nextOf(answer)
     const turn = (page: number) => this.turnTo((next === null ? starts : [...starts, next]).slice(0, page))
-    // Priests up to 0.8 do not report a team's prefixes, so the user must type one.
+    // Access was refused. Priests up to 0.8 do not report which prefixes the user may read, so the user must type one.
     if (isForbidden) return patch(this.list, remark(oneLine(`Type a prefix of your team, since ${failure}.`)))
     patch(
       this.list,

@@ -38,7 +38,7 @@ const FACTS_MS = 1_000
 /** The request's timeout, needed because a broken tunnel never answers. */
 const FACTS_MS_MAX = 10_000
 const LISTS = { machines: 'Priests', clients: 'Clients', keys: 'Keys', locks: 'Locks' }
-/** View ids and titles. The first view is the default. */
+/** View ids and titles, for the teaching page and for the operator's console. The first view of each is its default. */
 const LEARNERS_VIEWS = { picture: 'Paxos at work', overview: 'Overview', ...LISTS }
 const OPERATORS_VIEWS = { overview: 'Overview', ...LISTS, picture: 'Paxos at work' }
 const SAMPLE =
@@ -151,7 +151,8 @@ class LivePage {
   }
 
   private async askGod(): Promise<Facts> {
-    // If god (the supervisor) has exited, keep the initial facts: the priests run on without it.
+    // If god (the supervisor) no longer answers, keep using the addresses from page load: the priests run on without
+    // it.
     const told = await readFacts(this.consoleToken)
     this.isConsoleGone = told === null && this.facts.isRelayed === true
     const facts = told ?? { ...this.facts, troubles: {} }
@@ -245,7 +246,7 @@ class LivePage {
     const isOverview = this.view === 'overview'
     const hasClients = isOverview || this.view === 'clients'
     this.use?.refresh(hasClients)
-    // Omit these warnings on tabs that do not poll clients or samples, where they would be stale.
+    // Warn about accounts and slow disks only on tabs that poll that data. On other tabs the warnings would be stale.
     const teams = (hasClients && this.use?.teams) || []
     const refused = (hasClients && this.use?.refused) || []
     const told = isOverview && this.hour?.told
@@ -310,7 +311,10 @@ class LivePage {
     const answer = html('output', {})
     const form = byId('write')
     form.replaceChildren(key, value, html('button', {}, 'Write'), answer)
-    /** This form's last write, which it may overwrite directly. Any other existing key opens in the editor first. */
+    /**
+     * The key and version that this form last wrote. The form overwrites only that directly, and opens any other
+     * existing key in the editor first.
+     */
     let own: (Basis & { readonly key: string }) | null = null
     const write = async (name: string, text: string) => {
       const version = await changeKey(citizen, name, own?.key === name ? own : { version: null }, text)
@@ -327,7 +331,7 @@ class LivePage {
   }
 
   private showMenuOf(name: string, at: Parameters<typeof showMenu>[0]): void {
-    // Strip the incarnation from a name such as `alpha.2`.
+    // Strip the suffix from a name such as `alpha.2`, which counts the priest's ledgers.
     const priest = this.follower?.priests.find((priest) => priest.name === name.split('.')[0])
     const { token, facts, drawing } = this
     const acting = token === null ? null : { token, changes: facts.changes, drawing, onChanged: () => this.askGod() }

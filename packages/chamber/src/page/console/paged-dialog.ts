@@ -61,7 +61,8 @@ export class PagedDialog {
     const items = all.slice(first, first + ITEMS_SHOWN).map((item, at) => html('li', {}, ...itemOf(item, first + at)))
     this.summary.textContent = summaryOf(first + 1, first + items.length)
     this.list.replaceChildren(...items)
-    // Move the focus only if the focused button was removed, since the user may be about to press a key.
+    // Focus the list only if the focused button was just removed. Otherwise leave the focus, since the user may be
+    // about to press a key.
     if (document.activeElement === document.body) this.list.focus()
     this.list.scrollTop = 0
     const starts = [first - ITEMS_SHOWN, first + ITEMS_SHOWN, all.length - 1 - ((all.length - 1) % ITEMS_SHOWN)]

@@ -111,7 +111,11 @@ function deletedKey(
   return [html('div', { class: 'head' }, name, html('span', {}, ...actions)), causeOf(change)]
 }
 
-/** @param within the list's prefix, outside which a team may have no access */
+/**
+ * Renders the row for a deleted folder.
+ *
+ * @param within the list's prefix. The folder is narrowed to it, since the user may have no access outside it.
+ */
 function deletedFolder(viewer: Viewer, within: string, deletion: Deletion, { reload }: PastDialog): Child[] {
   const prefix = deletion.folder.length > within.length ? deletion.folder : within
   const decrees = [...new Set(deletion.keys.map(({ decree }) => decree))].reverse()

@@ -20,7 +20,10 @@ interface Acting {
   readonly onChanged: () => unknown
 }
 
-/** Returns a priest's menu items. A merely silent priest may be slow or frozen, so it gets every action. */
+/**
+ * Returns the menu items that can be applied to a priest. One that is silent for an unknown reason may be running or
+ * frozen, so it gets every item.
+ */
 export function actionsFor(priest: LivePriest, acting: Acting): MenuItem[] {
   const absence = absenceOf(priest)
   return acting.changes

@@ -58,8 +58,8 @@ const FULL =
   'A write is refused if it does not fit into the rest of a quota. The team can delete keys, or an operator can raise the quota.'
 
 /**
- * Shows a team its own limits at the top. An operator sees the teams that have reached their limits, next to the
- * charts.
+ * Renders the panel of rate limits and quotas. With the main secret, it lists the accounts that have reached theirs,
+ * next to the charts. Otherwise it shows the user's own, at the top.
  */
 export function showTeams(
   { team, priests }: Follower,

@@ -22,7 +22,7 @@ export interface UndoWish {
   readonly decrees: readonly number[]
   /** The last decree that has changed these keys. */
   readonly latest: number
-  /** The range of decrees that may be part of the same user action as `decrees`. */
+  /** The decrees that came in quick succession around `decrees`, and so may be part of the same import or deletion. */
   readonly burst: Span
   /**
    * Called after each attempt to write the undo.
@@ -66,7 +66,7 @@ export function showUndo(citizen: Citizen, { what, decrees: given, latest, burst
     head: [span],
     buttons: [confirm],
   })
-  /** The parts of the displayed plan. */
+  /** The displayed undo plan, split into parts that are each written as one decree. */
   let parts: readonly PlanPart[] = []
   from.oninput = to.oninput = () => plan()
   plan()

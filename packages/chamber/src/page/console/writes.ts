@@ -14,7 +14,7 @@ const DECREES_SHOWN = 40
 const LINES_SHOWN = 8
 /** The minimum interval between history reads. */
 const READ_MS = 1_000
-/** The most prefixes of a team to show writes for, since each needs its own request. */
+/** The most prefixes to show writes for, if the user may read only some. Each needs its own request. */
 const PREFIXES_MAX = 8
 /** Matches a priest's placeholder for a decree too long to keep. */
 const LARGE = /^a decree of \d+ bytes$/
@@ -41,7 +41,9 @@ export class WritesPanel {
     }, onChange)
   }
 
-  /** The priests, with their ledgers reduced to what this panel shows. */
+  /**
+   * The priests, for the drawing. While values are hidden, their ledgers list only this panel's writes, without values.
+   */
   get priests(): readonly LivePriest[] {
     if (this.showsAll) return this.follower.priests
     return this.follower.priests.map((priest) => {

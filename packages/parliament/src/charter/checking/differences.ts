@@ -27,7 +27,8 @@ export const loadedIn = ({ priests }: Found): LoadedCharter[] =>
   [...priests].flatMap(([name, visit]) => (visit?.status?.name === name && visit.loaded) || [])
 
 export function compareAll(local: LocalCharter, found: Found): Compared[] {
-  // If the local charter has no `ca.key`, take one priest's issuer as the reference, to still detect differing keys.
+  // All priests should issue their certificates from the same CA. Without a local `ca.key` we cannot tell which one, so
+  // compare them with the CA that one of them uses.
   const issuer = local.issuer ?? loadedIn(found).find(usesCaKey)?.issuer ?? null
   return [...found.priests].map(([name, visit]) => {
     const [state, ...reasons] = compare(name, visit, { ...local, issuer })
@@ -74,7 +75,10 @@ function compare(name: string, visit: Visit | undefined, local: LocalCharter): [
   return [reasons.length === 0 ? 'same' : 'differs', ...reasons]
 }
 
-/** Whether the priest rejected a main secret, or accepted it only as the secret of an entry in its rights file. */
+/**
+ * Whether the priest does not accept the secret that we sent as a main secret. It either rejected the secret, or knows
+ * it only from an entry in `rights.json`.
+ */
 const isRefused = (answer: PriestAnswer): boolean =>
   answer.secretError !== null || statusIn(answer)?.entry !== undefined
 

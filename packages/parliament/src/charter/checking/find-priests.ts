@@ -31,8 +31,8 @@ export type Ask = (url: string, secret: string) => Promise<PriestAnswer>
 
 /**
  * Finds the priests and asks each which charter it has loaded.
- * @param given the starting addresses. They are tried one by one, since only an answer reveals which of them belong to
- * removed priests and must not be contacted
+ * @param given the starting addresses. Some may belong to removed priests, which must not be contacted. So they are
+ * tried one by one, until an answer tells us who was removed
  */
 export async function findPriests(local: LocalCharter, given: readonly string[], ask: Ask): Promise<Found> {
   const visits = new Map<string, Visit>()
@@ -66,7 +66,8 @@ function knownFrom(visits: readonly Visit[], { founders }: LocalCharter, given: 
   const removed: string[] = (roll?.former ?? []).map(({ name }) => name).filter((name) => !needed.has(name))
   const heard = visits.filter(({ status }) => status !== null && !removed.includes(status.name))
   const peers = heard.flatMap(({ loaded }) => loaded?.peers ?? [])
-  // Later entries win in the map, so connected peers go last: their addresses are self-reported.
+  // Priests may report different addresses for one peer. Prefer the address from a priest that is connected to the
+  // peer, since the peer itself announced it. Those go last, as later entries win in a Map.
   const withUrls = [...peers, ...peers.filter(({ isConnected }) => isConnected)]
   const addresses = new Map(withUrls.flatMap(({ name, url }) => (url === null ? [] : [[name, withTls(url)] as const])))
   const forClients = heard.flatMap(({ answers }) => Object.entries(answers.find(statusIn)?.welcome?.priests ?? {}))

@@ -64,8 +64,8 @@ export async function readLocalCharter(dir: string): Promise<LocalCharter> {
     ...charter,
     accepted,
     otherSecrets: [...new Set(accepted.values())].filter((text) => text !== secret),
-    // False if the main secret is neither the old nor the new one, as after a theft in mid-rotation: both of those must
-    // then be revoked.
+    // A rotation is only waiting while the main secret is still the old one. If someone replaced the main secret in
+    // mid-rotation, say after a theft, both `accepted-*` secrets must be revoked instead.
     awaitsNewSecret: accepted.get(OLD_SECRET) === secret && (accepted.get(NEW_SECRET) ?? secret) !== secret,
     entries: Object.keys(rights),
     rightsDigest: rightsDigestOf(checkSecrets({ secret, rights }, true)),

@@ -35,7 +35,8 @@ export function authorityStageOf({ newAuthority, trusted, issuer, hasNewKey }: L
 }
 
 /**
- * Whether a CA is to be removed. Only CAs that Paxon created are, since others may have uses that no priest knows of.
+ * Whether a CA is to be removed at the end of a rotation. We only remove CAs that Paxon created, since others may have
+ * uses that no priest knows of.
  */
 const isOld = ({ id, isOwn }: Authority, { newAuthority }: LocalCharter): boolean => isOwn && id !== newAuthority?.id
 

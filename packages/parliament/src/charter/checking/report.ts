@@ -41,13 +41,13 @@ export interface CharterReport {
   readonly oldSecretUsers: readonly OldSecretUser[]
   readonly hasMoreClients: boolean
   /**
-   * Rights file entries and HTTP clients that must trust the new CA before the next step. The secret that they use may
-   * not reveal whether they do.
+   * Set before `ca.key` is swapped: the entries of `rights.json` and the HTTP clients, all of which must trust the new
+   * CA first. The priests cannot always tell whether they do.
    */
   readonly mustTrust: { readonly entries: readonly { name: string; line: string }[]; readonly http: string[] } | null
   /**
-   * Set before `ca.key` is swapped: connected library clients whose URL may lack the new CA, because no secret rotation
-   * has shown the URL to be new.
+   * Set before `ca.key` is swapped: connected library clients that may not trust the new CA. They get their CAs from
+   * their URL, and we only know that a URL is new if its secret has been rotated too.
    */
   readonly uncheckedClients: readonly string[]
   /** The priests whose `--tls-cert` is from the old CA. */
@@ -63,7 +63,8 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
   if (local.hasStrayKey && loaded.some(usesCaKey)) throw strayKey(local.files.caKey, local.files.ca)
   const config = configFor(local, found)
   const urlLine = (entry: string | null) => advice('url', [], { for: entry, present: config !== null })
-  // A priest classifies its clients' secrets relative to the one we asked with, so use only answers to the main secret.
+  // Each priest reports whether its clients use the same secret as our request, or another one. So use only the answers
+  // to our request with the main secret (`answers[0]`).
   const uses = [...found.priests.values()]
     .flatMap((visit) => (visit?.answers[0] && statusIn(visit.answers[0]) && visit.loaded?.uses) || [])
     .sort((a, b) => Number(b.isConnected) - Number(a.isConnected) || a.agoMs - b.agoMs)
@@ -107,7 +108,10 @@ export function reportOn(local: LocalCharter, found: Found): CharterReport {
 /** These commands always take their secret from a charter, and connect only for a moment. */
 const READ_CHARTER: ReadonlySet<string | null> = new Set(['parliament serve', 'parliament found'])
 
-/** Returns the clients of the old secret. @param uses sorted with connected clients first, then most recent first */
+/**
+ * Returns the clients that use or have used the old secret.
+ * @param uses sorted with connected clients first, then most recent first
+ */
 function oldUsersIn(uses: readonly CharterUse[], urlLine: string): OldSecretUser[] {
   const latest = new Map(firstOfEach(uses, userOf).map((use) => [userOf(use), use]))
   const old = uses.filter(
