@@ -107,6 +107,16 @@ test('an item whose work throws stays, is retried after a pause, and does not ho
   expect([console.error.mock.calls, await day.values('to-ship/')]).toEqual([[[error], [error]], ['bad']])
 })
 
+test('an item with an empty value is worked off like any other', async () => {
+  const day = await calmDay()
+  await day.soon(day.shop.put('to-ship/empty', ''))
+  const ship = jest.fn()
+  const { stop } = startWorker(day, 'ada', ship)
+  await day.pass(500)
+  await stop()
+  expect([ship.mock.calls.map(([value]) => value), await day.values('to-ship/')]).toEqual([[''], []])
+})
+
 test('a worker whose lock was freed does not delete the item', async () => {
   const day = await calmDay()
   const { shop, soon } = day
