@@ -162,6 +162,30 @@ describe('when the others have elected a successor', () => {
     )
   })
 
+  test('a president that was cut off and came back is absent at once when it stops answering', async () => {
+    let ofAlpha: Partial<PriestStatus> | null = ALPHA_PRESIDES
+    let ofOthers = BETA_PRESIDES
+    await following(
+      (name) => (name === 'alpha' ? ofAlpha : ofOthers),
+      async (follower) => {
+        // Alpha's last answer must come after the others' new status, and one answer may already be on its way.
+        async function alphaAnswersThrice() {
+          for (let answer = 0; answer < 3; answer++) {
+            const before = follower.priests[0]?.status ?? null
+            await eventually('alpha answers', () => (follower.priests[0]?.status ?? null) !== before)
+          }
+        }
+        await alphaAnswersThrice()
+        ofOthers = ALPHA_PRESIDES
+        await alphaAnswersThrice()
+        ofAlpha = null
+        ofOthers = BETA_PRESIDES
+        await eventually('beta presides', () => presidents(follower).includes('beta'))
+        expect(presidents(follower)).toEqual(['beta'])
+      },
+    )
+  })
+
   test('a president that still answers, even slowly, is shown as cut off', async () => {
     await following(
       (name) => (name === 'alpha' ? ALPHA_PRESIDES : BETA_PRESIDES),
