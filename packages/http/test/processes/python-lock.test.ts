@@ -176,6 +176,29 @@ assert order == ["a", "b", "c", "holder"], order`
     await runJob({}, 15, job)
   })
 
+  test('the next thread gets a shared Lock at once, even if it was the last to go back to sleep', async () => {
+    const job = `
+import threading
+shared = lock()
+def use():
+    with shared: pass
+threads = [threading.Thread(target=use, daemon=True) for _ in range(2)]
+with shared:
+    changed = shared._grant.turn._changed
+    def await_sleepers(count):
+        while len(changed._waiters) < count: time.sleep(0.01)
+    for count, thread in enumerate(threads, 1):
+        thread.start()
+        await_sleepers(count)
+    # A thread that gives up wakes the others, and they go back to sleep in any order. This forces the reverse one.
+    with changed: changed.notify()
+    await_sleepers(2)
+for thread in threads:
+    thread.join(10)
+    assert not thread.is_alive()`
+    await runJob({}, 60, job)
+  })
+
   test('a thread that times out or is interrupted leaves the queue of a shared Lock', async () => {
     const job = `
 import signal
