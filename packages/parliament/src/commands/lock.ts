@@ -62,11 +62,10 @@ export const lock = command({
  */
 const GRACE_PART = 0.15
 /**
- * A separate guard process stops the command once the lease has not been renewed for this fraction of the TTL. That
- * leaves `GRACE_PART` before the lease expires. This process itself stops the command at 0.8, so the guard acts only if
- * this process cannot.
+ * The command must be dead once the lease has not been renewed for this fraction of the TTL. This process itself stops
+ * the command at 0.8. If it is frozen and cannot, a separate guard process enforces this limit.
  */
-const GUARD_PART = 0.82
+const DEAD_PART = 0.97
 /**
  * The guard process also stops the command if this process is frozen for this fraction of the TTL, even if the lease
  * was just renewed.
@@ -147,7 +146,7 @@ async function runHolding(held: HeldLock, runner: CommandRunner, call: Call<type
   process.on('SIGTSTP', ignore)
   held.signal.addEventListener('abort', runner.end)
   try {
-    const leftMs = () => GUARD_PART * call.values.ttl - leaseAgeMs(held, systemClock)
+    const leftMs = () => DEAD_PART * call.values.ttl - leaseAgeMs(held, systemClock)
     const outcome = runner.run(call.program, { variable: ['PARLIAMENT_TOKEN', held.token], leftMs })
     if (held.signal.aborted) runner.end()
     return await outcome

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { constants } from 'node:os'
 import { systemClock } from '@paxon/messenger'
 import { ParliamentError } from '@paxon/wire'
+import { type Deadline, deadlineOf } from './deadline.js'
 import { furtherStdio } from './descriptors.js'
 import { Guard, machineMs } from './guard.js'
 import { inputFile } from './input-file.js'
@@ -25,7 +26,7 @@ export interface RunOptions {
   readonly variable: readonly [name: string, value: number]
   /** What the command reads on stdin. Default: our stdin. */
   readonly input?: readonly Uint8Array[]
-  /** Returns how much longer the command may run, which grows as its lock is renewed. Requires `stallMs`. */
+  /** Returns how soon the command must be dead. That grows as its lock is renewed. Requires `stallMs`. */
   readonly leftMs?: () => number
 }
 
@@ -74,7 +75,7 @@ export class CommandRunner {
 
   /** Runs a command to completion. It is spawned synchronously, before this returns its promise. @throws CannotRun */
   async run([file = '', ...args]: readonly string[], { variable, input, leftMs }: RunOptions): Promise<Outcome> {
-    const { graceMs, stallMs, sharesSession } = this.#options
+    const { graceMs, sharesSession } = this.#options
     if (this.#guard?.isThere !== true) this.#guard = new Guard()
     if (!this.#guard.isThere) throw new CannotRun(file, 'no process to guard it')
     const stdin = input === undefined ? null : inputFile(input)
@@ -82,9 +83,9 @@ export class CommandRunner {
     const guard = this.#guard
     // Computes when the guard (our watchdog process) must stop the command. Read the clock before `leftMs`: if this
     // process pauses between the two, the deadline then gets earlier, not later.
-    const nextEndAt = () => (stallMs === undefined ? null : machineMs() + Math.min(stallMs, leftMs?.() ?? stallMs))
-    const endAt = nextEndAt()
-    guard.tell({ ids: [], starting: variable.join('='), graceMs, endAt })
+    const nextDeadline = () => deadlineOf(machineMs(), this.#options, leftMs?.())
+    const deadline = nextDeadline()
+    guard.tell({ ids: [], starting: variable.join('='), graceMs, deadline })
     try {
       const child = start(file, args, {
         detached: !sharesSession,
@@ -95,11 +96,11 @@ export class CommandRunner {
         const [{ code }] = (await once(child, 'error')) as [NodeJS.ErrnoException]
         throw new CannotRun(file, code)
       }
-      this.#run = new CommandRun(child, child.pid, guard, { ...this.#options, nextEndAt }, endAt)
+      this.#run = new CommandRun(child, child.pid, guard, { ...this.#options, nextDeadline }, deadline)
       stdin?.feed(child)
       return await this.#run.outcome()
     } finally {
-      guard.tell({ ids: [], graceMs, endAt: null })
+      guard.tell({ ids: [], graceMs, deadline: null })
       this.#run = null
       stdin?.close()
       for (const signal of TERMINAL_SIGNALS) process.off(signal, this.signal)
@@ -140,15 +141,15 @@ function start(file: string, args: readonly string[], options: SpawnOptions): Ch
 
 /**
  * How many times per `stallMs` we extend the deadline of the guard (our watchdog process). For `lock` that is every 1 %
- * of the TTL. A lease may be renewed just 2 % of the TTL before the deadline, and the guard must hear of it in time.
+ * of the TTL. A lease may be renewed shortly before the deadline, and the guard must hear of that in time.
  */
 const BEATS = 52
 /** The delay before explaining on a terminal that we are waiting for leftover processes. */
 const WONDER_MS = 2_000
 
 interface GuardedOptions extends RunnerOptions {
-  /** Returns the deadline that the guard should have as of now, by `machineMs`; null for none. */
-  readonly nextEndAt: () => number | null
+  /** Returns the deadline that the guard should have as of now; null for none. */
+  readonly nextDeadline: () => Deadline | null
 }
 
 /**
@@ -165,13 +166,13 @@ class CommandRun {
   #left: readonly number[] = []
   /** Null unless the command is being stopped. */
   #ending: { readonly done: Promise<void>; readonly killAt: number } | null = null
-  /** When the guard sends SIGTERM unless its deadline is extended in time; null for never. */
-  #endAt: number | null
+  /** The last deadline that the guard got in time. */
+  #deadline: Deadline | null
   #hasStalled = false
 
-  /** @param endAt the deadline that the guard was given before the command started */
-  constructor(child: ChildProcess, pid: number, guard: Guard, options: GuardedOptions, endAt: number | null) {
-    this.#endAt = endAt
+  /** @param deadline the deadline that the guard was given before the command started */
+  constructor(child: ChildProcess, pid: number, guard: Guard, options: GuardedOptions, deadline: Deadline | null) {
+    this.#deadline = deadline
     this.#child = child
     this.#guard = guard
     this.#options = options
@@ -217,9 +218,8 @@ class CommandRun {
   end(): void {
     if (this.#ending !== null) return
     const now = machineMs()
-    // If `#endAt` has passed, the command should already have been stopped then. Count the grace period from that time,
-    // or the command could outlast the lock.
-    const killAt = Math.min(now, this.#endAt ?? now) + this.#options.graceMs
+    // If this process was paused, a whole grace period from now could outlast the lock.
+    const killAt = Math.min(now + this.#options.graceMs, this.#deadline?.killAt ?? Number.POSITIVE_INFINITY)
     this.#ending = { killAt, done: this.#tree.end(Math.max(0, killAt - now)) }
     this.#follow()
   }
@@ -232,20 +232,23 @@ class CommandRun {
   }
 
   #tellGuard(): void {
-    const { graceMs, nextEndAt } = this.#options
+    const { graceMs, nextDeadline } = this.#options
     const { ids } = this.#tree
     // The command is being stopped. Tell the guard process when SIGKILL is due, so that it does not grant a second
     // grace period if this process dies now.
-    if (this.#ending !== null) return this.#guard.tell({ ids, graceMs: 0, endAt: this.#ending.killAt })
-    const endAt = nextEndAt()
+    if (this.#ending !== null) {
+      const { killAt } = this.#ending
+      return this.#guard.tell({ ids, graceMs: 0, deadline: { endAt: killAt, killAt } })
+    }
+    const deadline = nextDeadline()
     // The new deadline may already be past after the machine has slept. This process then stops the command itself.
-    const isOver = endAt !== null && endAt <= machineMs()
-    if (!isOver) this.#guard.tell({ ids, graceMs, endAt })
+    const isOver = deadline !== null && deadline.endAt <= machineMs()
+    if (!isOver) this.#guard.tell({ ids, graceMs, deadline })
     // Check the old deadline only after sending the new one. If it has passed by now, the guard process may already be
     // stopping the command.
-    this.#hasStalled = isOver || (this.#endAt !== null && this.#endAt <= machineMs())
+    this.#hasStalled = isOver || (this.#deadline !== null && this.#deadline.endAt <= machineMs())
     if (this.#hasStalled) this.end()
-    else this.#endAt = endAt
+    else this.#deadline = deadline
   }
 
   #explainWaiting(): void {

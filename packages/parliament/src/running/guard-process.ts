@@ -15,34 +15,36 @@ process.title = 'paxon-guard'
 // Ignore signals, since a service manager sends them to all of a service's processes.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT', 'SIGUSR1', 'SIGUSR2']) process.on(signal, () => {})
 
-const { ids, starting, graceMs, endAt } = await lastOrder()
+const { ids, starting, graceMs, deadline } = await lastOrder()
 const tree = new ProcessTree(starting === undefined ? ids : await startedWith(starting))
-const lateMs = endAt === null ? 0 : Math.max(0, machineMs() - endAt)
-await tree.end(Math.max(0, graceMs - lateMs))
+const leftMs = deadline === null ? graceMs : Math.max(0, deadline.killAt - machineMs())
+await tree.end(Math.min(graceMs, leftMs))
 process.exit()
 
 /** Reads the parent's orders from stdin. Resolves with the latest order once its deadline passes or the parent dies. */
 function lastOrder(): Promise<Order> {
   return new Promise((resolve) => {
-    let order: Order = { ids: [], graceMs: 0, endAt: null }
+    let order: Order = { ids: [], graceMs: 0, deadline: null }
     let timer: NodeJS.Timeout | undefined
     // Compare the deadline with `firedAt`, not with the current time. Stdin was read after `firedAt`, so we have seen
     // every order that was sent before then.
     const actIfDue = (firedAt: number) => {
-      if (order.endAt === null) return
-      if (firedAt >= order.endAt) return resolve(order)
+      if (order.deadline === null) return
+      if (firedAt >= order.deadline.endAt) return resolve(order)
       setTimer()
     }
     const setTimer = () => {
       clearTimeout(timer)
       // If the guard itself was paused, newer orders may be waiting on stdin. `setImmediate` lets them be read first.
-      if (order.endAt !== null)
-        timer = setTimeout(() => setImmediate(actIfDue, machineMs()), Math.max(0, order.endAt - machineMs()))
+      if (order.deadline !== null)
+        timer = setTimeout(() => setImmediate(actIfDue, machineMs()), Math.max(0, order.deadline.endAt - machineMs()))
     }
     createInterface({ input: process.stdin })
       .on('line', (line) => {
         // The parent may have died in the middle of a line.
-        if (line.endsWith('}')) order = JSON.parse(line) as Order
+        try {
+          order = JSON.parse(line) as Order
+        } catch {}
         setTimer()
       })
       .on('close', () => resolve(order))

@@ -1,5 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import type { Deadline } from './deadline.js'
 
 /** The guard's instructions, valid until the next order. Each is a line of JSON on its stdin. */
 export interface Order {
@@ -9,8 +10,8 @@ export interface Order {
   readonly starting?: string
   /** The time between SIGTERM and SIGKILL. */
   readonly graceMs: number
-  /** When to send SIGTERM even if the parent is alive, by {@link machineMs}. Null for never. */
-  readonly endAt: number | null
+  /** When to stop the command even if the parent is alive. Null for never. */
+  readonly deadline: Deadline | null
 }
 
 /** The monotonic clock that all processes of a machine share. */
