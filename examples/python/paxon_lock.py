@@ -31,8 +31,8 @@ class Refused(Exception):
         self.code = error["code"]
 
     def __reduce__(self):
-        """By default pickle would pass only the message to the constructor, which needs the whole error."""
-        return type(self), ({"code": self.code, "message": str(self)},), vars(self)
+        """Bypasses the constructor: pickle would pass it only the message, but it needs the whole error."""
+        return type(self).__new__, (type(self), *self.args), vars(self)
 
 
 class Unavailable(Exception):

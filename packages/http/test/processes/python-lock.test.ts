@@ -225,7 +225,9 @@ holder.submit(shared.__exit__, None, None, None).result()`
     const job = `
 import pickle
 from paxon_lock import LockLost, Refused, Unavailable
-for error in Refused({"code": "LOCKED", "message": "held"}), Unavailable("down", 3, True), LockLost("purse"):
+class Busy(Refused):
+    def __init__(self, message): super().__init__({"code": "LOCKED", "message": message})
+for error in Refused({"code": "LOCKED", "message": "held"}), Busy("busy"), Unavailable("down", 3, True), LockLost("purse"):
     error.job = 7
     copy = pickle.loads(pickle.dumps(error))
     assert (type(copy), copy.args, vars(copy)) == (type(error), error.args, vars(error)), copy`
