@@ -96,8 +96,9 @@ export function judgeLastPage(
 const inDoubt = (where: string, what: string): Verdict => ({ doubt: `${where}: ${what}`, last: null })
 
 /**
- * Whether a batch was torn: its fsync never completed, so it was never acknowledged. The sign is that its seal (commit
- * record) is on disk, while some of its sectors are still zeros.
+ * Whether a batch looks torn, which means that its fsync never completed and nothing in it was acknowledged. The sign
+ * is that its seal is on disk, while some of its sectors are still zeros. A disk fault that zeroes synced sectors just
+ * before a reboot looks the same.
  *
  * Unsynced sectors can only vanish through a reboot or a failed fsync. So we require another boot id, or a record of
  * that failure. Without either, the zeros are damage.
