@@ -289,11 +289,14 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Gives a key a new time to live, and keeps its value. It reads the key and then writes it on condition that its
-   * version is unchanged, so it never brings back a deleted key or undoes another write. After a conflict it tries
-   * again, and so it can miss its deadline at a key that others write constantly. For a new key, pass `ttlMs` to
-   * {@link put} or {@link increment} instead. If you call `expire` after a write, await that write first.
-   * It counts as a write of the key, which gets a new version and appears in watches and in the history.
+   * Gives a key a new time to live, and keeps its value. This counts as a write: the key gets a new version, which
+   * appears in watches and in the history.
+   *
+   * It reads the key, and writes it back only if its version is unchanged. So it never revives a deleted key or undoes
+   * another write. It retries after a conflict, and may miss its deadline if others write the key constantly.
+   *
+   * Await your own write of the key before you call this. For a new key, pass `ttlMs` to {@link put} or
+   * {@link increment} instead.
    * @returns the key's value and version. The value is null if the key does not exist.
    * @throws ParliamentError `BAD_REQUEST` without `ttlMs`, and for a key that has a lease; others as {@link update}
    * @example const { value } = await citizen.expire('carts/17', { ttlMs: 3_600_000 })
@@ -489,9 +492,9 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Yields the holder of a lock, such as an elected leader: first the current one, then each new one, and null while
-   * there is none. It also yields null once this citizen has lost its own lock. Any other holder may be stale while
-   * {@link inTouch} is false. To join the election, call {@link lead}.
+   * Yields the holder of a lock, such as an elected leader: first the current one, and then each new one. It yields
+   * null while there is none. During an outage the last holder reported may be stale, but if this citizen loses its own
+   * lock, it yields null even then. To join the election, call {@link lead}.
    * @param options `signal` ends the loop without an error
    * @throws ParliamentError `UNREACHABLE` in the loop if no priest answers before the deadline
    * @example for await (const leader of citizen.leaders('scheduler')) console.log(leader?.value ?? 'nobody')
@@ -675,7 +678,7 @@ export class Citizen implements Record<StepName, unknown> {
   /**
    * Returns a client for a law made with {@link defineLaw}. Give the law's type, as in `citizen.law<typeof Bank>()`;
    * none of its code is needed. Arguments and results are JSON. The first call of a command checks that the priests
-   * know it. Below feature level 6 that asks all of them, which takes up to a second while one is down.
+   * know it. Below feature level 6 that asks all of them, which takes up to a second while one is absent.
    * @param options apply to every call of the returned client; `level` and `atLeast` only to questions
    * @throws ParliamentError from those calls: `REFUSED_BY_LAW` if the law's function throws or the state is full;
    * `BAD_REQUEST` for an unknown name, or an argument that is not JSON; others as {@link put}
@@ -844,10 +847,12 @@ export class Citizen implements Record<StepName, unknown> {
   }
 
   /**
-   * Shuts the citizen down gracefully at the end of an `await using` block. A running `consume` batch gets a quarter of
-   * the time limit to commit. Then the signals of locks and leases abort, and new calls reject with `CLOSED`. Once
-   * pending calls have finished, it releases all locks, ends all leases, and closes. It does not wait for iterations,
-   * or for work under a lock. It never rejects, and takes at most 10 s, or `deadlineMs` if that is shorter.
+   * Shuts the citizen down gracefully at the end of an `await using` block. It never rejects, and takes at most 10 s,
+   * or `deadlineMs` if that is shorter. In order:
+   * 1. A running `consume` batch gets a quarter of that time to commit.
+   * 2. The signals of locks and leases abort, and new calls reject with `CLOSED`.
+   * 3. Pending calls finish. Iterations and work under a lock are not awaited.
+   * 4. All locks are released, all leases are ended, and the citizen closes.
    * @example await using client = await Citizen.connect(process.env.PARLIAMENT_URL)
    * await client.acquire('jobs/nightly')
    */

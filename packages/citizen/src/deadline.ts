@@ -4,7 +4,7 @@ import type { CallOptions } from './options.js'
 // A call such as `update` takes several steps within one deadline. Each step is a call whose deadline is the remaining
 // time.
 
-/** Symbols, since these options are internal. */
+/** Keys of internal options. They are symbols, so that programs cannot set them. */
 const WHOLE_MS = Symbol('the deadline of the whole call')
 const IS_VITAL = Symbol('the call keeps or frees what the program holds')
 const SPARE_MS = Symbol('how much longer than others the call can wait for a busy priest')

@@ -14,8 +14,8 @@ export const DEADLINE_MS_MAX = 3_600_000
 export const LEASE_TTL_MS = 10_000
 
 /**
- * The maximum reads in flight. Reads that need a majority and reads that one priest answers alone each get this many.
- * Writes are limited by UNACKED_ANSWERS_MAX.
+ * The maximum reads in flight. The limit applies separately to reads that need a majority and to reads that one priest
+ * answers alone. Writes are limited by UNACKED_ANSWERS_MAX.
  */
 export const INQUIRIES_MAX = 1_024
 /**
@@ -28,13 +28,13 @@ export const PETITION_BYTES_MAX = 4 * 1024 * 1024
  * locks and leases.
  */
 export const RELEASES_ROOM = 24
-/** How long updates are not chained (pipelined) after the account's limit has delayed a write. */
+/** After the account's rate limit has delayed a write, `update` calls are not pipelined for this long. */
 export const UNCHAINED_MS = 60_000
 /** The maximum unanswered calls, queued or in flight. Further calls fail with OVERLOADED. */
 export const CALLS_MAX = 11_024
 /**
- * A frame is sent once it has reached this size. Even if the last request added has the largest allowed body, the frame
- * stays below CITIZEN_FRAME_BYTES_MAX.
+ * Requests are batched into a frame until it reaches this size. One more request of the largest size still keeps the
+ * frame below CITIZEN_FRAME_BYTES_MAX.
  */
 export const FRAME_FILL_BYTES = 512 * 1024
 /** A generous estimate for the JSON of one request. */
@@ -51,8 +51,8 @@ export const CONNECT_MS_MAX = 1_000
 /** The handshake timeout doubles up to this after each failed round, so that slow priests are reached too. */
 export const WELCOME_MS_MAX = 5_000
 /**
- * When all priests are at their client limit, calls fail after this many rounds of dialling (150 to 300 ms). That is
- * long enough for a priest to free the slot of a client that has just closed.
+ * When all priests have too many clients, calls fail after this many rounds of dialling (150 to 300 ms). That gives a
+ * priest time to notice that a client has just left.
  */
 export const FULL_ROUNDS = 5
 /** A watch ends if some priests refuse it and the others are silent for this long, which allows for a restart. */
@@ -62,8 +62,8 @@ export const SWITCH_EVERY_MS = 500
 /** A citizen that cannot reach the president uses a priest that forwards, and tries again after this time. */
 export const PRESIDENT_RETRY_MS = 10_000
 /**
- * A citizen moves to the president after this many forwarded calls within PRESIDENT_RETRY_MS. It moves back once it has
- * been less busy for CALM_MS.
+ * After this many forwarded calls within PRESIDENT_RETRY_MS, a citizen connects directly to the president. It moves
+ * back once it has been less busy for CALM_MS.
  */
 export const BUSY_CALLS = 16
 /**
@@ -90,10 +90,10 @@ export const PROBE_MS = 200
 export const PATIENCE_FACTOR_MAX = 8
 export const CALM_MS = 60_000
 /**
- * The size above which a transfer counts as large. It has three uses:
- * - A priest gets extra time to answer while a larger frame may still be on its way there.
- * - With more bytes of unanswered writes, the citizen moves to the president.
- * - Each such amount of an answer counts as one more call toward BUSY_CALLS.
+ * The size above which a transfer counts as large:
+ * - After sending a larger frame, the citizen gives the priest extra time to answer.
+ * - With more than this in unanswered writes, the citizen moves to the president.
+ * - An answer counts as one extra call toward BUSY_CALLS for every 64 KiB.
  */
 export const LARGE_FRAME_BYTES = 64 * 1024
 /** The lowest speed assumed for a large frame: 1 Mbit/s. */
@@ -101,8 +101,8 @@ export const SLOW_BYTES_PER_MS = 125
 /** While a large answer may be arriving, other calls wait up to this long. 1 MiB takes 8 s at 1 Mbit/s. */
 export const SILENCE_MS_MAX = 8_000
 /**
- * A priest is asked to answer this long before the call's deadline, so that the answer arrives in time. The margin is
- * at most a tenth of the deadline.
+ * A priest is asked to answer this long before the call's deadline, so that the answer arrives in time. For short
+ * deadlines, a tenth of the deadline is used instead.
  */
 export const MARGIN_MS = 100
 
@@ -111,8 +111,8 @@ export const WATCH_ROOM_BYTES = 512 * 1024
 /** A watch's window doubles up to this while the program keeps up, since a few large values would fill it. */
 export const WATCH_ROOM_BYTES_MAX = 2 * 1024 * 1024
 /**
- * With more watches than this, a citizen's flow control windows do not grow. If all readers stalled together, every
- * window would fill with unread changes.
+ * A citizen with more watches than this does not grow their flow control windows. That bounds the unread changes in
+ * memory if all readers stall at once.
  */
 export const GROWING_WATCHES_MAX = 4
 /**
@@ -123,7 +123,10 @@ export const WATCH_LAG_BYTES_MAX = 4 * 1024 * 1024
 /** A mirror is `inTouch` while it is known to be at most this many ms out of date, as confirmed by a majority. */
 export const IN_TOUCH_MS = 5_000
 
-/** A watch waits this long, or half of its deadline, for a majority to confirm its first state, ms. */
+/**
+ * How many ms a watch waits for a majority to confirm that its initial state is current. Capped at half of its
+ * deadline.
+ */
 export const UNCONFIRMED_AFTER_MS = 3_000
 
 /**

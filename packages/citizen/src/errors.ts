@@ -11,8 +11,8 @@ export const abortedError = (signal: AbortSignal, outcome: Outcome): ParliamentE
   new ParliamentError('ABORTED', 'The call was aborted.', outcome, { cause: signal.reason })
 
 /**
- * An abort reason that cancels a write delayed by its account's rate limit. With a plain abort, a call fails at once.
- * With this one, an attempt in flight still gets its answer, so the outcome stays certain.
+ * An abort reason that cancels a write which the account's rate limit has delayed. Unlike a plain abort, it lets an
+ * attempt in flight finish, so the caller still learns whether the write passed.
  */
 export class Withdrawal extends ParliamentError {
   readonly hasCallerLeft: boolean
@@ -74,8 +74,8 @@ export const leaseLostError = (why: string): ParliamentError =>
   new ParliamentError('LEASE_ENDED', `The lease is lost, and all that was held by it: ${why}.`)
 
 /**
- * The abort reason of a lock that was lost while its lease is still alive. It has the same code as an expired lease,
- * but `runOnce` must distinguish the two.
+ * The abort reason of a lock that somebody freed or stole while its lease was alive. It is a subclass so that `runOnce`
+ * can tell it from an expired lease, which has the same code.
  */
 export class LockTakenError extends ParliamentError {
   constructor() {
@@ -92,8 +92,8 @@ export const ttlTooShortError = (ttlMs: number): ParliamentError =>
 type LostLock = { readonly name: string; readonly signal: AbortSignal }
 
 /**
- * Describes why a lock was lost. The lock's `signal` has the reason, unless we learnt of the loss only from the answer
- * to a release or a write.
+ * Describes why a lock was lost. If its `signal` has not aborted, the loss showed only in a failed release or write,
+ * and the exact reason is unknown.
  */
 export const whyLost = ({ signal }: Pick<LostLock, 'signal'>): string =>
   signal.aborted ? signal.reason.message : 'It was freed or stolen, or its lease had ended.'

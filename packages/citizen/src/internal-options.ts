@@ -1,8 +1,8 @@
 // Options for other parts of Paxon. They are symbols that `paxon` does not export.
 
 /**
- * Makes `list` refresh the priest's snapshot on a timer until the loop ends. Normally only reading refreshes it, but
- * the CLI may block on a full pipe for longer than the snapshot is kept.
+ * Makes `list` keep the priest's snapshot of the keys alive with a timer. Normally the snapshot expires if the reader
+ * pauses for a minute, as the CLI may when its output pipe is full.
  */
 export const HELD_VIEW = Symbol('held view')
 

@@ -68,8 +68,8 @@ export interface CitizenOptions {
   readonly parliament?: string | undefined
   /**
    * Whether to switch to a parliament that has replaced the original one, as after `parliament restore`. Default false:
-   * calls then fail with `WRONG_PARLIAMENT`. The original counts as replaced when none of its priests answers at any
-   * address, and a priest of another does. The new parliament's data may be older than what this citizen has seen.
+   * calls then fail with `WRONG_PARLIAMENT`. The citizen switches when no priest of the original answers, but a priest
+   * of another parliament does. The new parliament's data may be older than what this citizen has seen.
    */
   readonly followRestore?: boolean | undefined
   /**
@@ -113,8 +113,9 @@ export interface CallOptions {
   /** How long this call may take in ms, up to 3,600,000 (an hour). Default: the citizen's `deadlineMs`. */
   readonly deadlineMs?: number | undefined
   /**
-   * If true, then during a known outage a call that needs a majority and was never sent fails immediately, with the
-   * outcome `none`. It has no effect on watches, mirrors, renewals and releases. Default: the citizen's `failFast`.
+   * If true, a call that needs a majority fails immediately during a known outage, instead of waiting for its deadline.
+   * This applies only if the call was never sent, so the outcome is `none`. Watches, mirrors, renewals and releases
+   * ignore it. Default: the citizen's `failFast`.
    */
   readonly failFast?: boolean | undefined
 }
@@ -163,7 +164,7 @@ export function checkCitizenOptions(options: CitizenOptions): void {
     throw badRequest(
       `name is ${nameValue(options.name)}: give a string, or false to tell priests nothing of this program.`,
     )
-  // The string "false", as from an environment variable, would count as true.
+  // Reject strings other than "true". Otherwise "false", as read from an environment variable, would count as true.
   for (const name of ['learn', 'spread', 'followRestore'] as const) {
     const given: unknown = options[name]
     if (typeof given === 'string' && given !== 'true')
@@ -195,7 +196,7 @@ export function optionsFrom(
 
 type UrlObject = { readonly href: string }
 
-/** Not `instanceof`, since jsdom has a `URL` of its own. */
+/** Recognizes a `URL` by its `href`. `instanceof` would fail under jsdom, which has its own `URL` class. */
 const isUrlObject = (given: unknown): given is UrlObject =>
   typeof Reflect.get(Object(given), 'href') === 'string' && !('at' in Object(given))
 

@@ -8,8 +8,8 @@ import { yielding } from './yielding.js'
 /** The fraction of the shutdown time that calls in flight get. The rest is reserved for ending the leases. */
 const FOR_CALLS = 3 / 4
 /**
- * The fraction of the shutdown time that consumers get first, to finish their batches. Their handlers may still make
- * calls meanwhile.
+ * The fraction of the shutdown time for `consume` calls to finish their current batches. This phase comes first, while
+ * the citizen still accepts calls from their handlers.
  */
 const FOR_BATCHES = 1 / 4
 
@@ -21,8 +21,8 @@ export interface Consumption {
 }
 
 /**
- * The graceful shutdown of a citizen by `await using`. It keeps its own list of multi-step calls such as `update`.
- * Between two steps they have no request pending, and would otherwise look finished.
+ * Shuts a citizen down gracefully, for `await using`. It tracks whole calls, not just pending requests. A call such as
+ * `update` has no request pending between its read and its write, but is not finished.
  */
 export class OrderlyEnd {
   readonly consumers = new Set<Consumption>()
@@ -75,7 +75,8 @@ export class OrderlyEnd {
       }
       void Promise.allSettled(this.#begun).then(() => calls.whenSettled(this.#hurry))
     })
-    // Writes are ordered, so a stuck write would block the requests that end the leases.
+    // Fail the remaining calls first. Writes pass in order, so a stuck one would block the requests that end the
+    // leases.
     calls.failAll()
     await leases.endAll(closedError('none'), Math.max(1, deadlineAt - clock.now()))
     await calls.giveUpAnswers(deadlineAt - clock.now())

@@ -131,7 +131,10 @@ export function handedLeasesOf({ calls: all, clock, watches }: Parts, writing?: 
   return new HandedLeases(calls, clock, locksOver, all.list, all.pending.limit)
 }
 
-/** One timer serves many calls, so it must not keep the async context of the call that has set it. */
+/**
+ * Wraps a clock so that its timers do not inherit the caller's async context. One timer may serve many calls, and must
+ * not run in the context of whichever call set it.
+ */
 const withTimersInBackground = (clock: Clock): Clock => ({
   now: () => clock.now(),
   eventLoop: clock.eventLoop,

@@ -9,13 +9,12 @@ export async function setLawMode({ status, call }: BackupCalls, law: LawMode): P
   const { name, latestLevel = 1 } = await status()
   if (latestLevel < TERMS_LEVEL) throw olderRelease(name)
   const { decree, by, body } = await call((done) => ({ kind: 'save', law, done }))
-  // The call may have been retried at an older priest, which mistakes it for the start of a backup and returns an empty
-  // body.
+  // An empty body means that the call was retried at an older priest, which mistook it for the start of a backup.
   if (body.length === 0) throw olderRelease(by)
   if (law === 'running') return { decree }
   const saved = await call((done) => ({ kind: 'saved', decree, offset: null, done }), SAVE_MS).catch(notSaved)
-  // The last request began a backup, which occupies one of the priest's few slots for a minute. Reading past its end
-  // frees the slot now.
+  // As a side effect, the `saved` request opened a backup, which would hold one of the priest's few backup slots for a
+  // minute. Free the slot by reading past the backup's end.
   call((done) => ({ kind: 'saved', decree: saved.decree, offset: Number.MAX_SAFE_INTEGER, done })).catch(() => {})
   return { decree }
 }

@@ -29,8 +29,8 @@ export interface RollStatus {
   /** Current or wanted voters that cannot take part at the moment. `lag` is how many decrees one is behind. */
   readonly unready: readonly { readonly name: string; readonly why: string; readonly lag: number }[]
   /**
-   * Priest names that two processes are using at once, as seen by the president. Its own name is never listed. Absent
-   * if there are none.
+   * The names of priests that the president sees running in two processes at once. The president's own name is never
+   * listed. Absent if there are none.
    */
   readonly doubled?: readonly string[]
   /** A description of what the pending change waits for; null if no change is pending. */
@@ -89,7 +89,7 @@ export class RollCall {
     const [wantedAt, namesBefore] = [roll.decree, namesOf(roll)]
     for (;;) {
       const { seats, former, wanted, isSettled } = roll
-      // A priest may have been added and removed again between two polls. That still counts as added.
+      // Count a priest as added even if somebody removed it again between two of our polls.
       const toAdd = add.filter(
         (name) => !hasSeat(roll, name) && !former.some((one) => one.name === name && one.until > wantedAt),
       )
@@ -109,8 +109,8 @@ export class RollCall {
   }
 
   /**
-   * Cancels a pending change, by decreeing that the current members are the wanted ones. It passes that decree even if
-   * nothing is pending, which keeps a delayed earlier request from passing later.
+   * Cancels a pending membership change, by decreeing the current members as the target. It does so even if no change
+   * is pending. A delayed request for a change may still be on its way, and this decree invalidates it.
    */
   async cancel(): Promise<RollStatus & { readonly cancelled: boolean }> {
     let waitingRoll: string | null = null
@@ -141,9 +141,11 @@ export class RollCall {
   }
 
   /**
-   * Decrees the target membership, once the previous change has settled. If a concurrent change wins, it calls `choose`
-   * again and retries. It does not retry if an answer was lost: our change may have passed and then been cancelled, and
-   * a retry would bring it back.
+   * Decrees the target membership, once the previous change has settled. If a concurrent change passes first, it calls
+   * `choose` again and retries.
+   *
+   * It does not retry after a lost answer. Our change may have passed and been cancelled since, and a retry would undo
+   * that cancellation.
    * @param isWanted whether the target membership is what this call asks for
    */
   async #want(

@@ -19,11 +19,14 @@ const USUAL = {
   inTouchMs: limits.IN_TOUCH_MS,
 }
 
-/** Connecting takes one round trip for TCP, and one for the WebSocket. With TLS the timeout is doubled. */
+/**
+ * The round trips allowed for connecting. TCP and the WebSocket upgrade need one each, which leaves one spare. With TLS
+ * the timeout is doubled.
+ */
 const CONNECT_ROUND_TRIPS = 3
 /**
- * A forwarded request takes three round trips. A lease is renewed every quarter of its TTL, and each renewal must be
- * answered before the next is sent.
+ * The shortest lease TTL, in round trips. A lease is renewed four times per TTL, and a renewal that is forwarded to the
+ * president takes three round trips.
  */
 const LEASE_ROUND_TRIPS = 4 * 3
 

@@ -11,9 +11,8 @@ interface Slot {
 }
 
 /**
- * Merges long timers that expire at about the same time. Each client sets several per second, and they live long enough
- * to be expensive for the garbage collector. In a process with many clients, they would cost more than the network
- * traffic.
+ * Returns a clock that merges long timers which expire at about the same time. Each client sets several such timers per
+ * second. In a process with many clients, garbage-collecting them would otherwise cost more than the network traffic.
  */
 export function withSharedTimers(clock: Clock): Clock {
   const slots = new Map<number, Slot>()

@@ -2,7 +2,10 @@ import type { Clock } from '@paxon/messenger'
 import { isThenable } from '@paxon/wire'
 import { onAbort } from './calls/sending-and-retries.js'
 
-/** Like `AbortSignal.any`, which in Node 20 leaks memory for as long as one of its sources lives. */
+/**
+ * Like `AbortSignal.any`, plus `detach` to unsubscribe from the sources. The built-in leaks memory in Node 20 for as
+ * long as any source lives.
+ */
 export function anyOf(sources: readonly (AbortSignal | undefined)[]): { signal: AbortSignal; detach(): void } {
   const any = new AbortController()
   const endings = sources.map((source) => source && whenAborted(source, () => any.abort(source.reason)))
@@ -47,7 +50,7 @@ export async function allOf(returned: unknown): Promise<void> {
   for (const ending of await Promise.allSettled(returned)) if (ending.status === 'rejected') throw ending.reason
 }
 
-/** Node 20 has no `Promise.withResolvers`. */
+/** Returns a promise with its `resolve` and `reject`. Replaces `Promise.withResolvers`, which Node 20 lacks. */
 export function settleable() {
   let resolve = () => {}
   let reject = (_error: unknown) => {}

@@ -13,7 +13,8 @@ export const yielding = <T>({ eventLoop }: Clock, call: Promise<T>): Promise<T> 
       })
 
 /**
- * Like `yielding`, as a replacement for `new Promise`. Allocates a second promise only if the call fails synchronously.
+ * Like `new Promise(begin)`, but a synchronous failure goes through `yielding`, so that a retry loop cannot starve the
+ * event loop.
  */
 export function newCall<T>(
   clock: Clock,
@@ -35,9 +36,9 @@ export function newCall<T>(
 }
 
 /**
- * Makes an iterator yield to the event loop occasionally. Reading buffered items needs no I/O, nor do messages that
- * arrive together, as with TLS, so the loop would block timers and lease renewals. The pause comes before an item is
- * fetched, so an abort during the pause delivers no further item.
+ * Makes an iterator yield to the event loop occasionally. Without this, a loop over items that are already buffered
+ * would block timers and lease renewals. The pause comes before an item is fetched, so that no item is delivered after
+ * an abort during the pause.
  */
 export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   { eventLoop }: Clock,
@@ -46,8 +47,8 @@ export function yieldingItems<Items extends AsyncIterator<unknown, unknown>>(
   if (eventLoop === undefined) return items
   const next = items.next.bind(items)
   const laterStep = () => eventLoop.pause()?.then(() => next()) ?? next()
-  // Do not pause before the first item. Its request must be sent before the program's next call, and waiting for the
-  // answer yields anyway.
+  // Do not pause before the first item. Otherwise the program's next call could be sent before this iterator's first
+  // request.
   let step = async () => {
     step = laterStep
     let isOver = true

@@ -47,23 +47,22 @@ interface AttendanceOptions {
 
 interface Peer {
   birth: Birth
-  /** Whether the peer has sent heartbeats and not resigned since, so another is expected. */
+  /** Whether the peer acts as president: it has sent heartbeats, and has not resigned since. */
   presides: boolean
   /** How long a message from the peer has been awaited, excluding pauses of this process; null if none is expected. */
   owedMs: number | null
 }
 
 /**
- * Tracks which priests are present, from the connections and the ordinary protocol messages. The protocol does not
- * depend on it. Followers send each other nothing while there is a president, so the president notices a frozen
- * follower first.
+ * Tracks which priests are present, by watching connections and protocol messages. The protocol does not depend on the
+ * result. Followers talk only to the president, so the president is the first to notice a frozen follower.
  */
 export class Attendance {
   private readonly options: AttendanceOptions
   private readonly silentMs: number
   private readonly peers = new Map<Name, Peer>()
   private tickedAt: number
-  /** Whether an incoming frame could reset some peer's `owedMs`. While false, `heard` has nothing to do. */
+  /** Whether this priest is waiting to hear from any peer. While false, `heard` can skip its work. */
   private isWaiting = false
 
   constructor(options: AttendanceOptions, now: number) {

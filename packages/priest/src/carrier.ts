@@ -19,7 +19,7 @@ export const DIGESTS = 2
 export const SNAPSHOTS = 3
 /** Forwarded requests that also name each caller's entry in the rights file. Since feature level 4. */
 export const OWNED_REQUESTS = 4
-/** Messages of `Confirmations`. Since feature level 6. */
+/** Messages in which priests compare their laws' answers on request (see `Confirmations`). Since feature level 6. */
 export const CONFIRMATIONS = 5
 /** Requests with their account's name and version. Since feature level 9. */
 export const STAMPED_REQUESTS = 6

@@ -9,10 +9,7 @@ const DESCRIPTORS_KEPT = 4_096
 /** The part of `DESCRIPTORS_KEPT` that is reserved for files and outgoing connections. */
 const DESCRIPTORS_FOR_FILES = 256
 
-/**
- * Descriptors kept for peers and unfinished handshakes. HTTP may use the sockets that remain after these and the
- * citizens'.
- */
+/** File descriptors reserved for peers and unfinished handshakes. HTTP connections cannot use them. */
 const DESCRIPTORS_SPARE = 768
 
 /** How many connections a priest accepts. */

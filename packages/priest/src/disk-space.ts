@@ -4,7 +4,10 @@ import type { Log } from './logging/log.js'
 
 /** How often the free space of the disk is read, ms. */
 const DISK_CHECK_MS = 500
-/** While an fsync has run this long, in ms, free space is not read: the disk may hang and block the process. */
+/**
+ * If an fsync has been running this long (ms), the disk may be hanging. The free space is then not read, since that
+ * call could block the process.
+ */
 const HUNG_SYNC_MS = 300
 
 interface DiskSpaceOptions {

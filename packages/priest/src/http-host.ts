@@ -28,21 +28,22 @@ export interface HttpHost {
   /** Whether the token matches an accepted secret saved with other line endings (CRLF or LF). */
   hasOtherLineEnds?(token: string): boolean
   /**
-   * Brings the accounts up to date, since a token may belong to a new account.
-   * @param done gets true if a token that is still unknown can be rejected as wrong
+   * Catches up on recent account changes, since an unknown token may belong to an account that was just created.
+   * @param done called with true if the accounts are now current, so that an unknown token is really wrong
    */
   catchUp?(done: (isCaughtUp: boolean) => void): void
   /**
-   * Returns in-process access to the priest, with the rights of `entry`.
-   * @param version given if `entry` names an account: the version of its secret. `ended` aborts when that version is
-   * revoked
+   * Returns in-process access to the priest, with the rights of `entry` (an account, or an entry in the rights file).
+   * @param version for an account: the version of the caller's secret. The result's `ended` signal aborts when that
+   * version is revoked
    */
   hereAs(entry: string | null, version?: number): Here & { readonly ended?: AbortSignal }
   /** Lists a caller among the priest's clients until `leave` is called on the returned record. */
   recordOf(address: string, userAgent: string | undefined, entry: string | null, secret?: ProvedSecret): CallerRecord
   /**
-   * Returns how to reach the connected peers, with all rights, to fetch the changes after decree `after`. Returns null
-   * if this priest's own history has those changes, or no peer is connected.
+   * For a caller that wants the store's changes after decree `after`: returns the peers to fetch them from, and a
+   * network that connects with all rights. Returns null if this priest has those changes itself, or no peer is
+   * connected.
    */
   peersFor(after: number): { readonly at: readonly string[]; readonly network: Network } | null
   /** The addresses that the priest advertises. */

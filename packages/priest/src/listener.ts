@@ -43,7 +43,8 @@ export class PriestListener {
   /** Where peers and citizens find this priest. */
   get address(): Address {
     const { peer, citizens } = advertised(this.options.options, this.port)
-    // Advertise wss://, since callers that do not require TLS themselves dial an address as written.
+    // If TLS is required, advertise wss://. Otherwise a caller that does not itself insist on TLS would dial plain
+    // ws://.
     return this.options.requiresTls ? { peer: withTls(peer), citizens: withTls(citizens) } : { peer, citizens }
   }
 

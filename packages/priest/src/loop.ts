@@ -35,8 +35,8 @@ interface SentPage {
   /** The page (a batch of decrees for a peer that is catching up) began after this decree number. */
   readonly after: number
   /**
-   * When the page was sent, monotonic ms. -Infinity while it is being read or if it is empty, so that it does not count
-   * as in flight.
+   * When this batch of decrees was sent, monotonic ms. It is -Infinity, meaning "not in flight", if the batch is empty
+   * or still being read from disk.
    */
   sentAt: number
 }
@@ -93,8 +93,8 @@ export interface LoopOptions {
 /** The shortest interval between ticks, used while the core has work due, ms. */
 export const TICK_MS = 25
 /**
- * If the last tick is this old when the loop wakes for an event, it ticks first. Timed work, such as heartbeats, then
- * shares that event's messages and fsync.
+ * If an event wakes the loop and the last tick is at least this old, the loop ticks early. Periodic work, such as
+ * heartbeats, can then share the event's network write and fsync.
  */
 const AWAKE_TICK_MS = 2 * TICK_MS
 /** The longest sleep, for deadlines, leases and other periodic work. A follower is woken sooner by a heartbeat. */
@@ -102,8 +102,8 @@ const SLEEP_MS_MAX = 200
 /** The most bytes in a page, which is one batch of decrees sent to a peer that is catching up. */
 const PAGE_BYTES = 1024 * 1024
 /**
- * The most decrees in a page. The byte limit is not enough, since olive-days have no bytes, and a network frame holds
- * at most RUN_MAX decrees.
+ * The most decrees in one batch for a peer that is catching up. A byte limit alone would not bound the count, since
+ * olive-days have no bytes, and a network frame holds at most RUN_MAX decrees.
  */
 const PAGE_DECREES = 16_384
 
@@ -129,7 +129,10 @@ export class PriestLoop {
   private synced = 0
   /** Actions to run in order, each once the ledger is durable up to its `position`. */
   private readonly waitingForSync: { readonly position: number; readonly act: () => void }[] = []
-  /** Maps positions in the ledger to positions as the core counts them. The core counts only its own records. */
+  /**
+   * For each write, its position in the ledger and its position as the protocol core counts. They differ because the
+   * ledger also holds records that the core did not write.
+   */
   private readonly positions: { readonly ledger: number; readonly core: number }[] = []
   private coreSynced = 0
   private readonly applyQueue: ApplyQueue
@@ -148,7 +151,10 @@ export class PriestLoop {
   private lastTickAt: number
   /** When the timer fires for the next tick. */
   private dueAt = Number.POSITIVE_INFINITY
-  /** Since when applying decrees has been deferred in favour of fsyncs. */
+  /**
+   * Since when passed decrees have been waiting to be applied. A follower postpones applying them while it is busy with
+   * fsyncs.
+   */
   private lawWaitsSince: number | null = null
   private cancelTick: () => void = () => {}
 
@@ -199,8 +205,8 @@ export class PriestLoop {
   }
 
   /**
-   * Tells the core of a decree applied during a rebuild of the law, ahead of the queued events. The decree may have
-   * changed the roll, which the core must know before anything caused by later decrees.
+   * Tells the protocol core that a decree was applied during a rebuild of the law. This bypasses the event queue: the
+   * decree may have changed the roll, and the core must know that before it handles later decrees.
    */
   appliedInRebuild(number: number, outcome: DecreeOutcome): void {
     const change = rollChangeBy(outcome)
@@ -271,7 +277,7 @@ export class PriestLoop {
     if (!lawWaits) this.applySlice()
     listener.onTurnEnds()
     if (!lawWaits) this.applyPassed()
-    // Cleared only now, since the work above has served every call of `schedule` so far.
+    // Clear the flag only now. Calls of `schedule` made during the work above need no further turn of the loop.
     this.isScheduled = false
     if (this.events.length > 0 || this.isLawBehind) this.schedule()
     this.flush()
@@ -282,9 +288,10 @@ export class PriestLoop {
 
   /**
    * Sends the queued messages, and writes the queued records as one batch.
-   * @returns whether an fsync has begun. If so, a follower postpones applying decrees until a turn of the loop begins
-   * no fsync, or until the next tick. No write waits for a follower's law, and on a busy machine the law could starve
-   * the fsync thread of CPU.
+   *
+   * @returns whether this began an fsync. A follower then postpones applying decrees, at most until the next tick, so
+   * that on a busy machine the fsync thread gets the CPU first. That delays no write, since writes do not wait for a
+   * follower's law.
    */
   private flush(): boolean {
     const { messenger, ledger, messagebook } = this.options
@@ -307,7 +314,8 @@ export class PriestLoop {
     for (const { tag, number } of effects.proposed) listener.onProposed(tag, number)
     for (const { tag, why } of effects.failed) listener.onFailed(tag, why)
     this.applyQueue.add(effects.passed)
-    // Apply first: on a notice, the listener may read the law or stop this loop.
+    // Apply the passed decrees before delivering notices, since the listener may react by reading the law or stopping
+    // this loop.
     if (effects.notices.length > 0) this.applyPassed()
     for (const notice of effects.notices) this.notify(notice)
     for (const { tag, atLeast } of effects.confirmed) listener.onConfirmed(tag, atLeast)
@@ -381,11 +389,11 @@ export class PriestLoop {
   }
 
   /**
-   * Sends a page (a batch of missed decrees) to a peer that is behind. To bound memory, pages go one at a time, and not
-   * while the send buffer for that peer is full.
+   * Sends a page (a batch of missed decrees) to a peer that is behind. To bound memory, the request is postponed while
+   * another page is being read for that peer, or its send buffer is full.
    *
-   * A request that cannot be served yet is postponed, not dropped. Otherwise a peer on a slow link would have to ask
-   * again, and if the majority needs that peer, nothing would pass meanwhile.
+   * Dropping the request instead would make the peer ask again. On a slow link, that delay would block all decrees if
+   * the majority needs this peer.
    */
   private sendPage(to: Name, after: number): void {
     const { me, ledger, core, listener, messenger, clock } = this.options
@@ -419,8 +427,8 @@ export class PriestLoop {
   }
 
   /**
-   * Whether `to` can take another batch of missed decrees. When this priest reads its own ledger, the limit is the
-   * apply queue, since the law may be slower than the disk.
+   * Whether `to` can take another batch of missed decrees. For a peer, the limit is its send buffer. `to` can also be
+   * this priest, reading its own ledger; the limit is then the queue of decrees to apply.
    */
   private hasRoomForPage(to: Name): boolean {
     const { me, messenger } = this.options
@@ -447,8 +455,8 @@ export class PriestLoop {
     // Do not reschedule an overdue tick, since the core must learn how late it is.
     if (this.isStopped || this.dueAt <= now || (this.dueAt <= dueAt && dueAt < this.dueAt + TICK_MS)) return
     this.cancelTick()
-    // `this.dueAt` lies in the past if more than `SLEEP_MS_MAX` has gone by since the last tick. The next tick then
-    // reports that it is late.
+    // A tick is due at most `SLEEP_MS_MAX` after the previous one. If that moment has already passed, it is still
+    // recorded, so that the next tick reports how late it is.
     this.dueAt = Math.min(dueAt, this.lastTickAt + SLEEP_MS_MAX)
     this.cancelTick = clock.after(dueAt - now, this.wake)
   }

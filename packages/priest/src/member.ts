@@ -69,8 +69,8 @@ export interface MemberOptions {
   /** Why this ledger must not vote any more; null if it may. */
   readonly doubted: string | null
   /**
-   * Whether an error stopped the previous run. If the law throws again, it was not corrected, and the priest stops
-   * again.
+   * Whether an error stopped the previous run. If so, an exception from the law at startup stops the priest again,
+   * instead of only halting the law.
    */
   readonly wasBroken: boolean
   /** The last decree that the ledger held when this priest loaded the law's code. */
@@ -114,8 +114,9 @@ export interface MemberOptions {
 }
 
 /**
- * The minimum interval between records of how far each peer's ledger has got, ms. They expose a peer that returns with
- * an old copy. Progress since the last record may be forgotten if all priests stop together.
+ * How often, at most, this priest records how far each peer's ledger has got, ms. These records reveal a peer that
+ * later returns with an outdated copy of its ledger. If all priests stop together, the peers' progress since the last
+ * record may be forgotten.
  */
 const REMEMBER_MS = 250
 
@@ -162,7 +163,10 @@ export class Member implements LoopListener, MemberFacts {
   readonly memoryCheck: MemoryCheck
   private isDisputedSeat = false
   private expiredAt = 0
-  /** Whether anybody waits for this priest's law to apply decrees, as last told to the core in a `Watched` event. */
+  /**
+   * Whether anybody is waiting for this priest's law to apply decrees. This is the value that the protocol core was
+   * last told.
+   */
   private isWatched = false
   /** When this priest last had a live connection to the president, or presided. */
   private reachedPresidentAt = Number.NEGATIVE_INFINITY
@@ -204,8 +208,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * @param durableState must not stay referenced, not even by a closure in `enter`. It holds votes, which would then
-   * stay in memory after their decrees have passed
+   * @param durableState must not stay referenced after construction, not even by a closure in `enter`. Otherwise its
+   * votes would stay in memory after their decrees have passed
    */
   private constructor(options: MemberOptions, durableState: DurableState, law: MemberLaw) {
     const { executor, past, history, lastDecrees } = law
@@ -375,8 +379,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Whether this priest is or was recently connected to the president. Hearing it is not enough: a priest that cannot
-   * dial out can neither vote nor forward requests.
+   * Whether this priest has, or recently had, a connection for sending to the president. Receiving heartbeats is not
+   * enough: without an outgoing connection, it can neither vote nor forward requests.
    */
   get reachesPresident(): boolean {
     const { environment, timing } = this.options
@@ -428,8 +432,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Tells the core when a dispute (two members' answers differ, and neither has a majority) starts or ends. Called only
-   * on ticks, since most end as soon as a third priest reports.
+   * Tells the protocol core when a dispute starts or ends, that is, when our law's answers differ from another member's
+   * and neither has a majority. Called only on ticks, so that the many short disputes go unnoticed.
    */
   private followDispute(): void {
     const { isDisputedSeat } = this.lawKeeper.verdict
@@ -455,9 +459,9 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Raises the ledger's format in the same write that records a `raise` decree (a new feature level) as passed. The
-   * first release would ignore that decree and apply later ones wrongly, so it must be unable to open the ledger.
-   * `levelReached` raises the format too, but may run only after that write's fsync.
+   * When a decree that raises the feature level passes, raises the ledger's format in the same write. This keeps the
+   * first release from opening the ledger: it would ignore that decree and apply later ones wrongly. Leaving this to
+   * `levelReached` would leave a gap, since that may run after the fsync.
    */
   private raiseFormatBefore({ passed, writes }: Effects): void {
     const { core } = this
@@ -513,8 +517,8 @@ export class Member implements LoopListener, MemberFacts {
   onApplied(number: number, outcome: DecreeOutcome): void {
     this.options.counts.applied(number, outcome)
     if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
-    // Notify watches before replying. When a client gets a reply as of this decree, its local mirror of the store
-    // assumes that it has received all changes up to that decree.
+    // Notify watches before replying. A client that gets a reply for this decree assumes that its watches have already
+    // delivered all changes up to this decree.
     this.store?.applied(number)
     this.requestTable.writes.applied(number, outcome)
     this.requestTable.reads.applied(number)
@@ -531,7 +535,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   onNotice(notice: Notice): void {
-    // Warn of a lost ledger now, or the warning would be logged after the line that says the priest may vote again.
+    // Log the "lost its ledger" warning now. At the end of the loop iteration it would appear after the line that says
+    // the priest may vote again.
     if (notice.event === 'readmitted') this.lostLedgerLog.check(true)
     this.noticeLog.noticed(notice, this.options.environment.clock.now())
     if (notice.event === 'presides')
@@ -596,8 +601,8 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Sends pending replies, then lets the scheduler run waiting work. The replies from that work are sent now only if
-   * the first flush finished within its time limit.
+   * Sends the pending replies, then lets the scheduler run waiting work, which may produce more replies. Those are sent
+   * at once too, unless the first `door.flush()` ran out of time.
    */
   onTurnEnded(): void {
     const { door, messenger } = this.options
@@ -652,8 +657,9 @@ export class Member implements LoopListener, MemberFacts {
   }
 
   /**
-   * Records in our ledger how far each peer's ledger has got, but only after decrees have passed. The record itself
-   * advances our ledger, so idle priests would otherwise record each other's records forever.
+   * Writes into our ledger how far each peer's ledger has got. Skipped unless a decree has passed since the last time.
+   * Otherwise idle priests would write forever: each such record advances the writer's ledger, which its peers would
+   * then record in turn.
    */
   private rememberPeers(now: number): void {
     const { passedTo } = this.core

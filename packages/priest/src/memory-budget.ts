@@ -1,18 +1,19 @@
 import { type KeyValueLaw, MEMORY_MAX_DEFAULT } from '@paxon/law'
 
 /*
- * How the heap is divided. The heap is at least twice the store's memory limit. The store and everything kept for
- * clients may together use 11/8 of that limit. The rest is for requests, connections and the garbage collector.
+ * How the heap is divided, where L is the store's memory limit. The heap is at least 2 L. The store and the data kept
+ * for clients may together use 11/8 L. The rest is for requests, connections and the garbage collector.
  *
- * Of what is kept for clients, watches come first, since their memory cannot be taken back. Then come the old copies of
- * the store that snapshots and paginated lists still read. bench/scenarios/client-memory.js measures the worst cases.
+ * The data kept for clients is watches, and old copies of the store that snapshots and paginated lists still read.
+ * Watches have priority, since their memory cannot be taken back. bench/scenarios/client-memory.js measures the worst
+ * cases.
  */
 
 type Store = Pick<KeyValueLaw, 'use'>
 
 /**
- * The size that the budgets scale with: the store's memory limit, but at least the default limit and the store's usage.
- * Lowering the limit does not shrink the heap, and a store without a limit must have a heap that fits it.
+ * The size that the memory budgets are fractions of: the largest of the store's limit, the default limit and the
+ * store's current usage. The heap must be big enough for each of these, even if the limit was lowered or there is none.
  */
 const scaleOf = ({ use }: Store): number => Math.max(MEMORY_MAX_DEFAULT, use.limitBytes ?? 0, use.usedBytes)
 

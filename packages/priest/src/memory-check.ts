@@ -42,8 +42,8 @@ export class MemoryCheck {
   }
 
   /**
-   * The larger of the store's limit and its usage: lowering the limit deletes nothing, and stores from the first
-   * release have no limit.
+   * How large the store may get: its limit, or its usage if that is larger. Usage exceeds the limit if the limit was
+   * lowered. Stores from the first release have no limit.
    */
   private get largestBytes(): number {
     const use = this.store?.use

@@ -14,9 +14,10 @@ export interface HeapFacts {
 }
 
 /**
- * Estimates the size limit of V8's old generation, the only part of the heap that holds long-lived data. V8 reports
- * only its sum with the young generation (up to 192 MiB on Node 24). The flags alone cannot be trusted, since a program
- * may have changed NODE_OPTIONS after starting. So this picks the first setting that fits the reported sum.
+ * Estimates the size limit of V8's old generation, the part of the heap that holds long-lived data. V8 reports only the
+ * total, which includes the young generation (up to 192 MiB on Node 24). The flags are not reliable either, since a
+ * program can change NODE_OPTIONS after starting. So this tries each possible setting, and takes the first that is
+ * consistent with the total.
  */
 export function oldGenerationBytes({ limitBytes, memoryBytes, flags, workerMiB = 0 }: HeapFacts): number {
   const given = [...flags.replaceAll('_', '-').matchAll(/--max-([a-z-]{1,30})[= ]"?([\d.]+)/g)]

@@ -10,8 +10,8 @@ export interface Proposer {
 }
 
 /**
- * Proposes a president's internal decrees, which no citizen requested. Their tags (the ids under which the core reports
- * on them) are negative, whereas those of requests are positive.
+ * Proposes a president's internal decrees, which no citizen requested. Each proposal has a tag, an id by which the
+ * protocol core reports its fate. These tags are negative, to tell them from those of citizens' requests.
  */
 export class OwnDecrees {
   private readonly core: Pick<LegislatorCore, 'presides' | 'presidingBallot' | 'petitionRoom'>
@@ -55,9 +55,9 @@ export class OwnDecrees {
   }
 
   /**
-   * Makes the core start a higher ballot if the law has recorded one above ours, as can happen after a roll change. The
-   * law would otherwise ignore decrees that name our ballot.
-   * @returns whether that was needed
+   * Starts a higher ballot if the law has recorded a president's ballot above ours, which can happen after a roll
+   * change. Otherwise the law would ignore the decrees that carry our ballot.
+   * @returns whether a higher ballot was needed
    */
   goAboveNamed(): boolean {
     const { namedBallot } = this.law

@@ -39,8 +39,8 @@ export function helloOf({
   const { start } = opened
   return {
     type: 'hello',
-    // Cap the highest supported level at `holdLevel`, unless the current level is above it. No president, of any
-    // release, raises the feature level beyond what a member announces.
+    // Announce `holdLevel` as our highest supported feature level, unless the current level is already higher. This
+    // holds the level down, because no president of any release raises it above what a member announces.
     versions: [level, Math.min(latest, Math.max(level, holdLevel))],
     ...(holdLevel < latest ? { supports: latest } : {}),
     name: me.name,
@@ -137,12 +137,12 @@ const REMEMBERED_MAX = 64
 type KnownBatch = Omit<PeerLedger, 'birth'>
 
 /**
- * Detects a peer whose ledger was replaced by an old copy. Each peer reports the number of its last synced batch of
- * writes. We store the highest number per ledger id (birth), and send it back in every handshake. A priest whose ledger
- * has fewer batches thus learns that it has lost promises or votes, and stops voting with that ledger.
+ * Detects a peer whose ledger was replaced by an old copy. Each peer reports how many batches of writes it has synced.
+ * We remember the highest count for each ledger, and send it back in every handshake. A priest whose ledger has fewer
+ * batches thus learns that it has lost promises or votes, and stops voting.
  *
- * Batches from the peer's current run (life) are tracked separately, because its ledger did not hold them when that run
- * began.
+ * The counts from the peer's current run and its earlier runs are kept apart. Only the earlier ones must have been in
+ * its ledger when it started.
  */
 export class KnownBatches {
   /** Ordered by last contact, oldest first. */
@@ -164,8 +164,9 @@ export class KnownBatches {
   }
 
   /**
-   * Records a peer's handshake. One from an unknown run (`life`) of the peer counts only if its start counter is higher
-   * than the last. Otherwise it is a late message from an earlier run, or the ledger was restored from a copy.
+   * Records the batch count from a peer's handshake. A new `life` (run id) means that the peer has restarted, so its
+   * `start` counter should have risen. If it has not, the handshake is ignored: it is a late one from an earlier run,
+   * or the ledger is an old copy.
    */
   helloReceived(birth: Birth, { life, start, batch }: Pick<PeerHello, 'life' | 'start' | 'batch'>): void {
     const known = this.births.get(birth)

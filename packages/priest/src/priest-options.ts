@@ -102,8 +102,9 @@ export interface PriestOptions extends Omit<Secrets, 'secret'>, PriestTuning {
   /** Size at which the messagebook stops recording, as on a full disk; none unless given. The priest keeps running. */
   readonly messagebookLimitBytes?: number | undefined
   /**
-   * Minimum bytes of old decrees that the ledger retains after snapshots cover them; default 64 MiB. `all` keeps every
-   * decree. Watches can read at least half of this amount. Decrees that briefly absent priests need are always kept.
+   * How many bytes of old decrees the ledger keeps, at least, although snapshots have made them unnecessary; default 64
+   * MiB. `all` keeps every decree. Watches can read at least half of this amount. Decrees that briefly absent priests
+   * need are always kept.
    */
   readonly history?: number | 'all' | undefined
   /** The interval between snapshots while this priest presides; default 100,000 decrees or 32 MiB. */
@@ -147,8 +148,8 @@ export interface OwnGod {
 }
 
 /**
- * All option names. The value says how a likely misspelling is treated: `true` rejects it, for options whose absence
- * would go unnoticed, and `'rare'` only warns.
+ * All option names, each with the treatment of a misspelling. `true`: throw, because the missing option would go
+ * unnoticed. `'rare'`: only warn.
  */
 export const OPTIONS: OptionNames<Omit<PriestOptions, 'http'>> = {
   name: 'rare',

@@ -111,8 +111,8 @@ export class Priest {
   /** Random id by which peers distinguish this run of the priest from earlier ones. */
   private readonly life: string
   /**
-   * Random id attached to forwarded requests, so that late replies to earlier ones are recognised. It is regenerated
-   * whenever request ids restart from 1.
+   * Random id attached to forwarded requests. Request ids restart from 1 when the ledger is reopened, so this id is
+   * renewed then. That keeps a late reply from matching a new request.
    */
   private forwardingLife: Life
   private readonly faultLog: FaultLog
@@ -132,13 +132,13 @@ export class Priest {
   private present = true
   private wasBroken = false
   /**
-   * The ledger's last decree when the law's code was loaded, which is when the ledger was first opened. Reopening it
-   * loads no new code.
+   * The ledger's last decree at the time when the law's code was loaded. Set only when the ledger is first opened,
+   * since reopening loads no new code.
    */
   private loadedAt: number | null = null
   /**
-   * A handshake, received during replay, in which a peer remembered more of this ledger than it holds: the ledger is an
-   * old copy. The core must see this before it votes, and the peer may be gone by then.
+   * A peer's handshake that proved our ledger to be an old copy, and arrived while the ledger was still being replayed.
+   * It is saved for the protocol core, which must see it before voting, even if that peer has disconnected by then.
    */
   private rollbackNoticed: PeerMet | null = null
   /** Null until the ledger is first open. During a reopening, these are the old, closed parts. */
@@ -602,8 +602,8 @@ export class Priest {
 
   private received({ snapshots }: Parts, from: Identity, frame: PeerFrame): void {
     if (this.member !== null) return this.member.received(from, frame)
-    // A priest whose law cannot start without a snapshot has no `Member` yet, but must still be able to receive that
-    // snapshot.
+    // Only snapshot messages are handled while there is no `Member`. The law may be unable to start until a peer has
+    // sent a snapshot.
     for (const part of frame.forwarded) if (part[0] === SNAPSHOTS) snapshots.received(from, part)
   }
 
@@ -669,7 +669,8 @@ export class Priest {
         if (entered instanceof Error) return this.broken(entered)
         this.member = entered
         if (this.rollbackNoticed !== null) entered.loop.post(this.rollbackNoticed)
-        // Pass on the hellos of peers that connected before the core existed; they will not send another.
+        // Some peers connected before the protocol core existed. Give it their handshakes now, since they will not send
+        // new ones.
         for (const hello of messenger.incomingHellos) this.peerMet(parts, hello, true)
         logMember(this.log, founding, entered.core)
         if (doubted === null) messenger.reconnectAll()
@@ -679,7 +680,8 @@ export class Priest {
   }
 
   private broken(error: Error): void {
-    // Reopening makes the ledger notice the missing snapshot, and the priest then waits for one from its peers.
+    // If no snapshot is readable, reopen the ledger. It then finds the snapshot missing, and the priest waits for one
+    // from a peer.
     if (error instanceof NoSnapshotError) this.environment.endOfTurn(() => this.reopenLedger(this.member))
     else if (error instanceof NewerLevelError) this.refuse(error.message)
     else this.fail(...stopReasonOf(error))
@@ -733,7 +735,7 @@ export class Priest {
     this.member?.loop.post({ type: 'PeerLost', name, refused })
   }
 
-  /** Ensures that queued replies to citizens are flushed at the end of the turn. */
+  /** Ensures that queued replies to citizens are sent at the end of this event loop iteration. */
   private scheduleFlush(): void {
     if (this.member !== null) this.member.loop.schedule()
     else this.environment.endOfTurn(() => this.door.flush())
@@ -760,7 +762,8 @@ export class Priest {
   }
 
   /**
-   * Closes after `leave` has timed out. A disk write that still hangs was never acknowledged, so abandoning it is safe.
+   * Closes the priest after `leave` has timed out. It is safe to abandon a disk write that still hangs, since nobody
+   * was told that it succeeded.
    */
   private closeWithoutWaiting(leaveMs: number): void {
     this.close()

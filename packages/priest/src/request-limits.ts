@@ -22,12 +22,15 @@ export interface RequestLimits {
 export const REQUEST_LIMITS: RequestLimits = { waitingMax: 20_000, waitingBytesMax: 64 * 1024 * 1024 }
 
 /**
- * Fraction by which lease renewals and connectivity checks may exceed the limits. A citizen with no other open request
- * may exceed them by half as much, so that a few busy citizens cannot lock out the others.
+ * Lease renewals and connectivity checks may exceed the request limits by this fraction. A citizen's only open request
+ * may exceed them by half this fraction, so that a few busy citizens cannot lock out the others.
  */
 export const RESERVED_PART = 1 / 4
 
-/** How many open renewals and checks per citizen may use the reserved capacity. Further ones are ordinary reads. */
+/**
+ * How many lease renewals and connectivity checks per citizen may use the reserved capacity at once. Any more are
+ * treated as ordinary reads.
+ */
 export const VITAL_MAX = 64
 
 /** Maximum unanswered requests per citizen or forwarding priest. */
@@ -40,15 +43,15 @@ export const OPEN_REQUESTS_MAX = 16_384
 export const CITIZEN_BYTES_MAX = 16 * 1024 * 1024
 
 /**
- * Maximum bytes of forwarded requests in the send buffer to the president. Votes and heartbeat answers queue behind
- * them. With more, on a slow network, the president would hear no majority in time and resign.
+ * Maximum bytes of forwarded requests in the send buffer to the president. Votes and heartbeat answers wait in the same
+ * buffer. Without this limit, a slow network could delay them until the president resigns.
  */
 export const FORWARDED_BYTES_MAX = 256 * 1024
 
 /**
- * A citizen's reads are not forwarded while the answers that it awaits or has not read exceed this many bytes. Even
- * after one more maximum-size answer, REPLIES_BYTES_MAX then leaves room for replies to lease renewals, connectivity
- * checks and writes.
+ * A citizen's reads are not forwarded while its expected and unread answers exceed this many bytes. This is far enough
+ * below REPLIES_BYTES_MAX to fit one more answer of maximum size, plus the replies to its writes, lease renewals and
+ * connectivity checks.
  */
 export const READS_BYTES_MAX = 2 * 1024 * 1024
 /** Above this many bytes of unread replies, a requester gets errors instead of answers. */
@@ -58,8 +61,8 @@ export const CITIZEN_REPLIES_BYTES_MAX = 8 * 1024 * 1024
 /** If all citizens' unread replies total more than this, those with the most are disconnected. */
 export const ALL_REPLIES_BYTES_MAX = 128 * 1024 * 1024
 /**
- * Memory limit for the changes sent to watches in one iteration of the priest's loop, and for replies deferred to the
- * next.
+ * Memory limit for the changes sent to watches in one iteration of the priest's loop. The same limit applies to the
+ * replies that are left for the next iteration.
  */
 export const UNSENT_BYTES_MAX = 16 * 1024 * 1024
 

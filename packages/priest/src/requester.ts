@@ -4,7 +4,7 @@ import type { CitizenReply, ParliamentError } from '@paxon/wire'
  * The sender of a request: a citizen connected to this priest, or another priest that forwards its citizens' requests.
  */
 export interface Requester {
-  /** Queues a reply, to be sent with the others of this turn. Ignored once the requester is gone. */
+  /** Queues a reply, to be sent at the end of this loop iteration. Ignored once the requester is gone. */
   reply(reply: CitizenReply): void
   readonly gone: boolean
   /** Bytes of replies still buffered for sending. */

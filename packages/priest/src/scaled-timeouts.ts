@@ -8,16 +8,15 @@ const USUAL = {
   /** A citizen that has not sent its hello by then is disconnected (LATE), so that others can connect. */
   helloMs: 3_000,
   /**
-   * A forwarded request's deadline is shortened by this much, but by at most a tenth of its remaining time. The
-   * president's reply then arrives before the real deadline. Otherwise nobody would know whether the request was
-   * proposed.
+   * A follower shortens a forwarded request's deadline by this much (at most a tenth of the time left). So even the
+   * president's timeout error arrives before the real deadline, and tells the citizen whether the request was proposed.
    */
   replyMarginMs: 100,
   /** How long a priest tries to catch up before refusing a secret or an account's request. */
   catchUpMs: 1_000,
   /** How long a priest with a user-defined law waits at shutdown for a majority to confirm its last answers. */
   lastDigestMs: 250,
-  /** Timeout for a snapshot chunk, excluding time during which large frames are arriving. */
+  /** Timeout for receiving one chunk of a snapshot. It is paused while a large frame is arriving. */
   pieceMsMin: 1_000,
   /** If the priest has no parliament after this time, the log says what may be wrong. */
   unfoundedMs: 10_000,
@@ -37,8 +36,8 @@ export const timesFor = (roundTripMs: number) => ({
   roundTripMs,
   protocol: {
     ...stretched(TIMING, roundTripMs, ['electionMs', 'leaveMs', 'rankMs', 'pageMs']),
-    // A priest waits this long for its peers' hellos before voting, since only they can reveal that it was started on
-    // an old copy of its ledger.
+    // After starting, a priest waits this long for its peers' handshakes before it votes. Only they can reveal that it
+    // was started on an old copy of its ledger.
     enterMs: stretch(TIMING.enterMs, roundTripMs, HANDSHAKE_ROUND_TRIPS),
   },
   messenger: stretched(MESSENGER_LIMITS, roundTripMs, ['dialMs', 'handshakeMs', 'silentMs']),

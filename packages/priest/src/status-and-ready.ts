@@ -130,7 +130,7 @@ interface ReadyFacts {
   readonly name: Name
   readonly isOpen: boolean
   /**
-   * The startup step in progress, worded to follow the priest's name; null if it already takes part, or has no
+   * What the priest is doing at startup, as a phrase to put after its name; null once it takes part, or if it has no
    * parliament.
    */
   readonly openingText: string | null
@@ -141,8 +141,8 @@ interface ReadyFacts {
 }
 
 /**
- * Returns why this priest is not ready; null once it votes and has caught up, so that a rolling upgrade may stop the
- * next one. A priest with `noSeat` need not vote. If it is on the roll anyway, it must, since majorities count on it.
+ * Returns why this priest is not ready, or null. Ready means that it votes and has caught up, so a rolling upgrade may
+ * stop the next priest. An intended learner (`noSeat`) need not vote, unless it has been put on the roll.
  */
 export function notReadyReason({ name, isOpen, openingText, present, member, noSeat }: ReadyFacts): string | null {
   if (!isOpen) return `${name} is not open`

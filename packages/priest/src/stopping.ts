@@ -105,8 +105,8 @@ export function stoppedFile(folder: string): StoppedNote {
     leave(stopped) {
       try {
         mkdirSync(folder, { recursive: true, mode: 0o700 })
-        // Replace atomically: a note truncated by a full disk would be read with the wrong exit code, and an earlier
-        // note must survive.
+        // Replace the file atomically. Otherwise a full disk could destroy an earlier note, and leave a truncated one
+        // that is read with the wrong exit code.
         replaceFile(path, `${JSON.stringify(stopped)}\n`, 'written')
       } catch {
         // Ignore: the disk may be what has failed. Only the exit code then reports the stop.

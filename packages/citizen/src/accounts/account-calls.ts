@@ -61,8 +61,8 @@ export function accountsOf(parts: Parts): Accounts {
 type Limits = Pick<Account, 'rate' | 'bandwidth'>
 
 /**
- * Account calls for the web console. They need no secret, because the console's server authenticates for the page. They
- * do not ask each priest for its clients, because the page does that itself.
+ * Account calls for the web console. Unlike the public ones, they need no secret, because the console's server
+ * authenticates for the page. They also do not ask the priests for their clients, because the page does that itself.
  */
 export const accountLimitsOf = (parts: Parts) => ({
   read: (): Promise<(Account & Pick<Stored, 'changedAt'>)[]> =>
@@ -167,8 +167,8 @@ class AccountCall {
 
   async remove(name: string) {
     const { decree, before } = await this.#change(name, (table) => {
-      // `termsIn` would suggest a similar name. Avoid that here: a user who repeats a removal by mistake might follow
-      // the suggestion, and remove another account.
+      // Do not use `termsIn` here, since its error suggests a similar name. A user who runs a removal twice might
+      // follow that suggestion, and remove the wrong account.
       if (table.named(name) !== undefined) return null
       throw badRequest(`There is no account ${name}, so none was removed: "parliament account list" shows them all.`)
     })
@@ -247,8 +247,8 @@ class AccountCall {
   }
 
   /**
-   * Asks each priest for its clients. The deadline is extended by the time this takes, since waiting for a priest that
-   * is down could use it all up.
+   * Asks each priest for its clients. This does not count against the call's deadline. Otherwise waiting for one priest
+   * that is down could use up the deadline.
    */
   async #survey(clients: ClientsQuestion, atLeast = 0): Promise<Survey> {
     const { search } = this.#parts

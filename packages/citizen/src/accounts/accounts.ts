@@ -64,8 +64,8 @@ export interface AccountClient {
   /** Whether the program uses the older secret, which `finishRotation` revokes. */
   readonly olderSecret: boolean
   /**
-   * Whether the program's secret was derived from another main secret, which its priest accepts besides its own. The
-   * program loses access when that other main secret is no longer accepted.
+   * Whether the program's secret was derived from a main secret other than its priest's own. That can happen while a
+   * priest accepts several main secrets. The program loses access once the other one is withdrawn.
    */
   readonly otherMainSecret: boolean
 }
@@ -114,9 +114,9 @@ export interface FinishRotationOptions extends CallOptions {
   /** Revokes the older secret even if clients use it. Default false. */
   readonly force?: boolean | undefined
   /**
-   * Revokes the older secret only if no priest has seen it used for this many ms. Every priest must answer. A priest's
-   * record begins at the rotation, or at its last restart if that is later. By default, only clients that are connected
-   * now prevent the revocation.
+   * Revokes the older secret only if no priest has seen it used for this many ms. Every priest must answer, and must
+   * have been running for that long since the rotation began. Without this option, only clients that are connected
+   * right now prevent the revocation.
    */
   readonly unusedForMs?: number | undefined
 }

@@ -22,8 +22,8 @@ export function usesOf(account: string, { rotations }: Survey): AccountUse[] {
 }
 
 /**
- * A limit on what we know: the older secret has certainly been unused only for the last `ms`, for the reason `why`.
- * `ms` is null if nothing is certain, as when a priest did not answer.
+ * A reason why the older secret may have been used as recently as `ms` ago. For example, a priest restarted then, and
+ * remembers nothing earlier. `ms` is null if the secret may be in use right now, as when a priest did not answer.
  */
 export interface Doubt {
   readonly ms: number | null
@@ -31,8 +31,8 @@ export interface Doubt {
 }
 
 /**
- * Returns every limit on how long the older secret is known to have been unused, shortest first. All priests are taken
- * into account, so the first entry holds for the whole parliament.
+ * Lists the reasons why an account's older secret may have been used recently, most recent first. The first entry thus
+ * says how long the secret has certainly been unused at all priests.
  */
 export function doubtsAbout(account: string, asked: Survey): Doubt[] {
   const doubts: Doubt[] = usesOf(account, asked).map(({ label, agoMs }) => ({

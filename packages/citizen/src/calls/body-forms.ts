@@ -7,7 +7,10 @@ import type { Call } from './call.js'
 // by its long strings as raw bytes. If the priest turns out not to support that form, this file converts the body to
 // plain JSON.
 
-/** Raw bodies from the user whose bytes happen to look like the attached form. They must be sent unchanged. */
+/**
+ * Bodies given to `propose` or `inquire` that happen to look like our compact "attached" encoding. They are the user's
+ * own bytes, and must never be converted to plain JSON.
+ */
 const given = new WeakSet<Uint8Array>()
 
 /** Marks user-supplied bytes, so that `detach` never converts them. */
@@ -18,7 +21,11 @@ export function asGiven(bytes: Uint8Array): Uint8Array {
 
 const isAttached = (bytes: Uint8Array): boolean => isAttachedForm(bytes) && !given.has(bytes)
 
-/** Converts the body of a call that is not in flight to plain JSON. @returns an error if the result is too large */
+/**
+ * Converts a call's body from the compact "attached" encoding to plain JSON, for a priest that lacks that encoding. The
+ * call must not be in flight.
+ * @returns an error if the result is too large, otherwise null
+ */
 export function detach(call: Call): ParliamentError | null {
   const { operation } = call
   if (operation.kind === 'inquiry' && isAttached(operation.question))
@@ -34,8 +41,8 @@ export function detach(call: Call): ParliamentError | null {
 }
 
 /**
- * Whether a body would exceed the size limit as plain JSON. Escaping turns one byte into at most six, so a small body
- * need not be converted to find out.
+ * Whether a body would exceed the size limit as plain JSON. JSON escaping makes a body at most six times larger, so
+ * small bodies skip the conversion.
  */
 export const needsAttaching = (body: Uint8Array): boolean =>
   6 * body.length > BODY_BYTES_MAX && asPlainJson(body).length > BODY_BYTES_MAX

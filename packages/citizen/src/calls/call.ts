@@ -111,8 +111,8 @@ type State =
   /** Waits to be sent again, not before `until`. */
   | { readonly at: 'pause'; readonly until: number }
   /**
-   * In flight. `extendsTimeouts` is set if a large answer is expected: it would delay the other calls on this
-   * connection, so they get more time.
+   * In flight. `extendsTimeouts` is set if we expect a large answer. That answer would delay the other calls on this
+   * connection, so their timeouts are extended.
    */
   | {
       readonly at: 'priest'
@@ -158,18 +158,18 @@ export class Call {
   /** How many times the call was sent; for a petition, under its current sequence number. */
   attempts = 0
   /**
-   * How many attempts failed for a reason other than slowness, such as a missing president. Only the other attempts
-   * double the timeout.
+   * How many attempts failed for a reason other than slowness, such as a missing president. The timeout doubles after
+   * each failed attempt, except for these.
    */
   attemptsNotSlow = 0
   /** Null for anything but a petition, and for a petition that was not sent yet. */
   petitionId: PetitionId | null = null
   /**
-   * Whether the petition was moved to a new session after its own had ended. It may move only once, or it would loop if
-   * every new session expired immediately.
+   * Whether the petition was already moved to a new session because its first one ended. Only one move is allowed.
+   * Otherwise it could loop forever if sessions kept expiring.
    */
   hasChangedSession = false
-  /** Whether an earlier attempt has an unknown outcome: a priest may have forwarded it, and no reply will tell. */
+  /** Whether an earlier attempt may have passed, for example because its connection broke before the reply. */
   isDoubtful = false
   /**
    * Whether this is the empty petition sent on shutdown. It tells the law to discard all of the session's cached
@@ -179,8 +179,8 @@ export class Call {
   /** Whether the call fails immediately during a known outage, unless it was already sent. */
   failsFast = false
   /**
-   * How many extra ms the call may wait for a busy priest. Positive only for liveness checks and lease renewals, since
-   * no user code is waiting for those.
+   * How many extra ms the call may wait for a busy priest before it is retried. Zero for the program's own calls.
+   * Positive for liveness checks and lease renewals, which run in the background.
    */
   spareMs = 0
   /**
@@ -223,8 +223,9 @@ export class Call {
   }
 
   /**
-   * The error with which a cancelled call (see `withdrawal`) must fail now; null if it goes on. A call in flight first
-   * waits for its answer. A lock release is retried until the account's rate limit has refused the release itself.
+   * The error with which to fail a cancelled call now, or null if the call should go on. It goes on in two cases:
+   * - It is in flight, and waits for its answer.
+   * - It releases a lock or lease, and the account's rate limit has not refused its last attempt.
    */
   get ending(): ParliamentError | null {
     if (this.withdrawal === null || this.state.at === 'priest') return null
@@ -278,10 +279,10 @@ export class Call {
   }
 
   /**
-   * Returns how long the priest may work on an attempt sent now, in whole ms; null if it is too late for another
+   * Returns the timeout, in whole ms, to give the priest for an attempt sent now. Null if it is too late for another
    * attempt.
-   * @param expectedMs how long the call is expected to take. The first timeout is raised to this, but to at most half
-   * of the deadline, which leaves time to try another priest.
+   * @param expectedMs how long the call is expected to take. The first attempt gets at least this long, capped at half
+   * of the deadline so that another priest can still be tried.
    */
   priestTimeoutMs(now: number, times: Times, expectedMs: number): number | null {
     const wholeMs = this.deadlineAt - this.startedAt
@@ -320,8 +321,8 @@ export class Call {
     }
     const code = codeWithoutDoubt(last)
     const effect = this.isWrite ? ' Nothing was decreed.' : ''
-    // This call certainly had no effect. If `last` is OUTCOME_UNKNOWN, it came from the request that opens the session.
-    // Leave its text out, since "may still pass" would mislead.
+    // This call certainly had no effect. So an OUTCOME_UNKNOWN in `last` must belong to the request that opened the
+    // session. Do not quote it: its "may still pass" would seem to be about this call.
     const reason = last?.code === 'OUTCOME_UNKNOWN' ? '' : why
     const ownMs = Math.round(this.deadlineAt - this.startedAt)
     const advice =
@@ -394,7 +395,10 @@ export class OwnSession {
   #acked = 0
   /** Sequence numbers above `acked` that are settled. */
   readonly #settled = new Set<number>()
-  /** The numbers in `#settled` that were returned unused, through `giveBack`. The law has no cached answer for them. */
+  /**
+   * The sequence numbers in `#settled` that never reached the law (see `giveBack`). They take no slot in its cache of
+   * answers.
+   */
   readonly #unused = new Set<number>()
 
   constructor(number: number) {
@@ -441,8 +445,8 @@ export class OwnSession {
   /**
    * Records that a petition was answered or abandoned, and will never be resent.
    *
-   * A copy of an abandoned petition may still be in flight. The law ignores that copy once it has seen an `acked` of at
-   * least `seq`. The copy may arrive before then, so its outcome stays unknown.
+   * An abandoned petition may still be in the network, and may still pass. The law ignores it only once a later
+   * petition has carried an `acked` of at least `seq`.
    */
   settle(seq: number): void {
     if (seq === this.#acked + 1 && this.#settled.size + this.#unused.size === 0) this.#acked = seq

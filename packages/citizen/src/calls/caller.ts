@@ -46,7 +46,8 @@ export class Caller implements LawCalls {
   }
 
   /**
-   * Applies `failFast` at the start of an operation whose first request would ignore that option.
+   * Checks `failFast` up front, for operations whose first request does not check it. An example is a backup, which
+   * starts with a status request.
    * @throws ParliamentError if `failFast` is set and the parliament is known to be down
    */
   checkTouch(options?: CallOptions): void {
@@ -57,9 +58,9 @@ export class Caller implements LawCalls {
   readonly times = (): Times => this.#environment.times
 
   /**
-   * Whether several updates of one key may be in flight, each conditional on the one before. This is off for a while
-   * after the account's rate limit has delayed a write. If the limit refuses one update, all that follow it fail their
-   * condition, but still count against the limit.
+   * Whether updates of one key may be pipelined, each conditional on the one before. Pipelining is off for a while
+   * after the account's rate limit has delayed a write. If the limit refused one update in a pipeline, the later ones
+   * would all fail, yet still count against the limit.
    */
   takesChains(): boolean {
     const isLimited = this.limitSince(this.clock.now() - UNCHAINED_MS) !== null
@@ -70,7 +71,7 @@ export class Caller implements LawCalls {
 
   readonly parliamentSignal = (): AbortSignal => this.pending.parliamentSignal
 
-  /** Deliberately not `async`: a second promise would cost as much as the rest of the call. */
+  /** Sends a petition. Not `async`, because the extra promise would cost as much as the rest of the call. */
   readonly petition = <T>(
     build: () => Uint8Array,
     options: CallOptions | undefined,
@@ -112,7 +113,8 @@ export class Caller implements LawCalls {
     const copy = () => {
       refuseFence('propose', options, 'put the condition "held" into the decree')
       checkCall('propose', options)
-      // An opaque body may write any key, so record a write to the empty prefix.
+      // We cannot tell which keys a raw body writes. So tell any enclosing `atomically` that all keys (the empty
+      // prefix) may have been written.
       noteWrite('', 'prefix')
       return copyOf(body)
     }
@@ -235,7 +237,7 @@ const copyOf = (bytes: Uint8Array): Uint8Array => asGiven(new Uint8Array(checked
 
 /** Validates a body locally: a priest would close the connection on an invalid one, disrupting other calls too. */
 function checkedBytes(bytes: Uint8Array): Uint8Array {
-  // Not `instanceof`: under jsdom, TextEncoder makes arrays of another realm.
+  // `instanceof` would fail under jsdom, where TextEncoder returns a different `Uint8Array` class.
   if (!ArrayBuffer.isView(bytes) || bytes[Symbol.toStringTag] !== 'Uint8Array')
     throw badRequest(`A body or question is a Uint8Array, and not ${nameValue(bytes)}: encode it with TextEncoder.`)
   if (bytes.length <= BODY_BYTES_MAX) return bytes

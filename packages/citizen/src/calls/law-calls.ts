@@ -93,7 +93,8 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
   try {
     const body = build()
     if (body.length <= BODY_BYTES_MAX) return body
-    // Plain JSON may still fit: it is a few bytes shorter if nothing needs escaping.
+    // The body is too large in the compact encoding. Try plain JSON, which is a few bytes shorter when nothing needs
+    // escaping.
     const json = asPlainJson(body)
     if (json.length <= BODY_BYTES_MAX) return json
     const why = `The keys and values of one write may take ${BODY_BYTES_MAX} bytes together, and these take ${body.length}.`
@@ -108,9 +109,9 @@ export function encode(build: () => Uint8Array, texts: Readonly<Record<string, s
 }
 
 /**
- * Checks that `text` is a string. A key or lock name must also be free of lone surrogates. These have no UTF-8 form, so
- * the CLI could not accept such a name, and would print different names identically. Values may contain them, since
- * JSON can escape them.
+ * Checks that `text` is a string. Keys and lock names must also contain no lone surrogates (halves of a UTF-16 pair).
+ * Those have no UTF-8 form, so the CLI could neither accept nor print such a name correctly. Values may contain them,
+ * since JSON can escape them.
  * @throws ParliamentError BAD_REQUEST
  */
 export function checkText(name: string, text: unknown, isOfKeys = false): asserts text is string {
@@ -124,8 +125,8 @@ export function checkText(name: string, text: unknown, isOfKeys = false): assert
 }
 
 /**
- * Validates an object that selects keys. Unknown fields are rejected, because ignoring a misspelt `prefix` would select
- * all keys, or one key instead of several.
+ * Validates an object that selects keys, such as `{ prefix: 'a/' }`. Unknown fields are rejected. If a misspelt
+ * `prefix` were ignored, the call could select all keys.
  * @param what names the object in error messages, e.g. `the range of keys`
  * @throws ParliamentError BAD_REQUEST, TOO_LARGE
  */

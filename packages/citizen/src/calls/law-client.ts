@@ -44,8 +44,8 @@ export class NamedCalls {
   /** Names that the law is known to have. Failed checks are not cached, since an upgraded law may gain names. */
   readonly #checked = { command: new Set<string>(), question: new Set<string>() }
   /**
-   * A command's first call waits while we check that the law has that name. Later calls wait for this promise, so that
-   * they do not overtake it. Resolves once all waiting calls are sent.
+   * Keeps calls in order. The first call of a command waits while we check that the law has that command, and later
+   * calls must not overtake it. This promise resolves once all waiting calls are sent; null if none waits.
    */
   #line: Promise<void> | null = null
   #askingAll: Promise<readonly (NamesAt | null)[]> | null = null
@@ -89,8 +89,8 @@ export class NamedCalls {
     const { clock } = this.#search
     const whole = { ...limitsIn(options), deadlineMs: this.#calls.deadlineMs(options.deadlineMs) }
     const endsAt = clock.now() + whole.deadlineMs
-    // A call whose name is already checked only waits for the earlier calls (`before`), and that wait has no deadline
-    // of its own. So race it with a query, which fails at this call's deadline or abort if no priest answers.
+    // If the name is already checked, this call only waits for the earlier calls (`before`). That wait alone would
+    // ignore this call's deadline and signal. So race it against a query that observes both.
     const check = isChecked ? Promise.race([before, namesAt(this.#calls, whole)]) : this.#check(kind, name, whole)
     const sent = Promise.all([check, before]).then(() => ({ result: send(stepOf(whole, endsAt - clock.now())) }))
     const line: Promise<void> = Promise.allSettled([before, sent]).then(() => {
@@ -101,9 +101,11 @@ export class NamedCalls {
   }
 
   /**
-   * Checks that the law has `name`. From feature level 6 on (`hasTerms`), the priests agree by decree which commands
-   * exist, so one priest's answer is enough. Below that level, a priest halts on a command that it does not know, and
-   * during a deploy only some may know it. So all reachable priests are asked.
+   * Checks that the law has a command or question called `name`.
+   *
+   * From feature level 6 on (`hasTerms`), the priests agree by decree which commands exist, so asking one priest is
+   * enough. Below that level, all reachable priests are asked. During a deploy some may not know a new command yet, and
+   * would halt on it.
    */
   async #check(kind: CallKind, name: string, whole: CallOptions & { readonly deadlineMs: number }): Promise<void> {
     const { [kind]: names, by, hasTerms } = await namesAt(this.#calls, whole)

@@ -10,11 +10,11 @@ const PACED_WRITES_MIN = 8
 export type AccountLimit = Readonly<Pick<LimitPace, 'refusal' | 'since' | 'withdrawal'>> & Pick<LimitPace, 'onRefused'>
 
 /**
- * Slows a client's writes while its account's rate limit is refusing them. It works in rounds. The oldest write is
- * retried alone until it passes. Then further writes follow, until one is refused and the next round begins.
+ * Slows a client's writes while its account's rate limit is refusing them. Without this, all waiting writes would be
+ * retried at once, and flood the priests.
  *
- * Simply retrying all waiting writes would flood the priests: refusing them would be more work than having no limit at
- * all.
+ * It works in rounds. The oldest refused write is retried alone until it passes. Then the others follow until one is
+ * refused, which starts the next round.
  */
 export class LimitPace {
   /** The latest refusal while writes are waiting for the limit; otherwise null. */
@@ -24,9 +24,8 @@ export class LimitPace {
   /** The writes that the limit has refused, and that are not settled. */
   readonly refused = new Set<Call>()
   /**
-   * How many of the newest writes may jump the queue. Each write whose caller has gone leaves one such place. It goes
-   * to the newest write, because the callers of old ones will probably give up soon too. The other writes lose nothing:
-   * they would have waited for the abandoned one anyway.
+   * How many writes may jump the queue. When the caller of the first write in line gives up, its turn goes to the
+   * newest write. The newest is chosen because the callers of older ones will probably give up soon too.
    */
   freeTurns = 0
   #latest: ParliamentError | null = null
@@ -67,13 +66,13 @@ export class LimitPace {
   }
 
   /**
-   * Forgets a settled call, and stops pacing if nothing waits for the limit. @param othersWait whether any write is
-   * still unsent
+   * Forgets a settled call, and stops slowing writes if none waits for the rate limit any more.
+   * @param othersWait whether any write is still unsent
    */
   settle(call: Call, othersWait: boolean, now: number): void {
     this.refused.delete(call)
-    // Keep pacing while refused writes remain, or while others queue behind them. But if UNACKED_ANSWERS_MAX writes
-    // have passed since the last refusal, the limit is no longer what holds up the queue.
+    // Keep slowing writes while any refused write is unsettled. Also keep slowing while unsent writes are queued, until
+    // UNACKED_ANSWERS_MAX have passed in a row. After that many, the rate limit is clearly not what delays them.
     if (this.refused.size > 0 || (othersWait && this.#passed < UNACKED_ANSWERS_MAX)) return
     this.refusal = null
     this.freeTurns = 0

@@ -45,8 +45,8 @@ export interface CallLimits {
   /** The user's overall deadline, ms, if this call is one step of a larger operation. */
   readonly wholeMs?: number | undefined
   /**
-   * Exempts the call from the CALLS_MAX limit. Set for renewals and releases, which need no such limit: there are only
-   * as many as the citizen has leases and locks.
+   * Exempts the call from the CALLS_MAX limit. Set for lease renewals and lock releases, whose number is already
+   * bounded by the citizen's leases and locks.
    */
   readonly isVital?: boolean
   readonly spareMs?: number | undefined
@@ -84,9 +84,8 @@ export class PendingCalls implements LinkOwner {
   readonly #options: SearchOptions
   readonly #alarm: SharedTimer
   /**
-   * Checks the deadlines, one event loop iteration after `#alarm` has fired. A busy program may have unread replies in
-   * its sockets, and the delay lets it read them first. Deadlines are compared with the time at which `#alarm` fired,
-   * since replies after that may still be unread.
+   * Checks the deadlines, one event loop iteration after `#alarm` has fired. If the program was busy, replies may be
+   * waiting unread in its sockets. The delay lets it read them first, so that their calls do not time out.
    */
   readonly #checkAlarm: SharedTimer
   readonly #queue: SendQueue
@@ -197,8 +196,8 @@ export class PendingCalls implements LinkOwner {
       if (call.state.at === 'priest') this.link.touch.paced(clock.now() - call.state.sentAt, decodeMirrorPace(body))
       const check = { id: call.id, asOf: call.started, decree }
       if (this.watching?.checked(from, check, by === from.name) !== false) return ended(null)
-      // A priest before 0.4 relays the president's answer even if it lags far behind, so that answer does not show that
-      // our watches are up to date. Ask the priest for an answer from its own state.
+      // The answer came from the president, relayed by our priest. A priest before 0.4 relays it even while lagging, so
+      // our watches may still be behind. Ask again, at a level that our priest must answer from its own state.
       ask('at-least', decree, (_answer, own) => {
         this.watching?.checked(own, check, own === from)
         ended(null)
@@ -208,8 +207,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Acknowledges all of the session's answers, so that the law can discard them. They expire anyway, so this is brief,
-   * best effort, and never rejects.
+   * Tells the law on shutdown that it may discard this session's cached answers. This is best effort, since they expire
+   * anyway. It waits only briefly, and never rejects.
    */
   giveUpAnswers(leftMs: number): Promise<void> {
     return new Promise((resolve) => {
@@ -395,8 +394,8 @@ export class PendingCalls implements LinkOwner {
       if (operation.kind === 'session' || operation.kind === 'petition') this.#queue.decreed(call, now)
     }
     if (operation.kind === 'connect' || operation.kind === 'status') return
-    // Reject a stale read. Compare with `seen` as of the start of the call, not with the latest decree seen, since
-    // concurrent calls may be answered in any order.
+    // Reject a stale read. `seen` is the latest decree that the citizen had seen when this call began. A newer value
+    // would be too strict, since concurrent calls may be answered in any order.
     if (operation.kind === 'inquiry' && decree < operation.seen) {
       this.#retryLater(call, behindError(by, decree, operation.seen))
       this.link.refused(connection, 'BEHIND', { needsMajority: call.needsMajority })
@@ -428,8 +427,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Whether the call began only a moment ago. A follower that is behind may then just be about to apply the decree that
-   * we last saw.
+   * Whether the call began only a moment ago. Within that time a lagging priest is no cause for concern, since
+   * followers normally apply a decree slightly after the president.
    */
   #isNew({ startedAt, deadlineAt }: Call): boolean {
     const waitedMs = this.#options.clock.now() - startedAt
@@ -439,9 +438,8 @@ export class PendingCalls implements LinkOwner {
   #refused(connection: PriestConnection, { id, code, message, outcome }: Reply<'error'>): void {
     const call = this.#byId.get(id)
     const state = call?.state.at === 'priest' && call.state.connection === connection ? call.state : null
-    // `isEarly` means that the attempt failed well before its timeout, so slowness was not the cause. For a forwarded
-    // call, the president's timeout is slightly shorter than ours. The factor 0.8 keeps that timeout from counting as
-    // early.
+    // `isEarly` means that the attempt failed within 80 % of its timeout, so it did not simply time out. The margin is
+    // needed because the president gives a forwarded call a slightly shorter timeout than ours.
     const { clock, times } = this.#options
     const isEarly =
       state !== null &&
@@ -451,8 +449,8 @@ export class PendingCalls implements LinkOwner {
     const seen = { needsMajority: call?.needsMajority ?? true, failedEarly: isEarly && call?.attempts === 1, isNew }
     const isLeaving = this.link.refused(connection, code, seen)
     if (isLeaving && code === 'NO_PRESIDENT') this.#takeAlong(connection, id)
-    // Ignore the error if the call is settled. Also ignore an error for an earlier attempt: we already assume that such
-    // an attempt may have passed (`isDoubtful`).
+    // Ignore the error if the call is settled, or if the error belongs to an earlier attempt. That attempt was already
+    // marked as possibly passed when we retried it.
     if (call === undefined || call.state !== state) return
     const error = errorOfPriest(code, message, outcome)
     // Never retry the empty petition sent on shutdown. A priest before 0.6.0 replies to it with an error, even though
@@ -469,11 +467,11 @@ export class PendingCalls implements LinkOwner {
   }
 
   /**
-   * Requeues calls that are stuck at a priest without a president, when the citizen leaves that priest. Only calls with
-   * a long timeout left are moved: until they time out, they would occupy session slots that later petitions need.
-   *
-   * A write whose outcome is still certain stays. Resending it without waiting for the priest's refusal would make its
-   * outcome unknown.
+   * When the citizen leaves a priest that has no president, requeues the other calls that are stuck there. Otherwise
+   * they would hold their session slots until they timed out. Two kinds of calls are not requeued:
+   * - Calls that will time out soon anyway.
+   * - Writes whose earlier attempts, if any, certainly failed. Resending one before the priest has refused it would
+   *   make its outcome unknown.
    */
   #takeAlong(connection: PriestConnection, refusedId: number): void {
     const now = this.#options.clock.now()
@@ -504,8 +502,8 @@ export class PendingCalls implements LinkOwner {
   }
 
   #failFinally(call: Call, { code, message, reason }: ParliamentError): void {
-    // After a lost attempt, a write's outcome is unknown, since that attempt may have passed. REFUSED_BY_LAW is the
-    // exception: the law gives every attempt the same answer.
+    // If an earlier attempt of a write got no answer, it may have passed, so report the outcome as unknown. The
+    // exception is REFUSED_BY_LAW: the law would have refused that attempt too.
     const isDoubtful = call.isWrite && call.isDoubtful && code !== 'REFUSED_BY_LAW'
     this.#fail(call, new ParliamentError(code, message, isDoubtful ? 'unknown' : 'none', { reason }))
   }
@@ -559,8 +557,8 @@ export class PendingCalls implements LinkOwner {
     }
     const fail = () => this.#fail(call, abortedError(signal, call.outcome))
     if (!isTimeout(signal)) return fail()
-    // Defer the failure to a timer, which fires after the sockets are read, so an answer that has already arrived beats
-    // the timeout.
+    // The signal is a timeout. Fail the call only in the next event loop iteration, so that an answer already waiting
+    // in the socket is read first.
     call.stopListening?.()
     call.stopListening = this.#options.clock.after(0, fail)
   }
@@ -582,8 +580,8 @@ export class PendingCalls implements LinkOwner {
 
   #expire(call: Call): void {
     const error = call.deadlineError(this.#obstacleFor(call))
-    // Decide whether this timeout shows an outage. An unknown outcome alone does not, since the write may just be slow.
-    // In that case go by the connection's error, or the last attempt's.
+    // Pick the error that tells whether this timeout was an outage. An unknown outcome does not tell, since the write
+    // may just be slow. So in that case use the error of the connection or of the last attempt.
     const why = error.outcome === 'none' ? error : (this.link.lastError ?? call.lastError)
     if (call.needsMajority && why !== null) this.link.touch.missed(call.id, call.deadlineAt - call.startedAt, why)
     this.#fail(call, error)

@@ -19,8 +19,8 @@ export type Ability =
 
 /**
  * Tests whether a priest has an ability.
- * @param firstReply the priest's reply to a request that uses the ability. Needed where the handshake does not tell,
- * and an older priest just ignores the new field.
+ * @param firstReply the priest's reply to a request that uses the ability. Some abilities are not announced in the
+ * handshake, and show only in that reply.
  */
 type Sign = (welcome: Pick<Welcome, 'version' | 'attached' | 'level'>, firstReply?: CitizenReply) => boolean
 
@@ -31,13 +31,15 @@ export const ABILITIES: Readonly<Record<Ability, Sign>> = {
   'answer about the roll': ({ version }) => version >= ROLL_VERSION,
   /** After 0.8. */
   'answer about accounts': ({ version }) => version >= ACCOUNTS_VERSION,
-  /** From 0.6 on, a priest applies flow control to a watch's changes, and reports any that it is missing. */
+  /**
+   * From release 0.6 on: flow control for watches, and reporting when changes are missing from the priest's history.
+   */
   'pace changes': ({ version }) => version >= CHANGES_VERSION,
   /** From 0.7 on, and only with the built-in law. */
   'take attached texts': ({ attached }) => attached === true,
   /**
-   * Chained writes are pipelined updates of one key. Only the built-in law has them. A 0.8 priest would refuse them as
-   * forbidden for a client with limited rights.
+   * Pipelined updates of one key, which only the built-in law supports. The feature level is checked because a 0.8
+   * priest would refuse them as forbidden if the client has limited rights.
    */
   'take chained writes': ({ attached, level = 0 }) => attached === true && level >= CHAINS_LEVEL,
   /** From 0.7 on. An older priest serves an ordinary watch instead. */

@@ -45,8 +45,9 @@ function addressFrom(text: string): string {
     throw wrong(
       `The address "${shown}" has something after its host and port: write it as ${url.protocol}//${url.host}${own}.`,
     )
-  // `URL` drops the default ports 80 and 443. Put the default back if the address looks like a proxy's: it has TLS, a
-  // path or an explicit port. In any other address, the user has probably forgotten the port.
+  // `URL` drops the default ports 80 and 443, so `url.port` may be empty. Use the default port if the address looks
+  // like a proxy's: it has TLS, a path or an explicit port. A bare `ws://host` is rejected below, since the user has
+  // probably forgotten the port.
   const isProxy = url.protocol === 'wss:' || path !== '' || /^\w+:\/\/[^/\\]*:\d/.test(text)
   const port = url.port === '' && isProxy ? SCHEME_PORTS[url.protocol] : url.port
   if (port === undefined || port === '' || port === '0')
@@ -63,15 +64,15 @@ const wrong = (message: string): ParliamentError => new ParliamentError('USAGE',
 
 /**
  * The known addresses of priests: those given by the user, and those learnt from priests. Learnt addresses never
- * replace given ones. Calls and watches share one book, so that a connection that was down for long can use what
- * another has learnt.
+ * replace given ones. All of a citizen's connections share one book, so each can use the addresses that another has
+ * learnt.
  */
 export class AddressBook {
   readonly #given: readonly string[]
   #learnt: readonly string[] = []
   /**
-   * The addresses last learnt from a priest that knew a president. They are kept when a priest without a president
-   * advertises others, since its list may be stale.
+   * The last address list that came from a priest with a president. A priest without one may advertise a stale list, so
+   * that list is added to these addresses instead of replacing them.
    */
   #confirmed: readonly string[] = []
   /** The parliament whose priest named the learnt addresses. */
@@ -100,11 +101,10 @@ export class AddressBook {
   }
 
   /**
-   * Returns the parliament that the priest at `address` must belong to; null for any.
-   * - A learnt address must lead to the parliament that advertised it. From the client's network, it might lead to an
-   *   unrelated one.
-   * - A given address may lead to any. The user may have founded a new parliament there, and a leftover priest of the
-   *   old one must not keep the citizen from reaching it.
+   * Returns the parliament that the priest at `address` must belong to, or null if any will do.
+   * - A learnt address must lead to the parliament that advertised it. On the client's network, the same address might
+   *   belong to an unrelated one.
+   * - An address given by the user may lead to any parliament, since the user may have founded a new one there.
    */
   parliamentOf(address: string): string | null {
     return this.#given.includes(address) ? null : this.#parliament
@@ -125,8 +125,8 @@ export class AddressBook {
 
   /**
    * Returns all addresses, the given ones before the learnt ones.
-   * @param first a number in [0, 1) that shuffles the given addresses. It picks both the first and the second, so that
-   * the clients of a failed priest spread over the others.
+   * @param first a random number in [0, 1) that orders the given addresses. It varies the second address as well as the
+   * first, so that the clients of a failed priest spread over the others.
    */
   all(first = 0): readonly string[] {
     const [head, ...others] = rotated(this.#given, first)

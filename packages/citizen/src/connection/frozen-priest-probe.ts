@@ -69,9 +69,9 @@ export class Probe {
   }
 
   /**
-   * Sends a probe or reports silence, if either is due. Both wait for `#checkAlarm`, so that any reply in the socket is
-   * read first.
-   * @param isSecond whether `#checkAlarm` is the caller
+   * Sends a probe or reports silence, if either is due. Before acting, it waits one event loop iteration
+   * (`#checkAlarm`), so that a reply waiting in the socket is read first.
+   * @param isSecond whether this call comes after that wait
    */
   #check(readTo: number, isSecond: boolean): void {
     const connection = this.#connection
@@ -98,9 +98,9 @@ export class Probe {
 }
 
 /**
- * How long a priest may be silent before it is suspected. The timeout doubles whenever a suspected priest turns out to
- * be alive. Otherwise all clients of an overloaded president would resend their calls, and keep it overloaded. The
- * timeout halves after each CALM_MS without such a false alarm.
+ * How long a priest may be silent before the client suspects that it is frozen. This timeout doubles after each false
+ * alarm, and halves after each CALM_MS without one. With a fixed timeout, all clients of a slow president would keep
+ * resending their calls, and overload it further.
  */
 export class Patience {
   readonly #usualMs: number

@@ -27,10 +27,11 @@ export interface LinkOwner extends TouchOwner {
  * The link's state. It has up to three connections:
  * - `current` is where calls are sent.
  * - `next` is still in its handshake.
- * - `previous` leads to a priest that the link is leaving for a better one. Calls in flight there still get their
- *   answers, even if `current` closes first.
+ * - `previous` leads to the priest that the link has just left. It stays open so that calls in flight there can get
+ *   their answers.
  *
- * To "drop" a priest, by contrast, is to close its connection immediately, whether or not there is another.
+ * In this file, to "leave" a priest is to switch gracefully in this way. To "drop" one is to close its connection
+ * immediately.
  */
 type State =
   | { readonly is: 'no priest'; readonly previous: Previous | null }
@@ -59,15 +60,19 @@ interface Looking {
 }
 
 /**
- * The connection to the priest that the link is leaving. Before `keptUntil`, it is not closed merely because that
- * priest is silent or the link wants to switch again.
+ * The connection to the priest that the link has just left. Until `keptUntil` it stays open for late answers, even if
+ * that priest is silent.
  */
 type Previous = { readonly connection: PriestConnection; readonly keptUntil: number }
 
 /**
- * Why `next` was dialled. The first three are problems with the current priest. `nearer` is only an optimization, such
- * as moving to the president. `needless` means that the problem went away during the dial; the handshake is still
- * completed, since priests log aborted ones. If a `nearer` or `needless` dial fails, no other address is tried.
+ * Why the link is dialling another priest:
+ * - `unable`, `silent`, `no president`: the current priest has that problem.
+ * - `nearer`: only an optimization, such as moving to the president.
+ * - `needless`: the problem went away during the dial. The handshake is completed anyway, since priests log aborted
+ *   ones.
+ *
+ * If a `nearer` or `needless` dial fails, no other address is tried.
  */
 type Reason = 'unable' | 'silent' | 'no president' | 'nearer' | 'needless'
 const isTrouble = (reason: Reason): boolean => reason !== 'nearer' && reason !== 'needless'
@@ -84,14 +89,13 @@ export interface RefusedCall {
 const SWITCHED = 'moved to another priest'
 
 /**
- * Manages a citizen's connection, and alone decides when to change priests. Calls and watches only report events to it.
- * - It drops a priest that sends nothing within an attempt's timeout: `overdue` and `readTo`.
- * - It looks for another if the priest cannot serve (`refused`, `watchRefused`) or ignores a status request
- *   (`#silent`).
- * - It moves to the president when the citizen becomes busy, and back when the load subsides: `#moveIfDue`.
+ * Manages a citizen's connection. Calls and watches report events to it, and it alone decides when to change priests:
+ * - If the priest sends nothing within an attempt's timeout, its connection is closed (`overdue`, `readTo`).
+ * - If it cannot serve or ignores a status request, the link looks for another (`refused`, `watchRefused`, `#silent`).
+ * - A busy citizen moves to the president, and later moves back (`#moveIfDue`).
  *
- * While looking, it keeps its priest, and switches only if the other one `#isBetter`. docs/internals/ARCHITECTURE.md
- * has a diagram of the states.
+ * While looking, the link keeps using its priest, and switches only to a better one. docs/internals/ARCHITECTURE.md has
+ * a diagram of the states.
  */
 export class Link implements PriestConnectionOwner {
   readonly touch: Touch
@@ -121,7 +125,10 @@ export class Link implements PriestConnectionOwner {
     this.#stopListening = options.lastSeen.onForgotten((why) => this.#replaced(why))
   }
 
-  /** The connection to send on, or null. After the first answer, it leads to the parliament that gave that answer. */
+  /**
+   * The connection to send on, or null. Once the citizen has had an answer, this always leads to the same parliament as
+   * that answer.
+   */
   get current(): PriestConnection | null {
     return 'current' in this.#state ? this.#state.current : null
   }
@@ -193,9 +200,11 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Records that a majority has answered through this priest.
-   * @param calls how many calls this answer counts as, when deciding whether the citizen is busy. It is 0 for the
-   * library's own requests. A follower may answer those itself, so `by` need not be the president.
+   * Records that a majority has answered through this priest, and moves to the president if the citizen has become
+   * busy.
+   * @param by the priest that gave the answer. That is the president, except that a follower may answer the library's
+   * own requests itself.
+   * @param calls how much this answer counts toward being busy; 0 for the library's own requests
    */
   served(connection: PriestConnection, by: string, calls: number, now: number): void {
     if (connection !== this.current) return
@@ -222,10 +231,11 @@ export class Link implements PriestConnectionOwner {
   refused(connection: PriestConnection, code: ErrorCode, call: RefusedCall): boolean {
     // Another priest helps only if the cause is local to this one. Other errors would be the same everywhere.
     if (whereToRetry(code) !== 'elsewhere') return false
-    // If a follower fails a call well before its timeout, it has just lost the president. Stay: it will probably learn
-    // of the new one as soon as any other priest does.
+    // This follower failed the call well before its timeout, so it has probably just lost the president. Stay: it will
+    // probably learn of the new president as soon as any other priest.
     if (code === 'OUTCOME_UNKNOWN' && call.failedEarly && !connection.presides) return false
-    // A brief lag is normal: a follower relays an answer a moment before it has that decree itself.
+    // Do not switch for a brief lag. A follower may relay the president's answer just before it applies that decree
+    // itself, so our next read finds it behind.
     if (code === 'BEHIND' && call.isNew) return false
     return this.#switchFrom(connection, code, call.needsMajority)
   }
@@ -299,14 +309,13 @@ export class Link implements PriestConnectionOwner {
     } else if (connection === this.current) {
       this.#rest(null, this.#previous)
       if (state.is === 'looking') {
-        // The link was dialling another priest only as an optimization, and has now lost its connection through a load
-        // balancer. Priests behind a balancer may not be directly reachable, so cancel that dial instead of making
-        // calls wait for it.
+        // We have lost a connection through a load balancer, while dialling a priest directly as an optimization. That
+        // priest may be unreachable without the balancer. So cancel the dial, instead of making calls wait for it.
         if (!isTrouble(state.reason) && this.#search.isFront(connection.url)) state.next.terminate()
         else this.#state = { is: 'searching', previous: null, next: state.next, reason: state.reason }
       }
-      // Mark the lost address as tried, so that the search tries the others first. It may not be marked yet, if we
-      // dialled it directly as the president's.
+      // Mark the lost address as tried, so that the search starts with the others. A direct move to the president would
+      // not have marked it.
       this.#search.leave(connection)
       this.#search.failed(connection, why)
     } else if (connection === this.#previous?.connection) this.#forgetPrevious()
@@ -315,10 +324,11 @@ export class Link implements PriestConnectionOwner {
   }
 
   /**
-   * Handles a priest that has not answered a status probe. Its calls move to the next priest as soon as there is one.
+   * Handles a priest that has not answered a status probe. The link looks for another priest, and resends the calls
+   * there.
    *
-   * The old connection stays open for a while, in case the priest was only slow. During that time the citizen does not
-   * move to the president, since the other priests may still name the silent one as president.
+   * The old connection stays open for a while, in case the priest was only slow. Meanwhile the citizen does not move to
+   * the president, which could lead it straight back to the silent priest.
    */
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
@@ -350,8 +360,8 @@ export class Link implements PriestConnectionOwner {
     if (current !== this.current || state.is === 'looking' || now < this.#nextSwitchAt) return false
     if (state.is === 'leaving') {
       const { connection, keptUntil } = state.previous
-      // Do not close the previous connection while its calls may still be answered. If the whole parliament is slow,
-      // they would only start their wait again at another priest.
+      // Switching again would close the previous connection. Do not do that while its calls may still be answered: if
+      // the whole parliament is slow, they would only have to wait again elsewhere.
       if (now < keptUntil || (isSlowness(why) && now < connection.majorityCallsUntil)) return false
       connection.close(CLOSE.GOING, SWITCHED)
       this.ended(connection, lateError(connection.url))
@@ -359,8 +369,9 @@ export class Link implements PriestConnectionOwner {
     this.#nextSwitchAt = now + this.#options.times.switchEveryMs
     const lacksPresident = needsMajority && (isSlowness(why) || why === 'NO_PRESIDENT')
     const url = this.#search.firstInsteadOf(current, lacksPresident)
-    // If the current priest is a president without a majority, it is probably the one that is cut off. Use 'unable'
-    // then, which accepts any other priest, even one that is still waiting for an election.
+    // `reason` decides which replacement we accept. 'no president' requires a priest that knows a president, while
+    // 'unable' accepts any other priest. Use 'unable' if the current priest is a president without a majority, since it
+    // is then probably the one that is cut off.
     const reason = current.isSilent ? 'silent' : lacksPresident && !current.presides ? 'no president' : 'unable'
     this.#state = { is: 'looking', current, next: this.#dial(url), reason, tried: [url] }
     return true
@@ -383,7 +394,8 @@ export class Link implements PriestConnectionOwner {
   }
 
   #isBetter({ current, next, reason }: Looking): boolean {
-    // The priest may be fine and only the connection dead, so any new connection is better, even to the same priest.
+    // If the current priest is silent, accept any new connection, even to the same priest. It may be only the old
+    // connection that is dead.
     if (current.isSilent) return true
     if (next.name === current.name || reason === 'needless') return false
     if (reason === 'nearer' && !this.#moves.isCalm(this.#options.clock.now())) return next.presides
@@ -393,8 +405,8 @@ export class Link implements PriestConnectionOwner {
   /** Switches to `next`: from `looking` to `leaving`. */
   #leave({ current: old, next, reason }: Looking): void {
     const { clock, times } = this.#options
-    // The new priest may still name as president the one that we have just left or skipped, and a busy citizen would
-    // then dial that president again. So ignore the handshake's claim, until an answer shows who presides.
+    // Do not trust the new priest's claim about who presides. It may still name the failed president, and a busy
+    // citizen would then dial that one again. The next answer will show who presides.
     if (isTrouble(reason) && !next.presides) next.president = old.presides ? null : old.president
     const previous = {
       connection: old,
@@ -411,8 +423,8 @@ export class Link implements PriestConnectionOwner {
     this.#rest(current, null)
     next.close(CLOSE.GOING, 'stays with its priest')
     if (reason === 'nearer') this.#moves.missed = { url: next.url, at: this.#options.clock.now() }
-    // Neither `current` nor the priests tried so far have a president. A president needs a majority, so trying more
-    // priests is worthwhile only if the untried ones form a majority.
+    // The priests tried so far have no president. Another priest can have one only if the untried priests form a
+    // majority, so look further only in that case.
     const areOthersMajority = 2 * (1 + tried.length) < Object.keys(next.welcome.priests).length
     if (isTrouble(reason) && (next.name === current.name || areOthersMajority)) this.#lookFurther(looking)
     this.#owner.ready()

@@ -20,8 +20,8 @@ export interface Position {
    */
   readonly readsPages: boolean
   /**
-   * Whether the priest is marked `lastResort` (distant or weak). False during the connection's first moments, so that a
-   * client which runs a single command does not move.
+   * Whether the current priest is marked `lastResort` (distant or weak). It stays false just after connecting, so that
+   * a short-lived client does not bother to move.
    */
   readonly isAtLastResort: boolean
 }

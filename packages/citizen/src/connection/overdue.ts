@@ -7,8 +7,8 @@ export interface Waiting {
   /** When the first request since the last received frame was sent; null if there is none. */
   sentAt: number | null
   /**
-   * When the priest must next send something: the earliest due time of the calls sent since `heardAt`. A call that has
-   * been aborted or has expired still counts, since the priest answers it anyway.
+   * The time by which the priest must send something. It is the earliest due time of the calls sent since the last
+   * frame arrived. Aborted and expired calls count too, since the priest still answers them.
    */
   replyDueAt: number
   /** Until this time a large frame may be in transit to the priest. */
@@ -41,9 +41,9 @@ export interface Overdue {
 }
 
 /**
- * Computes when a priest counts as overdue. We may see nothing of a large answer until it is complete, so while one is
- * expected, every timeout is postponed. While a large request is being sent, only the status probe is postponed, since
- * the probe would queue behind it.
+ * Computes when a priest counts as overdue. Large transfers postpone that:
+ * - While a large answer is expected, all timeouts are postponed, since we may see nothing until it is complete.
+ * - While a large request is being sent, only the status probe is postponed, since the probe would queue behind it.
  * @param isSilent whether a probe is unanswered, so that a reply is expected even without pending calls
  */
 export function whenOverdue(waiting: Readonly<Waiting>, isSilent: boolean): Overdue {

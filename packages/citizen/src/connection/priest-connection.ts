@@ -69,7 +69,7 @@ export class PriestConnection implements Probed {
   readonly url: string
   /** The time from dialling to the welcome, including any time that this process was busy. */
   dialMs = 0
-  /** The lowest latency so far. Being a minimum, it is not skewed by a slow start. */
+  /** The lowest latency measured on this connection, ms. */
   answerMs = 0
   /** Whether the priest has answered anything since the citizen last tried to leave it. */
   hasHelped = false
@@ -96,12 +96,12 @@ export class PriestConnection implements Probed {
   #parliament: string | null
   #writeCount = 0
   /**
-   * How many extra ms of silence are allowed before the priest is probed. Each call states what it can tolerate, and
-   * the smallest value applies, until that call's reply is due (`#slackUntil`).
+   * How many extra ms the priest may be silent before it is probed. Each request says how much it tolerates, and the
+   * smallest value wins. That value holds until `#slackUntil`, when its request's reply is due.
    */
   #slackMs = 0
   #slackUntil = Number.NEGATIVE_INFINITY
-  /** How many calls in flight are extending the timeouts of the others. */
+  /** How many calls in flight expect a large answer, and so extend the timeouts of the other calls. */
   #extendingCalls = 0
   #majorityCallsUntil = Number.NEGATIVE_INFINITY
   #probe: Probe | null = null
@@ -194,8 +194,8 @@ export class PriestConnection implements Probed {
 
   /**
    * Starts timing the priest's silence, since a reply is expected.
-   * @param slackMs the extra silence that this request can tolerate
-   * @param replyDueAt until this time, a more tolerant request cannot raise that allowance
+   * @param slackMs how many extra ms of silence this request tolerates before the priest is probed
+   * @param replyDueAt until when `slackMs` holds. Before then, later requests can only lower it.
    */
   expectReply(slackMs: number, now = this.#clock.now(), replyDueAt = now): void {
     if (
@@ -255,9 +255,9 @@ export class PriestConnection implements Probed {
   }
 
   /**
-   * Extends the timeouts of all calls until `until`, whichever of them end meanwhile. A retry on the same connection
-   * needs this: the answer to the first attempt may settle the call, while the large answer to the second still blocks
-   * the connection.
+   * Extends the timeouts of all calls until `until`, even if the call that asked for this ends sooner. That is needed
+   * when a call is retried on the same connection. The first answer settles the call, but the second, equally large one
+   * still blocks the connection.
    */
   extendTimeouts(until: number): void {
     this.#waiting.extendedUntil = Math.max(this.#waiting.extendedUntil, until)
@@ -425,7 +425,10 @@ export class PriestConnection implements Probed {
   }
 }
 
-/** Rewrites a priest's advice to use a command-line flag, which a program does not have, into the library's option. */
+/**
+ * Adapts a priest's error message for a library user. The priest recommends a command-line flag, so replace that with
+ * the option `secret`.
+ */
 const withOption = (message: string): string =>
   message.replace(FROZEN_TEXTS['secret-flag'], 'give the option `secret` if the priests have one, and only then')
 

@@ -12,7 +12,7 @@ export interface SearchOptions extends Environment {
   readonly times: Times
   /** Returns a random number in [0, 1). */
   readonly chance: () => number
-  /** A number in [0, 1) that picks the configured address that starts each round, and the first DNS record to try. */
+  /** A random number in [0, 1). It picks which configured address to try first in each round, and which DNS record. */
   readonly first: number
   readonly book: AddressBook
   /** Whether to use addresses learnt from priests besides the configured ones. */
@@ -37,24 +37,27 @@ export class PriestSearch {
   #errors: Map<string, ParliamentError> | null = new Map()
   /** Rounds since a priest last answered a request. */
   #failedRounds = 0
-  /** The last connection that completed its handshake, and the dial time of the one before. */
+  /**
+   * The last connection that completed its handshake. `earlierMs` is how long the connection before it took to open.
+   */
   #found: { readonly connection: PriestConnection; readonly earlierMs: number } | null = null
   #roundsSinceFound = 0
   #wasWelcome = false
   #lastError: ParliamentError | null = null
   /**
-   * The latest refusal by a priest (wrong secret or wrong parliament). `since` is when the refusals began; a round
-   * without one, or a successful handshake, clears this field.
+   * The latest refusal by a priest (wrong secret or wrong parliament), and when the refusals began. Cleared by a
+   * successful handshake, or by a round of dials without a refusal.
    */
   #refusal: { readonly why: ParliamentError; readonly since: number } | null = null
   /** The last TLS or unknown-secret failure. Cleared when that address fails differently or any handshake succeeds. */
   #obstacle: { readonly url: string; readonly why: ParliamentError } | null = null
   /**
-   * The address of a probable load balancer: a configured address that worked last, but that no priest advertises as
-   * its own. Behind a balancer, the advertised addresses are often unreachable, and each costs a timeout.
+   * The configured address that worked last, if no priest advertises it as its own. It is then probably a load
+   * balancer.
    *
-   * So the balancer gets an extra try before the next advertised address (`#isFrontDue`). That happens after an
-   * advertised address has failed, and after leaving a working connection through the balancer.
+   * Priests behind a balancer often advertise addresses that this client cannot reach, and each costs a timeout. So the
+   * search retries the balancer before it dials the next advertised address. `#isFrontDue` marks that this retry is
+   * due.
    */
   #front: string | null = null
   #isFrontDue = false
@@ -103,9 +106,8 @@ export class PriestSearch {
 
   /**
    * Returns the first address to try when the priest at `from` cannot serve.
-   * @param lacksPresident whether the president has probably failed. Dialling it would then cost a timeout, so if its
-   * address is next, that one is skipped. It is skipped only once, since the president may be the only priest that can
-   * serve.
+   * @param lacksPresident whether the president has probably failed. If so, its address is skipped, to save a timeout.
+   * Later tries include it again, since no other priest may be able to serve.
    */
   firstInsteadOf(from: PriestConnection, lacksPresident: boolean): string {
     this.leave(from)
@@ -129,9 +131,9 @@ export class PriestSearch {
   }
 
   /**
-   * Returns the addresses at which other priests may be found. If several priests share `from.url`, as behind a load
-   * balancer, each dial reaches a random one. That address is then listed twice per other priest, to improve the odds
-   * of reaching each.
+   * Returns the addresses at which priests other than `from` may be found. If `from.url` is shared, as with a load
+   * balancer, each dial of it reaches a random priest. It is then listed twice for each other priest, to improve the
+   * odds of reaching them all.
    */
   elsewhere(from: PriestConnection | null): string[] {
     const { book } = this.#options
@@ -145,7 +147,10 @@ export class PriestSearch {
     return this.#dial(url, this.#options.book.parliamentOf(url), this.#connectMs + Math.floor(slackMs / 2))
   }
 
-  /** Returns the president's address, or null if it is unknown or `from` may already lead there. */
+  /**
+   * Returns the president's address. Returns null if it is unknown, or if `from` is connected to that address or to the
+   * president.
+   */
   presidentUrl(from: PriestConnection): string | null {
     const { book } = this.#options
     const named = from.president === null || from.presides ? undefined : from.welcome.priests[from.president]
@@ -171,8 +176,8 @@ export class PriestSearch {
   learnFrom({ url, parliament, welcome: { priests, president } }: PriestConnection): void {
     const { learn, book } = this.#options
     if (!learn || parliament === null) return
-    // The address book keeps only `LEARNT_MAX` addresses, and an older release may list many former priests, so put the
-    // president first.
+    // The address book keeps only the first `LEARNT_MAX` addresses. A priest of an older release may list more,
+    // including former priests. Put the president first, so that it is not cut off.
     const first = president === null ? undefined : priests[president]
     const all = Object.values(priests)
     this.#front = book.isGiven(url) && !all.some((named) => book.dialledAs(named) === url) ? url : null
@@ -216,9 +221,10 @@ export class PriestSearch {
   }
 
   /**
-   * The connect timeout: twice the usual dial time, doubled after each failed round. One slow dial may be a fluke, so
-   * it raises the usual time only if replies on that connection are slow too. Two slow dials in a row always raise it,
-   * as with a slow DNS server.
+   * The connect timeout: twice the usual dial time, doubled after each failed round.
+   *
+   * The usual time is that of the faster of the last two dials, since one slow dial may be a fluke. A slow last dial
+   * does count if replies on its connection are slow too (`welcomeMs`).
    */
   get #connectMs(): number {
     const { connectMsMin, connectMsMax } = this.#options.times
@@ -234,9 +240,9 @@ export class PriestSearch {
   }
 
   /**
-   * Detects a restore, if `followRestore` is set. When a configured address answers as another parliament, forgets the
-   * old parliament and returns true. Addresses learnt from priests do not count: from this network, they may lead to an
-   * unrelated parliament.
+   * With `followRestore`, detects that the parliament was restored from a backup: a configured address now answers as
+   * another parliament. If so, forgets the old parliament and returns true. Learnt addresses are ignored, since on the
+   * client's network they may belong to an unrelated parliament.
    */
   #followsRestore(errors: ReadonlyMap<string, ParliamentError>): boolean {
     const { followRestore, book, lastSeen } = this.#options
@@ -251,9 +257,11 @@ export class PriestSearch {
   }
 
   /**
-   * Returns the error that should end the search, or null. A refusal (wrong secret or wrong parliament) ends it
-   * immediately if all addresses refuse, or if no handshake has ever succeeded. Otherwise the refusal must persist for
-   * `refusedMs`: the addresses that did not answer may be our own priests, restarting.
+   * Returns the error that should end the search, or null to keep trying.
+   *
+   * A wrong secret or wrong parliament ends the search at once if all addresses report it, or if the citizen has never
+   * connected. Otherwise it must persist for `refusedMs`, since the silent addresses may be our own priests,
+   * restarting.
    */
   #reasonToGiveUp(errors: readonly ParliamentError[]): ParliamentError | null {
     const { clock, lastSeen, times } = this.#options
@@ -268,15 +276,16 @@ export class PriestSearch {
       if (saidByAll(why.code) === null && now - since < times.refusedMs) return null
       return why.code === 'WRONG_PARLIAMENT' ? new ParliamentError(why.code, `${why.message}.${AFTER_RESET}`) : why
     }
-    // TLS errors are final only if the citizen has never connected; otherwise somebody may be replacing the
-    // certificates.
+    // Give up on TLS errors only if the citizen has never connected. If it has, the certificates may just be in the
+    // middle of a replacement.
     if (!this.#wasWelcome && errors.length > 0 && errors.every(isOfTls)) return this.lastError
     const full = this.#failedRounds < FULL_ROUNDS ? null : saidByAll('OVERLOADED')
     return full === null ? saidByAll('BAD_REQUEST') : fullError(full)
   }
 
   /**
-   * @param parliament the parliament that the priest must belong to; null accepts any, until the citizen's first answer
+   * @param parliament the parliament that the priest must belong to; null accepts any. Ignored once the citizen knows
+   * its own parliament, which is then required
    */
   #dial(url: string, parliament: string | null, connectMs: number): PriestConnection {
     const { times } = this.#options

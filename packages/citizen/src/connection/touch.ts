@@ -6,8 +6,7 @@ import type { Times } from '../scaled-timeouts.js'
 export type TouchListener = (inTouch: boolean, reason: ParliamentError | null) => void
 
 /**
- * Proof of freshness from a majority's answer to call `id`: at `asOf`, when the call was made, no decree after `decree`
- * had passed.
+ * What a majority's answer to call `id` proves: when the call was made (`asOf`), no decree after `decree` had passed.
  */
 export interface Confirmation {
   readonly id: number
@@ -29,11 +28,11 @@ export interface TouchOwner {
 }
 
 /**
- * Detects outages by tracking when a majority last answered. Answers to the program's own calls count. After half of
- * `inTouchMs` without an answer, it sends a check (a linearizable read). The other half leaves time for an election or
- * a change of priest.
+ * Detects outages by tracking when a majority last answered any call. After half of `inTouchMs` without an answer, it
+ * sends a check (a linearizable read). If the other half also goes by, it reports an outage. That leaves time for an
+ * election or a change of priest.
  *
- * It sets no timer and sends nothing unless the program watches, uses `inTouch` or `onTouch`, or calls with `failFast`.
+ * It stays idle unless the program uses watches, `inTouch`, `onTouch` or `failFast`.
  */
 export class Touch {
   /** How many extra ms a liveness check or lease renewal may wait for a slow priest. */
@@ -50,10 +49,13 @@ export class Touch {
   #outage: { readonly why: ParliamentError; readonly at: Moment } | null = null
   /** Whether the program has used `inTouch` or `onTouch`, so that `#state` must stay current even without calls. */
   #isObserved = false
-  /** Whether the program uses `failFast`, and if so, whether a majority has answered since its last such call. */
+  /**
+   * Tracks calls with `failFast`: `unused` until the first one, `awaited` after each, and `answered` once a majority
+   * has answered since.
+   */
   #failFast: 'unused' | 'awaited' | 'answered' = 'unused'
   #latest: Confirmation | null = null
-  /** When a majority last answered, or else when `#alarm` was started. Null while `#alarm` is idle. */
+  /** When a majority last answered, or when monitoring began if none has since. Null while monitoring is idle. */
   #quietSince: number | null = null
   #everyMs: number
   /** The liveness check in flight. If it is still unanswered at `until`, that may count as an outage. */
@@ -106,8 +108,8 @@ export class Touch {
   /**
    * Adapts the liveness checks to how long the last one took. After a slow check, the next starts earlier and waits
    * longer.
-   * @param paceMs the check interval that an overloaded priest asks for, or null. Such a priest also gets the most time
-   * to answer, since probes and reconnects from thousands of clients would keep it from recovering.
+   * @param paceMs the check interval that an overloaded priest asks for, or null. Such a priest gets the longest
+   * timeout. Otherwise thousands of clients would probe it and reconnect, adding to its load.
    */
   paced(tookMs: number, paceMs: number | null): void {
     const { inTouchMs, firstTimeoutMs } = this.#times
@@ -117,7 +119,10 @@ export class Touch {
     this.#everyMs = Math.min(inTouchMs - mostMs, Math.max(firstTimeoutMs, paceMs ?? inTouchMs / 2 - tookMs))
   }
 
-  /** Records that a call which needs a majority has timed out after `waitedMs`. */
+  /**
+   * Records that a call which needs a majority has timed out after `waitedMs`. If no liveness checks are running, a
+   * long enough wait counts as an outage.
+   */
   missed(id: number, waitedMs: number, why: ParliamentError): void {
     const isAway = why.code === 'UNREACHABLE' || why.code === 'NO_PRESIDENT' || why.code === 'NO_MAJORITY'
     if (isAway && this.#quietSince === null && id > (this.#latest?.id ?? 0) && waitedMs >= this.#times.inTouchMs)
@@ -146,8 +151,8 @@ export class Touch {
   }
 
   /**
-   * Returns the cause of the outage if it was observed recently. An older one may have ended unnoticed while the
-   * process was frozen or `#alarm` was idle.
+   * Returns the cause of the current outage, or null. An outage that was not observed recently is ignored: it may have
+   * ended while this process was frozen or not checking.
    */
   #knownOutage(): ParliamentError | null {
     const ms = this.#quietSince === null ? this.#times.firstTimeoutMs : this.#times.inTouchMs
@@ -176,11 +181,12 @@ export class Touch {
       this.#quietSince = null
       return
     }
-    // Cap the delay: timers stop while the machine sleeps, and a check is due soon after it wakes.
+    // Sleep in short steps. Timers stop while the machine is suspended, so one long timer would delay the check after
+    // it resumes.
     if (this.#check === null && now < dueAt) return this.#alarm.setBy(Math.min(dueAt, now + firstTimeoutMs))
     const until = now + inTouchMs - this.#everyMs
     this.#check ??= { why: this.#owner.check((error) => this.#checked(error)), until }
-    // A late timer means that this process was paused, not that the parliament is down, so extend the check.
+    // If this timer fired late, our own process was paused. Give the check more time instead of reporting an outage.
     if (now - setTo > firstTimeoutMs) this.#check.until = until
     const awayAt = Math.max(quietSince + inTouchMs, this.#check.until)
     this.#alarm.setBy(Math.min(now + firstTimeoutMs, now < awayAt ? awayAt : Number.POSITIVE_INFINITY))
@@ -220,7 +226,7 @@ export class Touch {
 }
 
 /**
- * Runs `call` in a microtask. If run directly, it could change the set of pending calls while we iterate over it, or
- * end that iteration by throwing.
+ * Runs `call` in a microtask. The caller may be iterating over the pending calls, and a direct call could change that
+ * set or throw.
  */
 const soon = (call: () => void): void => inBackground(() => void Promise.resolve().then(call))

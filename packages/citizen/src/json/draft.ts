@@ -4,30 +4,33 @@ import { groupBy, type Origin, shapeBelow } from './origins.js'
 export type Path = readonly (string | number)[]
 
 /**
- * A part of the value that `update`'s function returned unchanged, but that the schema had converted when reading it,
- * such as a string to a `Date`. It must read the same after the write.
+ * A part of a value that the schema converted on reading (say, a string to a `Date`), and that `update`'s function
+ * returned unchanged. It must decode to the same thing after the write.
  */
 export interface Untouched {
   readonly path: Path
   readonly shape: string
   readonly print: string
   /**
-   * The stored part that this came from. If that is unknown, we can check how the part reads back, but cannot write its
-   * stored form.
+   * The part of the stored JSON that this came from. Without it, the part can only be written as the function returned
+   * it.
    */
   readonly origin?: Origin | undefined
 }
 
 /**
- * Which stored parts to use when writing the result of `update`'s function. Both sets hold shapes (paths without array
- * indexes).
+ * Which parts of the old stored JSON to reuse when writing the result of `update`'s function. Both sets hold shapes
+ * (paths without array indexes).
  */
 export interface Choice {
-  /** Stored fields that the function never saw, and that are copied into the result. */
+  /**
+   * Stored fields that the schema hid from the function, and that should be copied into the result so that they are not
+   * lost.
+   */
   readonly carried: ReadonlySet<string>
   /**
-   * Parts that the function left unchanged, and that are written in their stored form instead of as the schema's
-   * output.
+   * Parts that the function left unchanged, and that should be written exactly as they were stored. For example, write
+   * the stored string, not the `Date` that the schema made of it.
    */
   readonly restored: ReadonlySet<string>
 }
@@ -44,13 +47,14 @@ export class Draft {
    */
   readonly missing = new Set<string>()
   /**
-   * Hidden stored fields that cannot be copied into the result. The function returned an object that may be a copy of
-   * the one that had the field, but we cannot be sure. Maps each field's shape to the returned object's path.
+   * Stored fields that the schema hid from the function, and that have no certain place in the result. For example, the
+   * function replaced an array item with what may be a copy of it. Maps each field's shape to the path of that possible
+   * copy.
    */
   readonly homeless = new Map<string, Path>()
   /**
-   * The path of an array that the function changed without seeing all its items, because the schema hid some. Writing
-   * it would lose them.
+   * The path of an array that the function changed, although the schema had hidden some of its stored items. Writing
+   * the array would lose those items.
    */
   partialList: Path | null = null
   readonly #byIdentity = new Map<unknown, Origin>()
@@ -61,8 +65,8 @@ export class Draft {
   readonly #traced = new Set<Origin>()
   readonly #parents = new Set<unknown>()
   /**
-   * Returned objects that could not be traced to a stored part. Each is either new or a modified copy. `near` lists the
-   * stored parts that it was most likely copied from.
+   * Objects in the function's result that match no part of the stored value. Each is either new, or a modified copy
+   * such as `{ ...item, done: true }`. `near` lists its most likely originals.
    */
   readonly #strangers: { value: unknown; path: Path; near: readonly Origin[] }[] = []
 
@@ -76,8 +80,9 @@ export class Draft {
   }
 
   /**
-   * Finds the stored part that the returned `value` came from: by object identity, or else by its position (`atPlace`).
-   * Returns a function that builds the value to store.
+   * Finds the stored part that `value`, a part of the function's result, came from. It matches by object identity, and
+   * falls back to `atPlace`, the stored part at the same position.
+   * @returns a function that builds the value to store
    */
   #trace(value: unknown, atPlace: Origin | undefined, path: Path, near: readonly Origin[] = NONE): Writer {
     // Too deep or cyclic: `exactJson` rejects that later with its own message.
@@ -87,9 +92,9 @@ export class Draft {
     let suspects = near
     if (origin !== undefined) {
       const hasMoved = origin.seen !== value && isFields(origin.seen) && this.#returned.has(origin.seen)
-      // Some array items were matched to stored ones only by position (`isGuessed`). If the function returns such an
-      // item whole, the guess can be checked later. If it moved a part out of the item, the guess cannot be checked, so
-      // treat that part's origin as unknown.
+      // `isGuessed` means that an array item was paired with its stored form only by position. That guess can be
+      // verified later only for the whole item. So if the function moved a part out of the item, treat that part's
+      // origin as unknown.
       const isTakenOut = origin !== atPlace && origin.peers === null
       if (isSame ? origin.isGuessed && isTakenOut : hasMoved || origin.isGuessed)
         [origin, suspects] = [undefined, [origin]]
@@ -134,8 +139,8 @@ export class Draft {
     const writers = namesOf(value).map((name): [string, Writer] => {
       const [field, atPlace] = [value[name], origin?.fields.get(name)]
       const print = isFields(field) && replaced.size > 1 ? fingerprint(field) : ''
-      // This field now equals the old value of another field. The function may have swapped copies of the two, so the
-      // name does not tell where the value came from.
+      // Detect swapped fields, as in `{ a: { ...old.b }, b: { ...old.a } }`. Such a value did not come from the stored
+      // field of the same name.
       const isSwapped = atPlace !== undefined && print !== atPlace.seenPrint && replaced.has(print)
       return [name, this.#trace(field, isSwapped ? undefined : atPlace, [...path, name], isSwapped ? [atPlace] : NONE)]
     })
@@ -148,8 +153,8 @@ export class Draft {
   }
 
   /**
-   * Matches a returned array's items to the stored ones, by identity or by their whole content. Indexes are not used,
-   * since the function may have moved items.
+   * Matches the items of an array that the function returned to the stored items, by object identity or by equal
+   * content. Indexes are not used, since the function may have moved items.
    */
   #traceItems(list: unknown[], origin: Origin | undefined, path: Path, isSame: boolean): Writer {
     if (origin?.hidesItems) this.partialList = path
@@ -157,8 +162,9 @@ export class Draft {
     const seen = groupBy(free.toReversed(), ({ seenPrint }) => seenPrint)
     const stored = new Set(free.map(({ storedPrint }) => storedPrint))
     const prints = list.map((item) => fingerprint(item))
-    // A returned item may be in stored form (input) or as the schema converted it (output). Suppose the schema turned
-    // [1, 1000] into [1000, 1000000]. A returned 1000 could then be either, so decide by the form of the other items.
+    // The function may return items in stored form (the schema's input) or in converted form (its output). If the
+    // schema turned [1, 1000] into [1000, 1000000], a returned 1000 could be either. So see which form the unambiguous
+    // items have.
     const hasInput = prints.some((print) => stored.has(print) && !seen.has(print))
     const hasOutput = isSame || prints.some((print) => seen.has(print) && !stored.has(print))
     for (const [print, twins] of seen)
@@ -182,10 +188,10 @@ export class Draft {
   }
 
   /**
-   * Checks the returned objects that could not be traced, since they may be copies of stored ones. Each is compared
-   * with:
+   * A returned object with no known origin may be a modified copy of a stored one. Compares each such object with its
+   * likely originals:
    * - the stored parts that it replaced (`near`);
-   * - any stored object that is missing from the result, if the returned object has all of its fields.
+   * - stored objects that are missing from the result, and whose field names it all has.
    */
   #suspectCopies(root: Origin): void {
     for (const [near, strangers] of groupBy(this.#strangers, (stranger) => stranger.near))
@@ -200,15 +206,16 @@ export class Draft {
   }
 
   /**
-   * Assumes that the untraced objects in `strangers` are copies of the stored parts in `origins`. Records which stored
-   * data would then be lost or altered by writing them as they are.
+   * Assumes the worst: that `strangers`, returned objects of unknown origin, are copies of the stored parts `origins`.
+   * A copy would lack the fields that the schema hid, and its converted values would be converted again. Records both,
+   * so that the update can check them before writing.
    */
   #suspect(strangers: readonly { value: unknown; path: Path }[], origins: readonly Origin[]): void {
     if (strangers.length === 0 || origins.length === 0) return
     const [seen, stored] = [new Set<string>(), new Set<string>()]
     const unseen = new Map<string, string>()
-    // Among similar array items (`peers`), we may only have guessed which stored item produced which output. Trust
-    // their stored values only if `origins` has the whole group, since the pairing then does not matter.
+    // Similar array items (`peers`) may have been paired with the wrong stored items. So use their stored values only
+    // if `origins` includes the whole group: a mix-up within it is then harmless.
     const byPeers = groupBy(origins, ({ peers }) => peers)
     const isKnown = ({ isGuessed, peers }: Origin) => !isGuessed || byPeers.get(peers)?.length === peers?.length
     for (const origin of origins)
@@ -231,8 +238,9 @@ export class Draft {
       }
       for (const [shape, within] of unseen) if (!written.has(within)) this.homeless.set(shape, stranger.path)
     }
-    // These parts still hold the schema's output, so expect them to read back unchanged. The exception is a field whose
-    // values all equal stored ones too: the function has converted it back to the input form.
+    // `repeated` holds values that the function seems to have copied from the schema's output, so they must read back
+    // unchanged. Skip a field if all its values also occur in the stored JSON, since they are then already in stored
+    // form.
     for (const parts of groupBy(repeated, ({ shape }) => shape).values())
       if (!parts.every(({ isInputToo }) => isInputToo)) for (const { value, path } of parts) this.#expect(value, path)
   }

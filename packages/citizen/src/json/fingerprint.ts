@@ -18,8 +18,8 @@ export const DEPTH_MAX = 256
 let opaqueCount = 0
 
 /**
- * Returns a string that is equal for equal schema outputs, which may contain a `Date`, a `Map` or any other instance.
- * An object that exposes no state gets a unique string, so that a change to it is never overlooked.
+ * Returns a string for comparing values deeply, including `Date`, `Map` and other instances. An object with no visible
+ * state gets a new string each time, so it always counts as changed.
  */
 export function fingerprint(value: unknown, parents: unknown[] = []): string {
   if (typeof value === 'string') return `${value.length}"${value}`
@@ -51,8 +51,8 @@ function stateOf(instance: object): unknown {
 }
 
 /**
- * Compares `other` with `first`, ignoring the parts that a schema generates anew each time, such as ids and timestamps.
- * `again` is a second decoding of the same JSON as `first`, and reveals those parts by differing in them.
+ * Whether `other` equals `first`, ignoring parts that the schema generates on each decoding, such as random ids.
+ * @param again a second decoding of the same JSON as `first`. Wherever the two differ, the part is generated.
  */
 export function agrees(first: unknown, other: unknown, again: unknown): boolean {
   if (fingerprint(first) === fingerprint(again)) return fingerprint(first) === fingerprint(other)
@@ -62,7 +62,8 @@ export function agrees(first: unknown, other: unknown, again: unknown): boolean 
       other.length === first.length &&
       first.every((item, i) => agrees(item, other[i], again[i]))
     )
-  // An instance that differs on every decoding cannot be compared, so it is accepted only if it is a date.
+  // The schema generates this part anew on each decoding, so it cannot be compared. Accept it if it is a primitive or a
+  // date.
   if (!isFields(first)) return other !== undefined && (typeof first !== 'object' || 'getTime' in Object(first))
   return [...namesOf(first), ...namesOf(other)].every((name) =>
     agrees(fieldOf(first, name), fieldOf(other, name), fieldOf(again, name)),

@@ -62,9 +62,9 @@ export class JsonCodec<Output> {
   }
 
   /**
-   * Serializes `value` as given. The schema's output is not stored, since it may be neither JSON nor valid input. The
-   * resulting string is then validated as a reader would validate it. So it is sure to be readable, and later changes
-   * to `value` do not matter.
+   * Serializes `value`, and validates the resulting JSON as a reader would, so that it is sure to be readable. The JSON
+   * is made from `value` itself, because the schema's output may not be valid input. Later changes to `value` have no
+   * effect.
    */
   encode(key: string, value: unknown): Soon<Decoded<Output>> {
     return this.decode(key, jsonOf(key, value), 'The value for')
@@ -76,11 +76,11 @@ export class JsonCodec<Output> {
   }
 
   /**
-   * Whether `expected`, the `if` of a `cas`, matches the stored value. The caller may give it as it was written, or as
-   * the schema returned it.
+   * Whether `expected`, the `if` of a `cas`, matches the stored value. It matches if it equals the stored JSON, or the
+   * schema's output for that JSON.
    *
-   * The second form is rejected if it is ambiguous. Suppose a schema converts seconds to ms, so that a stored 5 is read
-   * as 5000. An expected 5000 could also mean 5000 seconds, so it does not match.
+   * An ambiguous match is refused. If the schema converts seconds to ms, a stored 5 is read as 5000. But an expected
+   * 5000 could also mean 5000 seconds.
    */
   async matches(key: string, stored: string, expected: string): Promise<boolean> {
     if (isSameJson(stored, expected)) return true
@@ -125,9 +125,9 @@ interface Zod4<Output> {
 }
 
 /**
- * Validates `value`, working around zod 4. Zod's `validate` first tries a schema synchronously, and drops the promise
- * of any async refinement. If that promise rejects, Node crashes. Zod's internal `run` drops no promise. We prefer it
- * to `safeParseAsync`, which would make every schema asynchronous.
+ * Validates `value`. Zod 4 needs a workaround: its `validate` ignores the promise of an async refinement, and Node
+ * crashes if that promise rejects. So call zod's internal `run` instead. The public `safeParseAsync` is safe too, but
+ * would make synchronous schemas asynchronous.
  */
 function validate<Output>(
   schema: StandardSchema<unknown, Output> & Zod4<Output>,

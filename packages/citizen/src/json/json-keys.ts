@@ -156,8 +156,8 @@ export class JsonKeys<Input, Output = Input> {
       const swap = (more?: object) =>
         cas(this.#parts.calls, whole, { ...plain, to, ...more } as CasChange, { ...rest, ...budget.rest() })
       let swapped = await swap()
-      // The law compares strings, so the same value fails to match if its JSON differs, as in property order. In that
-      // case, retry with the exact stored string.
+      // The law compares JSON as strings, so `{"a":1,"b":2}` does not match `{"b":2,"a":1}`. If the stored value is in
+      // fact the expected one, retry with the exact stored string.
       while (
         !swapped.ok &&
         swapped.value !== null &&

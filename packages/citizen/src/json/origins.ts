@@ -9,9 +9,9 @@ export const shapeBelow = (shape: string, step: string | number): string =>
 const NO_FIELDS: ReadonlyMap<string, Origin> = new Map()
 
 /**
- * Pairs a part of a stored value (`stored`) with the schema's output for it (`seen`). Either is undefined if the part
- * exists only on the other side. The pairs are recorded before `update`'s function runs, since it may mutate its
- * argument.
+ * Pairs a part of a stored value (`stored`) with the schema's output for that part (`seen`). `seen` is undefined if the
+ * schema strips the part, and `stored` if the schema adds it. Built before `update`'s function runs, since that
+ * function may mutate the output.
  */
 export class Origin {
   readonly stored: unknown
@@ -27,7 +27,7 @@ export class Origin {
   isReordered = false
   /** Whether `seen` was paired with `stored` only by array position, which is wrong if the schema sorts the array. */
   isGuessed = false
-  /** For an array item: the items that the pairing could not tell apart from this one, including itself. */
+  /** For an array item: all items, including this one, that look too alike to tell which stored item produced which. */
   peers: readonly Origin[] | null = null
 
   constructor(stored: unknown, seen: unknown, shape = '', parents: readonly unknown[] = []) {

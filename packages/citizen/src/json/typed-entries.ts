@@ -49,8 +49,9 @@ export class TypedReader<Value> {
   }
 
   /**
-   * Returns an event decoder for one mirror. It replaces an invalid value with the key's last valid one, even when the
-   * full state is resent. Unchanged JSON yields the same object, so the mirror sees no change.
+   * Returns an event decoder for one mirror. It remembers each key's last valid value, and substitutes it for an
+   * invalid one, even when the full state is resent. If a key's JSON is unchanged, it returns the same object, so the
+   * mirror reports no change.
    */
   forMirror(): (event: WatchEvent) => Promise<JsonEvent<Value>> {
     const good = new Map<string, Decoded<Value>>()

@@ -8,16 +8,19 @@ import { groupBy, isAmong, Origin, shapeBelow } from './origins.js'
 
 /** The maximum characters of JSON that one update decodes while probing which fields the schema ignores. */
 const PROBED_MAX = 32 * 1024 * 1024
-/** For longer values, yield to the event loop between steps, so that locks are still renewed. */
+/**
+ * For JSON longer than this, an update yields to the event loop between its steps. Otherwise it could delay lock
+ * renewals.
+ */
 const LARGE = 32 * 1024
 const COPY_ADVICE = 'Give the items of a list ids and change them in place, or replace the whole value with cas.'
 
 /**
  * Keeps a typed `update` from changing what its function has not touched. The function gets the schema's output, but
- * its result is stored as the schema's input. Written naively, fields that the schema strips would be lost, and
- * converted ones would be converted twice.
+ * its result is stored as the schema's input. Storing that result as it is could lose fields that the schema strips. It
+ * could also convert a value twice, such as seconds to ms.
  *
- * A Standard Schema can be neither inspected nor inverted, so this class tests each candidate encoding by decoding it.
+ * A Standard Schema cannot be inspected or inverted, so this class tests each candidate JSON by decoding it.
  */
 export class TypedUpdate<Output> {
   readonly #codec: JsonCodec<Output>
@@ -43,8 +46,8 @@ export class TypedUpdate<Output> {
     const merged = await this.#merge(result)
     const rounded = roundedIn(this.#text)
     if (rounded.size === 0) return merged
-    // Refuse only if a rounded integer came from the stored JSON. If the function itself returned that number, write
-    // it.
+    // `JSON.parse` rounded some large stored integers, so writing them back would corrupt them. Refuse that, except for
+    // numbers that the function returned itself.
     for (const { value } of partsOf(result)) rounded.delete(value)
     for (const { value, path } of partsOf(JSON.parse(merged.text)))
       if (rounded.has(value))
@@ -68,9 +71,9 @@ export class TypedUpdate<Output> {
           `may be a copy that would lose stored fields which the schema does not know. ${COPY_ADVICE}`,
         )
     if ([...draft.missing].every((shape) => carried.has(shape))) return await this.#write(draft, carried, true)
-    // Some stored fields are absent from the result, yet affect the schema's output. So the schema renames them, and
-    // the function saw them under other names. First try without these fields. If that fails, keep them, provided that
-    // the value then reads back as the function's result.
+    // The schema probably renames some stored fields: they affect its output, but their names are not in the result.
+    // First try writing without these fields. If that fails, write with them, and check that the value reads back as
+    // the function's result.
     return await this.#write(draft, carried, false).catch(async (error) => {
       const whole = await this.#write(draft, draft.missing, false).catch(() => null)
       if (whole === null || fingerprint(whole.value) !== fingerprint(result)) throw error
@@ -80,8 +83,8 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Returns those of the fields in `shapes` that the schema ignores. A field is ignored if the value decodes the same
-   * without it, so `update`'s function cannot have seen it.
+   * Returns those stored fields in `shapes` that the schema ignores, that is, the value decodes the same without them.
+   * It tests all at once, and bisects if that fails.
    */
   async #ignoredAmong(shapes: readonly string[]): Promise<readonly string[]> {
     if (shapes.length === 0) return []
@@ -96,12 +99,12 @@ export class TypedUpdate<Output> {
   }
 
   /**
-   * Encodes the function's result. A part that the function left unchanged can be written as it was returned, or in its
-   * stored form.
+   * Encodes the function's result. Each part that the function left unchanged can be written in two forms: as returned,
+   * or as it was stored.
    *
-   * At first, use as few stored forms as possible. For example, if a migrating schema got its old version number back,
-   * it would migrate the function's changes too. Afterwards, restore the other stored forms if the value still decodes
-   * the same.
+   * Start with the returned forms where possible, since a stored form can affect other parts. For example, an old
+   * `version` field would make a migrating schema migrate the new data again. Then switch to the stored forms if the
+   * value still decodes the same.
    * @param mayDerive whether an unchanged field may read differently, if the schema computes it from others
    */
   async #write(draft: Draft, carried: Choice['carried'], mayDerive: boolean): Promise<Decoded<Output>> {

@@ -21,8 +21,9 @@ export interface AtomicallyOptions extends WriteOptions {
 }
 
 /**
- * Errors that reject a transaction before its reads are validated. The function may have built a bad transaction only
- * because it saw inconsistent reads, so those are checked before the error is reported.
+ * Errors with which a transaction is refused before its reads are validated. Inconsistent reads may have led the
+ * function to build the bad transaction. So the reads are checked first, and a conflict causes a retry instead of the
+ * error.
  */
 const REFUSED_UNCHECKED: readonly ErrorCode[] = ['BAD_REQUEST', 'TOO_LARGE', 'FORBIDDEN']
 
@@ -47,8 +48,8 @@ export async function atomically<T>(
 }
 
 /**
- * One call of `atomically`. A citizen's calls that write the same key take turns, to avoid conflicts. This call's keys
- * are known only after its function has run once, so it joins their queues only then.
+ * One call of `atomically`. To avoid conflicts, a citizen's calls that write the same key wait in a queue for that key.
+ * This call joins the queues after the first run of its function, which reveals the keys.
  */
 class AtomicCall {
   readonly #parts: UpdateParts
@@ -57,18 +58,15 @@ class AtomicCall {
   readonly #plainReads: PlainReads
   #turn: Turn | undefined
   /**
-   * This call's place in a second queue, for calls that read a key with `citizen.get` instead of `tx.get`, and then
-   * write it.
+   * This call's place in an extra queue, used only for keys that the function read with `citizen.get` instead of
+   * `tx.get`.
    */
   #plainTurn: Turn | undefined
-  /**
-   * The keys that the function reads through `tx`, and for which the call has queued. It must wait for its turn at
-   * these. For keys read with `citizen.get`, it may give up waiting.
-   */
+  /** The keys that this call has queued for, without those that the function read with `citizen.get`. */
   #txKeys: readonly string[] = []
   /**
-   * Values that the next attempt can use without reading them again. Each is at least as recent as this call's own read
-   * of that key.
+   * Cached values that the next run of the function gets instead of reading the keys again. None is older than this
+   * call's own last read of its key.
    */
   #known: States = new Map()
   #longestRunMs = 0
@@ -87,7 +85,8 @@ class AtomicCall {
         const { attempt, ending } = await this.#attempt(work)
         const { reads, writes } = attempt
         if ('result' in ending && this.#turn === undefined) {
-          // Queue only for keys both read and written: calls that only read a key do not conflict.
+          // Wait in line only for keys that the function both reads and writes. Calls that only read a key do not
+          // conflict with each other.
           const replaced = [...reads.keys()].filter((key) => writes.has(key))
           if (replaced.length > 0) await this.#takeTurn(replaced, reads)
           if (replaced.length > 0 && changedKeys(reads, this.#known).length > 0) continue
@@ -113,12 +112,11 @@ class AtomicCall {
   }
 
   /**
-   * Returns how many more ms this call may spend on conflicts at keys that its function read with `citizen.get` instead
-   * of `tx.get`.
+   * Returns how many ms this call can spare for validating reads made with `citizen.get` instead of `tx.get`.
    *
-   * Checking such reads is optional, and must not make the call miss its deadline: a correct program may merely log the
-   * old value. Time is also reserved for the other calls queued at the same keys.
-   * @param turnMs how long to assume that each queued call takes, until that has been measured
+   * That validation is optional, since the program may only be logging the value. So it must leave enough time for this
+   * call's write, and for the other calls queued for the same keys.
+   * @param turnMs the assumed duration of each queued call, until that has been measured
    */
   #spareMs(turnMs = 0): number {
     const { turns, clock } = this.#parts
@@ -146,8 +144,8 @@ class AtomicCall {
       return { attempt, ending }
     } catch (error) {
       attempt.end(error)
-      // The function's reads have the same deadline as the function. If it timed out while waiting for a read, throw
-      // that read's error, which names the real cause.
+      // The function may have timed out because one of its reads did. If so, throw the read's error, which names the
+      // real cause.
       await Promise.all(underWay)
       throw error
     }
@@ -157,8 +155,8 @@ class AtomicCall {
   async #confirm<T>(attempt: Attempt, ending: Ending<T>): Promise<Ending<T> | null> {
     const { reads, writes } = attempt
     if ('error' in ending) {
-      // The function threw an unknown outcome, so a write that it made outside of `tx` may have passed. Do not run it
-      // again, which could repeat that write.
+      // The function threw an error with the outcome `unknown`, so a write that it made outside of `tx` may have
+      // passed. Do not retry, since that could repeat the write.
       if (ending.error instanceof ParliamentError && ending.error.outcome === 'unknown') return ending
       return wereTrueTogether(reads) || (await this.#pass(reads, NO_FENCE, [])) !== null ? ending : null
     }
@@ -208,9 +206,9 @@ class AtomicCall {
     await this.#readAnew(reads)
     const changed = changedKeys(reads, this.#known)
     const [key = reads.keys().next().value ?? ''] = changed
-    // If the conflict was at a key read with `citizen.get` instead of `tx.get`, this call may need many more runs. So
-    // it gives up its turn, and lets the queued calls go first. If it has no time to wait for them, it keeps its turn.
-    // The duration of its attempt is then recorded, as an estimate of how fast the queue moves.
+    // A conflict at a key read with `citizen.get` (not `tx.get`) may take many retries. If there is time to spare,
+    // leave the queue, so that the calls behind this one can go first. Otherwise stay in front, and record how long
+    // this attempt took, for estimates of the queue's speed.
     const isPlain = (each: string) => this.#plainReads.hasAdopted(each)
     const pauseMsMax = changed.some(isPlain) ? this.#spareMs(this.#longestRunMs) : Infinity
     const yields = changed.some(isPlain) && pauseMsMax > 0
@@ -220,7 +218,7 @@ class AtomicCall {
     if ((await this.#budget.collided(key, pauseMsMax)) === 'paused') await this.#readAnew(reads)
     const waitsFor = (each: string) => this.#turn?.latest(each) !== undefined
     // Also queue for changed keys that the function only reads. Otherwise this citizen's own updates could keep
-    // changing them, and starve this call.
+    // changing those keys, and this call would never commit.
     if (yields || !changed.every((each) => isPlain(each) || waitsFor(each)))
       await this.#takeTurn([...changed, ...[...reads.keys()].filter(waitsFor)], this.#known)
   }
@@ -228,8 +226,8 @@ class AtomicCall {
   /**
    * Waits until this call is first in the queues of `keys`.
    *
-   * Calls that read a key with `citizen.get` pass through a separate queue first, so only one of them at a time is in
-   * the key's main queue. This keeps them from delaying `update` and `tx.get`, which cannot skip the wait.
+   * Keys read with `citizen.get` have an extra queue in front of the main one. It admits one call at a time, so that
+   * such calls cannot fill the main queue and delay `update` and `tx.get`.
    * @param reads this call's latest reads, of all keys
    */
   async #takeTurn(keys: readonly string[], reads: States): Promise<void> {
@@ -253,8 +251,8 @@ class AtomicCall {
   }
 
   /**
-   * Waits until this call is first in the queues of `keys`, and refreshes `#known`. If all these keys were read with
-   * `citizen.get`, the wait is optional, and ends when the call has no more time to spare.
+   * Waits until this call is first in the queues of `keys`, and refreshes `#known`. If the function read all these keys
+   * with `citizen.get`, the call stops waiting when its deadline gets close.
    */
   async #awaitTurn(turn: Turn, keys: readonly string[]): Promise<void> {
     const reads = this.#known
@@ -264,9 +262,9 @@ class AtomicCall {
       const isPlain = keys.every((key) => this.#plainReads.hasAdopted(key))
       const cancel = isPlain ? this.#parts.clock.after(this.#spareMs(this.#longestRunMs), turn.leave) : undefined
       await this.#budget.awaitTurn(turn.begun, keys[0] ?? '').finally(cancel)
-      // The queues supply the latest values of `keys`. Any other key may have changed during the wait, so read again.
-      // That is unnecessary for a key read with `citizen.get` if the function will run again, since it then repeats
-      // that get.
+      // The calls ahead of us have reported the latest values of `keys`. Other keys may have changed during the wait,
+      // so read again if there are any. A key read with `citizen.get` does not count if the function will rerun and
+      // read it anyway.
       const runsAgain = changedKeys(reads, told()).length > 0
       const isUnknown = (key: string) => !keys.includes(key) && !(runsAgain && this.#plainReads.hasAdopted(key))
       if (turn.readsAnew || [...reads.keys()].some(isUnknown)) return await this.#readAnew(reads)
@@ -283,10 +281,11 @@ class AtomicCall {
 }
 
 /**
- * Whether all reads were certainly current at one common decree. If so, no further decree is needed to validate them.
+ * Whether there is one decree at which all these reads were current. If so, they are consistent, and need no further
+ * validation.
  *
- * A value was current from its version up to the decree of its read. A missing key is known to be missing only at its
- * read, since it may have existed just before. The reads agree if all these ranges overlap.
+ * For example, a value with version 5 that was read at decree 9 was current from 5 to 9. For a missing key, the range
+ * is only the decree of its read. All these ranges must overlap.
  */
 export function wereTrueTogether(reads: States): boolean {
   const earliest = Math.min(...[...reads.values()].map(({ decree }) => decree))

@@ -13,7 +13,10 @@ export type TxPutOptions = Omit<PutStep, 'put' | 'value'>
 
 /** The transaction passed to the function of `atomically`. It cannot be used after that function has ended. */
 export interface Tx<Input = string, Output = Input> {
-  /** Reads a key, and must be awaited. A value that this transaction has put has the `version` 0. */
+  /**
+   * Reads a key, and must be awaited. After a `put` of the key in this transaction, it returns that value with
+   * `version` 0.
+   */
   get(key: string): Promise<Stored<Output>>
   /** Buffers a write, which commits with all others after the function returns. */
   put(key: string, value: Input, options?: TxPutOptions): void
@@ -31,7 +34,10 @@ export interface TxCall {
   readonly ownSteps: number
   /** What the function was processing, such as ` for decree 7`. */
   readonly work?: string
-  /** Reports the first use of `tx` after the function has returned, since the program may swallow the thrown error. */
+  /**
+   * Reports that `tx` was used after the function returned. That use also throws, but the program may swallow the
+   * error.
+   */
   onLate(error: ParliamentError): void
 }
 
@@ -56,8 +62,8 @@ export class Attempt implements Tx {
   wrongValue: unknown = null
   #isOver = false
   /**
-   * Whether using `tx` after the function has returned should be reported to `onLate`. Only the first such use is
-   * reported, and only if the transaction can still commit.
+   * Whether the next use of `tx` is reported to `onLate`. Set when the function returns normally, and cleared after one
+   * report.
    */
   #reportsLateUse = false
   /** The error that ended the transaction while its function was still running. */
@@ -148,7 +154,8 @@ export class Attempt implements Tx {
     const got = this.#get(key).then(convert)
     // Avoid an unhandled rejection: `run` reports a get that was not awaited.
     if (!this.#isOver) got.catch(() => {})
-    // Trap `.value` on the promise: a function that forgot `await` would see undefined and assume a missing key.
+    // Detect a missing `await`, as in `tx.get(key).value`. Otherwise the function would see undefined, and assume that
+    // the key does not exist.
     const get = () => {
       this.#failure ??= { error: badRequest(`The value of ${quoted(key)} is used before it is read: await each get.`) }
     }
@@ -159,8 +166,8 @@ export class Attempt implements Tx {
   putLater(key: string, value: string | PromiseLike<string>, given: TxPutOptions = {}): void {
     const options = optionsMeant('put of atomically', given)
     const earlier = this.writes.get(key)
-    // Only a key's last put is sent. If this put has `keepTtl` and replaces an earlier one in the transaction, it must
-    // keep that put's TTL.
+    // Only a key's last put is sent. So after `put(key, a, { ttlMs })`, a `put(key, b, { keepTtl: true })` must take
+    // over the first put's TTL.
     const inherits = options?.keepTtl === true && options.ttlMs === undefined && earlier !== undefined
     const { ttlMs, keepTtl }: TxPutOptions = (inherits ? earlier : options) ?? {}
     const stepWith = (text: string): PutStep => {
@@ -224,7 +231,7 @@ export class Attempt implements Tx {
     return error
   }
 
-  /** Validates a put early, since the whole transaction's error would give only the step's index, not its key. */
+  /** Validates a put now, so that the error can name its key. An error at commit would give only the step's index. */
   #checkPut(key: string, value: string): void {
     try {
       encode(() => attachedPut(key, value), { key, value })

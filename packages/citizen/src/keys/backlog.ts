@@ -1,6 +1,6 @@
 /**
- * Statistics of the queue in which updates of one key take turns: how many calls are in it, and how long the finished
- * ones took since it was last empty.
+ * Statistics of one key's queue of updates. `calls` is its current length. The other fields describe the updates that
+ * have finished since it was last empty.
  */
 interface Demand {
   calls: number

@@ -7,8 +7,8 @@ import type { Stored } from '../calls/law-calls.js'
 /** The most updates in one chain. */
 const UPDATES_MAX = 32
 /**
- * The maximum total characters of the values in one pipeline of updates. If another client's write gets in first, all
- * of them were sent in vain.
+ * The maximum total characters of the values in one pipeline of updates. It limits the waste when another client writes
+ * the key first, which makes the whole pipeline fail.
  */
 const CHARS_MAX = 64 * 1024
 
@@ -46,8 +46,8 @@ export class SentWrite implements Basis {
   }
 
   /**
-   * Returns this write's sequence number, by which a later write in `session` can refer to it. If it was not sent in
-   * that session, returns 0, which matches no write.
+   * Returns this write's sequence number, so that a later write can be made conditional on it. If this write was not
+   * sent in `session`, returns 0, which makes that condition fail.
    */
   seqIn({ session }: PetitionId): number {
     return this.id?.session === session ? this.id.seq : 0
@@ -55,10 +55,10 @@ export class SentWrite implements Basis {
 }
 
 /**
- * A pipeline of updates, each building on the previous one's write. It starts at the head of a key's queue.
+ * A pipeline of updates of one key. Each update starts from the previous one's value before that write is answered.
  *
- * It accepts updates only until the first write is answered. Otherwise it could grow indefinitely and starve other
- * clients that write the key.
+ * The pipeline accepts new updates only until its first write is answered. Otherwise it could grow indefinitely, and
+ * starve other clients that write the key.
  */
 export class Chain<Member> {
   readonly #members: Set<Member>
@@ -66,7 +66,8 @@ export class Chain<Member> {
   #last: SentWrite
   #chars: number
   /**
-   * The update whose function is running. The next update needs its result, so none can join until it calls `handOn`.
+   * The update whose function is running. No other update can join meanwhile, since it would need that function's
+   * result.
    */
   #working: Member | null = null
 

@@ -16,9 +16,9 @@ export interface ExpireOptions extends WriteOptions {
 const FORM = 'write { ttlMs: 30_000 } with a time in ms, not in seconds, or { ttlMs: null } for a permanent key'
 
 /**
- * Used when a key without a TTL is to be made permanent. Below feature level 4, reads do not report leases, so a plain
- * write could remove the key's lease unnoticed. "Keep the TTL" has the same effect as a plain write here, but those
- * levels refuse it.
+ * The lifetime to write when making a key permanent that has no TTL anyway. "Keep the TTL" changes nothing for such a
+ * key, but is refused below feature level 4. That refusal is wanted: those levels do not report leases, so a plain
+ * write could silently remove one.
  */
 const STILL_PERMANENT: Lifetime = { kind: 'kept ttl', lease: undefined }
 
@@ -40,8 +40,8 @@ export async function expire(
   const turn = parts.turns.enter([key])
   try {
     if (!turn.hasBegun()) {
-      // Read once before waiting behind other updates of the key. During an outage this read fails with the real cause,
-      // whereas the wait would only time out.
+      // Read once before queueing behind other updates of the key. During an outage, this read fails with the real
+      // cause. Without it, the caller would only see a timeout in the queue.
       await read()
       await budget.awaitTurn(turn.begun, key)
     }

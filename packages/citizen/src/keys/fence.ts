@@ -30,7 +30,7 @@ type Held = { readonly held: string; readonly token: number }
 export const NO_FENCE: Fence = { conditions: [], lock: undefined }
 
 /**
- * Parses the option `lock`. A lock passed in place of the options counts too, since `put(key, value, lock)` compiles.
+ * Parses the option `lock`. Also accepts a lock in place of the options, as in `put(key, value, lock)`.
  * @throws ParliamentError BAD_REQUEST for a malformed lock. Ignoring it would let a program write after losing its
  * lock.
  */
@@ -47,7 +47,8 @@ export function fenceIn(options: WriteOptions): Fence {
 }
 
 /**
- * Returns a more helpful error for invalid `options` that hold a lock under a name other than `lock`; otherwise null.
+ * Explains options that hold a lock under the wrong name, such as `{ myLock }` for `{ lock: myLock }`. Returns null if
+ * they hold none.
  */
 export function misnamedLockIn(options: unknown): ParliamentError | null {
   const [name] = Object.entries(Object(options)).find(([, value]) => conditionsOf(value) !== null) ?? []
@@ -76,7 +77,10 @@ export function refuseFence(place: string, given: unknown, advice: string): void
   if (conditionsOf(Object(given).lock) !== null) throw badRequest(`${place} cannot check a lock: ${advice}.`)
 }
 
-/** Rejects a lock in any form, for a part of a write such as `tx.put`. @throws ParliamentError BAD_REQUEST */
+/**
+ * Rejects a lock given to a call that is only part of a write, such as `tx.put`.
+ * @throws ParliamentError BAD_REQUEST
+ */
 export function refuseLock(place: string, given: unknown, advice: string): void {
   const { lock, token } = Object(given)
   if (typeof token === 'number' || (conditionsOf(given) ?? conditionsOf(lock)) !== null)

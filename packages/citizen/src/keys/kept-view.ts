@@ -10,15 +10,15 @@ export interface View {
   readonly clock: Clock
   readonly ask: (question: () => Uint8Array, limits: CallOptions) => Promise<unknown>
   /**
-   * Builds the query that keeps the snapshot alive. It asks for the start of the list, since a query that reached the
-   * end would let the priest discard the snapshot.
+   * Builds a query that keeps the snapshot alive. It asks for the first key of the list, because the priest discards
+   * the snapshot once a query reaches the last.
    */
   readonly beginning: () => Uint8Array
   readonly isFirstPage: boolean
   readonly everyMs: number
   /**
-   * Whether a timer keeps the snapshot alive even while nothing is read. Only for readers that are sure to end their
-   * loop, since only that stops the timer.
+   * Whether a timer keeps the snapshot alive even while nothing is read. The reader must then end its loop, or the
+   * timer runs forever.
    */
   readonly isHeld?: boolean | undefined
 }
@@ -29,9 +29,9 @@ export interface View {
  */
 export function* keepingView<Item>(items: readonly Item[], view: View): Generator<Item> {
   const { clock, ask, everyMs, isHeld } = view
-  // When a priest has too many snapshots, it prefers to keep those that have served a second page. Many lists are
-  // abandoned in their first page, and should not get that preference. So during the first page, refresh with an empty
-  // question, which does not count as a page request.
+  // During the first page, refresh with an empty question, which the priest does not count as a page request. A priest
+  // with too many snapshots first drops those that have served only one page, since such lists are often abandoned. A
+  // real question would defeat that rule.
   const question = view.isFirstPage ? () => EMPTY_QUESTION : view.beginning
   let dueAt = clock.now() + everyMs
   function refreshIfDue(): void {

@@ -123,8 +123,8 @@ function rangeOf({ prefix, from, to }: KeyRange): ListRange {
 }
 
 /**
- * To resume after a key, programs append NUL to it and pass that as `from`. If the key has the maximum length, a priest
- * would reject this as too long. Returns the key in that case, and otherwise null.
+ * If `from` is a key of the maximum length followed by NUL, returns that key; otherwise null. Programs append NUL to
+ * resume a list after a key, but a priest would reject this `from` as too long.
  */
 function longestKeyBefore(from: unknown): string | null {
   const key = typeof from === 'string' && from.endsWith('\0') ? from.slice(0, -1) : ''
@@ -163,8 +163,8 @@ export interface ListReader {
 }
 
 /**
- * How often to refresh the priest's snapshot, which expires after a minute without requests. A refresh is cheap, so it
- * can be frequent. The reader may then spend nearly the whole minute on one entry.
+ * How often to refresh the priest's snapshot, which expires after a minute without requests. Refreshes happen only
+ * between entries, so a short interval leaves the reader nearly a minute for each entry.
  */
 const REFRESH_MS = 1_000
 

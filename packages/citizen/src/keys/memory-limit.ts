@@ -47,7 +47,8 @@ export async function limitPrefix(
     )
   } catch (error) {
     if (!(error instanceof ParliamentError) || error.outcome !== 'none' || error.code === 'ABORTED') throw error
-    // Add the prefix to the message: a priest that refuses because of the feature level has not parsed it.
+    // Add the prefix to the message. A priest whose feature level is too low refuses the request unparsed, so its own
+    // message cannot name the prefix.
     const message = `${error.message.replace(/\.$/, '')}. The limit of the prefix ${quoted(prefix)} was not changed.`
     throw new ParliamentError(error.code, message, 'none', { cause: error })
   }

@@ -9,8 +9,8 @@ import type { KeyState } from './turns.js'
 // that a plain get belongs to, so that the commit can validate that read too.
 
 /**
- * The maximum characters of values to remember from the `citizen.get` calls of one `atomically` function, which might
- * scan the whole store.
+ * The maximum characters of values that are remembered from the `citizen.get` calls of one `atomically` function.
+ * Without a limit, a function that scans the store would keep it all in memory.
  */
 const KEPT_CHARS_MAX = 16 * 1024 * 1024
 
@@ -50,8 +50,8 @@ interface Run {
 
 const storage = asyncStorage<Run | undefined>()
 /**
- * The fallback for platforms without `AsyncLocalStorage`: the `atomically` function that is running, known only until
- * its first `await`.
+ * The `atomically` function that is running synchronously right now. Used on platforms without `AsyncLocalStorage`,
+ * where a function cannot be tracked past its first `await`.
  */
 let beginning: Run | undefined
 const openCalls = new Set<PlainReads>()
@@ -75,8 +75,8 @@ export class PlainReads {
   static warned = { ofChecked: false, ofUncheckedAt: Number.NEGATIVE_INFINITY }
   readonly citizen: object
   /**
-   * The run of the enclosing `atomically`, if this call is nested. `close` clears it. Otherwise a job that starts its
-   * next call from inside the current one would keep all earlier runs in memory.
+   * The run of the enclosing `atomically`, if this call is nested. `close` clears it, to avoid a memory leak when each
+   * call starts the next from inside its function.
    */
   outer = currentRun()
   /**
@@ -97,7 +97,7 @@ export class PlainReads {
     return Boolean(this.#run?.gets)
   }
 
-  /** Whether the function's last run read this key with `citizen.get`, and that read was added to its transaction. */
+  /** Whether the transaction validates a `citizen.get` of this key, made by the function's last run. */
   hasAdopted(key: string): boolean {
     return this.#adopted.includes(key)
   }
@@ -183,9 +183,10 @@ export function noteGet<Got extends KeyState>(
 }
 
 /**
- * Records a write that an `atomically` function makes outside of `tx`, through any citizen. A `citizen.get` of that key
- * must then not be validated: the function's own write would cause a conflict on every retry. Without
- * `AsyncLocalStorage` the writer is unknown, so the write is recorded for all running functions.
+ * Records a write that an `atomically` function makes outside of `tx`. The commit then does not validate a
+ * `citizen.get` of that key. If it did, the function's own write would cause a conflict on every retry.
+ *
+ * Without `AsyncLocalStorage` the writer is unknown, so the write is recorded for all running functions.
  */
 export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
   if (openCalls.size === 0) return
@@ -201,8 +202,8 @@ export function noteWrite(name: string, kind: 'key' | 'prefix' = 'key'): void {
 export const outsideRuns = <T>(start: () => T): T => (openCalls.size === 0 ? start() : within(undefined, start))
 
 /**
- * Warns once about a `citizen.get` inside `atomically`, although this one was validated. Validation is skipped when a
- * call is short of time, so without a warning the mistake would pass tests and fail under load.
+ * Warns once that `citizen.get` was used inside `atomically`, even though the read was validated this time. Under load
+ * the validation may be skipped, so the program should be fixed.
  */
 function warnOfChecked(key: string): void {
   if (PlainReads.warned.ofChecked) return

@@ -10,8 +10,8 @@ import { transact } from './transactions.js'
 import { bodyOf, type Condition, PERMANENT, tryWrite, type Write } from './write.js'
 import { termsOf } from './write-options.js'
 
-// Calls that change more keys than fit in one decree. Each decree gets the full deadline, since no total suits both ten
-// keys and a million.
+// Calls that change more keys than fit in one decree. The deadline applies to each decree, not to the whole call, which
+// may change ten keys or a million.
 
 /** Options of `putAll`. */
 export interface PutAllOptions extends WriteOptions {
@@ -95,8 +95,8 @@ export async function writeAll(
     underWay.chars -= chars
     wake()
   }
-  // Write the oversized entry first. A parliament below feature level 8 refuses it, and the call should then fail
-  // before it has written any other key.
+  // `bulky` is an entry so large that a parliament below feature level 8 refuses it. Write it first, so that such a
+  // refusal leaves all other keys unwritten.
   if (bulky !== null) await write(...bulky)
   for (const [key, value] of all) {
     if (key === bulky?.[0]) continue
@@ -130,8 +130,8 @@ export function* pairsOf<Value>(entries: Iterable<readonly [string, Value]>): Ge
 }
 
 /**
- * Validates the entries. Duplicate keys are rejected, since concurrent writes may pass in any order. Also returns
- * `bulky`: the first entry that is too large for plain JSON, so that older priests cannot take it.
+ * Validates the entries. Duplicate keys are rejected, since concurrent writes may pass in any order.
+ * @returns all entries, and as `bulky` the first one that is too large for the plain JSON encoding of older priests
  */
 function checkedEntries(entries: Pairs, writeOf: (key: string, value: string) => Write) {
   let bulky: readonly [string, string] | null = null

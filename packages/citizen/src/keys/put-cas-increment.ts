@@ -8,7 +8,7 @@ import { type KeyTtl, type PutOptions, termsOf } from './write-options.js'
 
 // Calls that write one key. Each describes its write for write.ts, and shapes the result.
 
-/** What `cas` writes, and on which condition. `lease` means the same here as among the options. */
+/** What `cas` writes, and on which condition. `lease` may be given here or in the options. */
 export type CasChange<Value = string> = { readonly to: Value } & (
   | Exclude<CasCondition, { readonly if: string }>
   | { readonly if: Value }
@@ -31,7 +31,7 @@ export interface Incremented extends IncrementResult {
   readonly decree: number
 }
 
-/** The result of `cas`. `value` and `version` are those after the call: the new ones, or those that did not match. */
+/** The result of `cas`. `value` and `version` describe the key after the call, whether or not it was written. */
 export type Swapped<Value = string> = {
   /** The number of the decree. */
   readonly decree: number

@@ -16,8 +16,8 @@ const WAITS_UNTIL = 19 / 20
 /** The fraction of the deadline available for optional waits; the rest is for the write. */
 const SPARE_UNTIL = 2 / 3
 /**
- * A citizen's updates of one key run one at a time. If an update's function takes longer than this, the next update may
- * start, since the function may be hung or waiting for that very update.
+ * How long an update's function may hold up the next update of the same key. After this the next one starts anyway,
+ * since the function may be hung, or waiting for that next update.
  */
 export const TURN_MS = 1_000
 
@@ -42,8 +42,8 @@ export class TimeBudget {
   #key = ''
 
   /**
-   * @param slowedMs how far back, from the start of the call, a delay by the account's rate limit still counts as the
-   * cause of a timeout
+   * @param slowedMs a timeout is blamed on the account's rate limit if that limit delayed a write during the call, or
+   * up to this many ms before it
    */
   constructor(parts: BudgetParts, options: CallOptions = {}, slowedMs = 0) {
     const deadlineMs = parts.calls.deadlineMs(options.deadlineMs)
@@ -94,7 +94,10 @@ export class TimeBudget {
     if (this.#collisions > 0 && this.#parts.clock.now() >= this.#waitsUntil) throw this.#contentionError()
   }
 
-  /** Records a write conflict, and backs off before every second retry. The first retry is immediate. */
+  /**
+   * Records a write conflict, and waits before the retry. Retries alternate between immediate and delayed, starting
+   * with an immediate one.
+   */
   async collided(key: string, pauseMsMax = Infinity): Promise<'paused' | 'at once'> {
     const { clock, chance } = this.#parts
     this.#key = key

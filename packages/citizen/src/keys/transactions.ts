@@ -198,7 +198,7 @@ function checkedItem(place: string, item: unknown, fields: ItemFields, texts: Re
   const checked: Record<string, unknown> = {}
   for (const [name, value] of Object.entries(item)) {
     if (value === undefined) continue
-    // Ignoring an unknown field would change what the transaction means.
+    // Reject unknown fields: ignoring a misspelt one would change what the transaction does.
     if (!fields.has(name)) {
       if (fields === FIELDS.then) refuseCondition(place, name, value)
       throw badRequest(`${place} has "${name}", and may only have ${[...fields.keys()].join(', ')}.`)

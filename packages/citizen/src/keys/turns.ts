@@ -5,14 +5,14 @@ import { Chain, type KeyState, type SentWrite } from './chains.js'
 export type { KeyState }
 
 /**
- * Queued updates of a key normally reuse the previous one's result. One in this many reads the key instead, and that
- * short pause lets other citizens get a write in.
+ * Every fifth queued update reads its key instead of reusing the previous update's result. The read leaves a short gap
+ * in which other citizens can write the key.
  */
 const TURNS_PER_READ = 5
 
 /** A call's place in the queues of its keys. The call's turn begins when it is first in all of them. */
 export interface Turn {
-  /** Resolves when all earlier calls, or this call itself, have left the queues. */
+  /** Resolves when this call is first in all its queues, or has left them. */
   readonly begun: Promise<unknown>
   hasBegun(): boolean
   /** Whether the call should read its keys again when its turn begins. */
@@ -24,8 +24,8 @@ export interface Turn {
   /** Returns the latest state seen by any call in `key`'s queue. Starting from it saves a read. */
   latest(key: string): KeyState | undefined
   /**
-   * Starts a pipeline: the next updates may build on `write` before it is answered. Does nothing unless this call is
-   * first in the queue.
+   * Lets the next queued updates start from the value of `write` before it is answered (pipelining). Does nothing
+   * unless this call is first in the queue.
    */
   beginChain(key: string, write: SentWrite): void
   /**
@@ -50,7 +50,7 @@ interface Place {
   readonly begun: Promise<void>
   readonly begin: () => void
   readsAnew: boolean
-  /** Set while the call waits to join a pipeline of updates; called when it may. */
+  /** Set while the call waits to join a pipeline of updates. Called when it is admitted. */
   join: ((following: Following) => void) | null
 }
 
@@ -61,7 +61,7 @@ interface Queue {
   /** When the current turn began. */
   begunAt: number
   latest?: KeyState
-  /** The latest pipeline of updates, until all its members have left the queue. They are at the front of `places`. */
+  /** The current pipeline of updates, whose members are at the front of `places`. Null once they have all left. */
   chain: Chain<Place> | null
 }
 
@@ -157,8 +157,8 @@ export class Turns {
 }
 
 /**
- * Lets the next call in the queue join the pipeline of updates, if it is waiting to. Calls further back may not join,
- * so updates keep their order and none overtakes an `atomically`.
+ * Admits the next queued call to the key's pipeline of updates, if that call has asked to join. It never skips a call,
+ * so an update cannot overtake an earlier `atomically`, which does not join pipelines.
  */
 function extendChain(queue: Queue): void {
   const { chain, places } = queue

@@ -26,9 +26,11 @@ export type Updated<Value = string> = Stored<Value> & {
 /** Options of `update`. */
 export interface UpdateOptions extends PutOptions {
   /**
-   * Whether the key keeps its lease. By default the update removes the lease, so the key outlives the program that
-   * holds it. Node then warns once, unless you pass `false`. With `true`, the call rejects with `LEASE_ENDED` if the
-   * lease belongs to another account, or another entry of the rights file.
+   * Whether the key keeps its lease.
+   * - Not set: the lease is removed, so the key no longer ends with it. Node warns once.
+   * - `false`: the same, without the warning.
+   * - `true`: the lease is kept. If it belongs to another account, or another entry of the rights file, the call
+   *   rejects with `LEASE_ENDED`.
    */
   readonly keepLease?: boolean | undefined
 }
@@ -90,8 +92,8 @@ class UpdateCall {
   async run(): Promise<Updated> {
     const [turn, key] = [this.#turn, this.#key]
     try {
-      // Read immediately, even if this update must wait behind others. During an outage it then fails like any other
-      // call. The read also ensures that it never starts from a value that was already outdated when it was called.
+      // Read before waiting behind other updates of the key, for two reasons. During an outage, the read fails with the
+      // real cause. And the update cannot then start from a cached value that predates this call.
       const first = await this.#read()
       let hasFollowed = false
       while (!turn.hasBegun()) {
@@ -131,7 +133,8 @@ class UpdateCall {
   }
 
   /**
-   * Runs this update on the value of `predecessor`, the previous update's write, which may still be in flight.
+   * Runs this update on the value that the previous update (`predecessor`) is writing, without waiting for that write's
+   * answer.
    * @param first this call's initial read
    * @returns null if the update certainly had no effect, so that the function may run again
    */
@@ -142,8 +145,8 @@ class UpdateCall {
     else if (to !== null && predecessor.result === undefined && hasRoomFor(to))
       return await this.#writeAfter(predecessor, to, handOn)
     const old = await this.#budget.awaitTurn(predecessor.settled, this.#key)
-    // Retry if the predecessor's write failed. Also retry if this call's own read is newer and shows another version:
-    // the function then ran on an outdated value.
+    // The function ran on the predecessor's value. Retry if that value was never written, or if this call's own read
+    // shows that it had already been replaced.
     if (old === null || (first.decree > old.decree && first.version !== old.version)) return null
     if ('error' in ending) throw ending.error
     if (to === undefined) return await this.#unchanged(old)
@@ -196,12 +199,13 @@ class UpdateCall {
   /**
    * Writes `to` if `condition` holds.
    * @param sent receives the write's id and result
-   * @returns the key's new state; after a conflict it is valid only with `condition.tellsValue`
+   * @returns the key's state after the call. After a conflict, the state is meaningful only if `condition.tellsValue`
+   * is set.
    */
   async #write(old: Basis, to: string | null, condition: Condition, sent: SentWrite | null) {
     const [key, keepLease, lease] = [this.#key, this.#keepLease, this.#lease]
-    // With `keepLease`, ask to keep the TTL even if the key has none. Below feature level 4, reads do not report
-    // leases, so a plain write would drop the lease unnoticed. Those levels refuse a write that keeps the TTL.
+    // With `keepLease`, always ask to keep the TTL, so that a parliament below feature level 4 refuses the write. Such
+    // a parliament does not report leases, so the write would otherwise drop the lease silently.
     const keeps = old.ttlMs !== undefined || keepLease
     const lifetime: Lifetime = keeps
       ? { kind: 'kept ttl', lease: keepLease ? this.#lastRead.lease : lease }

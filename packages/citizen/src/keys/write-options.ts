@@ -22,22 +22,23 @@ export interface KeyTtl {
 }
 
 /**
- * How one write method treats each option. `drops` means that the option is ignored with a warning. Never give a
- * dropped option an effect later: programs reuse their lock options for writes, and the lock's `ttlMs` would then
- * delete their keys.
+ * How one write method treats each option. `drops` means that the option is ignored with a warning.
+ *
+ * A dropped option must stay dropped in later releases. For example, programs pass their lock options to writes too. If
+ * `ttlMs` began to take effect there, it would delete their keys.
  */
 interface Row {
   readonly lease: 'takes' | 'drops'
   /** `needs` means that the option is required. It may then be null, which makes the key permanent. */
   readonly ttlMs: 'takes' | 'takes without a lease' | 'needs' | 'drops'
   /**
-   * `refusesFor` is for options that describe only part of a call, such as those of `tx.put`. These take no lock,
-   * deadline or signal. The string is the advice in the error.
+   * Whether the call takes a lock. A call that is only part of a write, such as `tx.put`, takes no lock, deadline or
+   * signal. `refusesFor` is then the advice in the error for a lock.
    */
   readonly lock: 'takes' | { readonly refusesFor: string }
   /**
-   * The options that only this call has. A shared option may be listed too, to override how its misspellings are
-   * treated: `true` rejects them, and `'rare'` does not.
+   * The options that only this call has. `true` rejects likely misspellings of the name, and `'rare'` does not. A
+   * shared option may be listed to override that setting.
    */
   readonly own?: OptionNames
   /** The call to suggest when an option is dropped, with `?` in place of the option. */
@@ -137,8 +138,8 @@ export function termsOf(call: WriteCall, options: GivenOptions | undefined, othe
 }
 
 /**
- * If a lease was passed in place of the options, converts it to `{ lease }`. Otherwise the lease's own `ttlMs` field
- * would be read as the key's TTL, and delete the key while the lease is alive.
+ * Converts a lease that was passed in place of the options to `{ lease }`. Without this, the lease's `ttlMs` field
+ * would be read as the key's TTL, and the key would expire before the lease.
  * @throws ParliamentError BAD_REQUEST if the options are a transaction, a client, or a lease that this call would
  * ignore
  */

@@ -148,8 +148,8 @@ export function passWrite<Value extends NewValue, T>(
 }
 
 /**
- * Like `passWrite`, but allows a condition. Not `async`, which would cost an extra promise per key.
- * @param sent receives the id of a chained write
+ * Sends a write that may have a condition. Not `async`, which would cost an extra promise per key.
+ * @param sent receives the write's id, so that the next pipelined write can refer to it
  */
 export function tryWrite(
   calls: LawCalls,

@@ -10,8 +10,8 @@ const BACKLOG_CHARS = 4 * 1024 * 1024
 /**
  * A consumer's position: it has handled everything up to `cursor`, and `count` changes of the next decree.
  *
- * A nonzero count is stored as `CURSOR+COUNT`, which is deliberately not a valid cursor. A program that knows only
- * plain cursors then fails in `watch`, instead of handling those changes again.
+ * With a nonzero count it is stored as `CURSOR+COUNT`. `watch` deliberately rejects that form. Otherwise a program
+ * unaware of counts would handle those changes again.
  */
 export interface Progress {
   readonly cursor: string
@@ -36,7 +36,7 @@ export interface Batch {
 type Size = { readonly changes: number; readonly puts: number }
 
 export interface Room {
-  /** The normal size limit of a batch. It applies when decrees are combined, and when one is split. */
+  /** The normal size limit of a batch, whether it combines several decrees or is part of one. */
   readonly usual: Size
   /** A single decree up to this size is handled whole, even if it exceeds `usual`. */
   readonly whole: Size
@@ -45,7 +45,7 @@ export interface Room {
 /** Buffers a watch's events ahead of its consumer, so that waiting changes can be committed together. */
 export class Backlog {
   readonly #events: WatchEvent[] = []
-  /** How many changes of the first decree are handled. */
+  /** How many changes of the first buffered decree have already been handled. */
   #count: number
   readonly #size = { changes: 0, chars: 0 }
   #arrival = settleable()
@@ -90,7 +90,10 @@ export class Backlog {
     return { changes, progress: { cursor, count: 0 }, events }
   }
 
-  /** Discards consumed events. @param count how many changes of the following decree are handled */
+  /**
+   * Discards the first `events` events.
+   * @param count how many changes of the next decree have already been handled
+   */
   drop(events: number, count = this.#count): void {
     for (const event of this.#events.splice(0, events)) this.#weigh(event, -1)
     this.#count = count

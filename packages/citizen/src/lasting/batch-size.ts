@@ -13,14 +13,17 @@ interface Sample {
   readonly load: Load
 }
 
-/** The target fraction of a transaction's steps and bytes, with headroom since changes vary. */
+/**
+ * A batch aims to use this fraction of a transaction's limits on steps and bytes. The rest is headroom, since changes
+ * vary in cost.
+ */
 const FILLED = 0.7
 /** The maximum growth factor between batches, since a few changes predict little about the rest. */
 const GROWTH_MAX = 4
 
 /**
- * Sizes a consumer's batches, with one limit on all changes and another on puts alone. Handlers often skip deletions,
- * such as those of expired keys. A cheap batch of deletions therefore says little about how many puts fit.
+ * Sizes a consumer's batches. Puts have a limit of their own, because handlers often ignore deletions. With a single
+ * limit, a cheap batch of deletions would make the next batch of puts too large.
  */
 export class BatchSizes {
   readonly #changes = new BatchSize()
@@ -51,8 +54,8 @@ export class BatchSizes {
 }
 
 /**
- * Estimates how many changes a consumer should take in its next batch, from the measured load of earlier ones. Growing
- * until a batch fails would be simpler, but a failed batch is handled again, which repeats its side effects.
+ * Estimates how many changes a consumer should take in its next batch, from the measured load of earlier ones. It tries
+ * never to overshoot, because a failed batch is handled again, which repeats its side effects.
  */
 class BatchSize {
   #limit = 1
@@ -74,7 +77,8 @@ class BatchSize {
   passed(changes: number, load: Load): void {
     const last = { changes, load }
     if (changes >= this.#tooMany) this.#tooMany = Number.POSITIVE_INFINITY
-    // Try at least two changes: one alone cannot show whether its load is per change or per batch.
+    // Try at least two changes. With batches of one, we could never separate the cost per change from the fixed cost
+    // per batch.
     const least = Math.min(2, this.#tooMany - 1)
     const fitting = Math.max(least, Math.floor(Math.min(this.#reaching(last, 'steps'), this.#reaching(last, 'bytes'))))
     const inTime = Math.ceil(this.#reaching(last, 'time'))
@@ -99,8 +103,7 @@ class BatchSize {
     const proportional = (changes * aim) / used
     if (smallest === null || changes < 2 * smallest.changes) return proportional
     const ofEach = (used - smallest.load[measure]) / (changes - smallest.changes)
-    // Part of the load is a fixed cost per batch, which a smaller batch would not avoid. So apply the target fraction
-    // only to the capacity that remains.
+    // Subtract the fixed cost per batch, and aim to fill the fraction `aim` of the remaining capacity.
     const fixed = Math.min(used, Math.max(0, used - ofEach * changes))
     return fixed < 1 ? (changes * aim * (1 - fixed)) / (used - fixed) : proportional
   }

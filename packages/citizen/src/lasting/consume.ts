@@ -43,10 +43,11 @@ export interface ConsumeOptions extends LeadOptions {
 /** What `consume` returns. It settles when the call ends. */
 export interface Consuming extends Promise<void> {
   /**
-   * Resolves once the consumer's starting point is stored, even in an instance that is waiting for the lock. Every
-   * write that starts afterwards reaches `handle` in some instance, or is part of the state that `onGap` gets. If
-   * changes were lost and there is no `onGap`, that cannot be promised, so it stays pending. It rejects if the call
-   * ends first, which you may ignore.
+   * Resolves once the consumer's starting point is stored, even in an instance that is waiting for the lock. From then
+   * on no write is missed: some instance gets it through `handle` or `onGap`.
+   *
+   * It stays pending while changes are lost and there is no `onGap`. It rejects if the call ends first; you need not
+   * handle that.
    *
    * Like `end`, it is always present. It is optional only so that a subclass can omit it.
    */
@@ -60,8 +61,8 @@ export interface Consuming extends Promise<void> {
 }
 
 /**
- * A batch's target duration: at most `ms`, and at most the fraction `part` of the deadline and of the lock's TTL. The
- * TTL matters because `handle` may block the event loop, and with it the lock's renewal.
+ * A batch should take at most `ms`, and at most the fraction `part` of both the deadline and the lock's TTL. The TTL
+ * matters because the lock cannot be renewed while `handle` blocks the event loop.
  */
 const BATCH_TIME = { ms: 1_000, part: 1 / 8 }
 
@@ -147,8 +148,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
   whenAborted(signal, () => parts.end.consumers.delete(job))
   try {
     forget = claimInCitizen(parts, order, signal)
-    // Send the first read now, since it determines where a new consumer starts. `retrying` begins asynchronously, so
-    // the program's next write could get ahead of the read, and be skipped.
+    // Send the first read synchronously, since a new consumer starts at that read's decree. If it were left to
+    // `retrying`, the program's next write could overtake it, and the consumer would miss that write.
     const reads = [get(parts.calls, name, { signal, deadlineMs, failFast: false })]
     reads[0]?.catch(() => {})
     claim = claimInParliament(parts, order, lasting, checked.resolve).catch((error) => job.giveUp(error))
@@ -178,8 +179,8 @@ async function run(parts: Parts, job: Job, order: Order, options: ConsumeOptions
 }
 
 /**
- * Stores an initial cursor if there is none. `read` was linearizable, so every write begun after it comes after its
- * decree, and the consumer can start there.
+ * Stores an initial cursor at the decree of `read`, unless a cursor exists. `read` was linearizable, so the consumer
+ * misses no write that began after it.
  */
 async function storeStart({ calls, search }: Parts, name: string, read: Got, limits: AttemptLimits): Promise<void> {
   const start = { ifAbsent: true, to: cursorOf(search.lastSeen.parliament, read.decree) } as const

@@ -8,11 +8,11 @@ import type { Watched } from '../watches/watch.js'
 import type { Order } from './job.js'
 import { type AttemptLimits, type LastingOptions, retrying } from './retry-loop.js'
 
-// Detects two consumers that have the same name but consume different keys. They would share one cursor, and skip each
-// other's changes. This is detected only while both run. The cursor cannot record its keys, since released clients
-// depend on its format.
+// Detects two running consumers that have the same name but consume different keys. They would share one cursor, and
+// skip each other's changes. Storing the keys in the cursor would also catch stopped consumers, but released clients
+// depend on the cursor's format.
 
-/** Each running instance holds the shared lock `NAME#consumers`, with its keys as the value. */
+/** Each running consumer holds the shared lock `NAME#consumers`. The lock's value says which keys it consumes. */
 const SUFFIX = '#consumers'
 /** This many characters of a prefix always fit in a lock's value. */
 const SHOWN_MAX = 150
@@ -21,8 +21,9 @@ const SHOWN_MAX = 150
 const running = new WeakMap<Parts, Map<Order, AbortSignal>>()
 
 /**
- * Claims the consumer's name locally, which works at any feature level.
- * @returns a function that drops the claim
+ * Checks that no other consumer of this citizen uses the same name for different keys, and records this one. This check
+ * works at any feature level.
+ * @returns a function that removes the record
  * @throws ParliamentError BAD_REQUEST
  */
 export function claimInCitizen(parts: Parts, order: Order, signal: AbortSignal): () => void {
@@ -65,9 +66,9 @@ export async function claimInParliament(
       const earlier = (await lockStatus(calls, lock, limits)).holders.filter(({ token }) => token <= held.token)
       const other = earlier.findIndex((holder) => holder.value !== value)
       if (other === 0) return earlier[0]?.value
-      // The first holder consumes the same keys as we do, but a later holder does not. That holder will normally find
-      // the mismatch and leave. If the first holder leaves before then, it stays instead. So throw a transient error,
-      // and check again.
+      // The first holder consumes our keys, but another holder ahead of us does not. Normally that one notices the
+      // mismatch and leaves, but it stays if the first holder leaves sooner. So throw a transient error, to check again
+      // later.
       if (other > 0)
         throw new ParliamentError('LOCKED', `An instance for other keys also uses the name ${quoted(name)}.`)
       checked()
@@ -80,12 +81,13 @@ export async function claimInParliament(
       await held.release()
     }
   }
-  // After the first check, stay quiet: the consumer's own lock reports the same errors.
+  // Report errors only until the first check is done. Later ones would duplicate the errors of the consumer's main
+  // lock.
   const onError = (error: ParliamentError) => void (isChecked || listener(error))
   const theirs = await retrying(parts, { ...options, onError }, hold).catch((error) => {
     if (!(error instanceof ParliamentError)) throw error
-    // The shared lock cannot be taken, so go on without the check. Shared locks need feature level 4, and the lock's
-    // name may be too long. Any other error will also hit the consumer itself, and end it.
+    // Go on without the check if the shared lock is unavailable: the feature level may be below 4, or the lock's name
+    // too long. Other errors can be ignored here, since the consumer itself will fail with them too.
     checked()
   })
   await locks.whenLeft(lock, options.deadlineMs)

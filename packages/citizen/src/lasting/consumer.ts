@@ -28,8 +28,8 @@ import type { Job } from './job.js'
 import { lastingPauseMs, report } from './retry-loop.js'
 
 /**
- * If `handle` throws, the batch is retried in this many pieces to find the bad change. Bisecting would take fewer
- * decrees, but would repeat side effects many times.
+ * If `handle` throws, the batch is retried in this many pieces to find the bad change. Halving it repeatedly would take
+ * fewer decrees, but would run the handler on the same changes more often.
  */
 const PIECES = 32
 /**
@@ -51,9 +51,15 @@ export class Consumer {
     decree: 0,
     at: 0,
   }
-  /** The priest's ledger size, as first reported after the cursor moved. */
+  /**
+   * The priest's ledger size at the first status request after the cursor last moved. Used to measure the ledger's
+   * growth.
+   */
   #ledgerBytes: number | null = null
-  /** State of the search for a bad change: `left` changes are still suspect, and are handled `piece` at a time. */
+  /**
+   * Set while the consumer searches a failed batch for the bad change. `left` changes remain to be retried, in batches
+   * of `piece`.
+   */
   #suspects: { readonly piece: number; left: number } | null = null
   /** The keys of the latest conflict, and the time of the first conflict since the last commit. */
   #conflict: { readonly keys: readonly string[]; readonly since: number } | null = null
@@ -239,8 +245,8 @@ export class Consumer {
   }
 
   /**
-   * Reports that the consumer was stopped before it had committed a batch. If a lost lock or a fatal error stopped it,
-   * that is reported elsewhere.
+   * Reports that the consumer was stopped with a batch uncommitted. Stays silent after a lost lock or a fatal error,
+   * which are reported elsewhere.
    */
   #reportStop(first: Change, batch: Batch): void {
     const { order, lock } = this.#term
@@ -277,21 +283,21 @@ export class Consumer {
   }
 
   /**
-   * Whether the cursor is at risk of falling out of the priests' history. It should then advance to `seen`, although no
-   * consumed key has changed.
+   * Whether the cursor is so old that the priests may soon discard the history after it. If so, the caller advances it
+   * to decree `seen`.
    */
   async #isAgeing(seen: number): Promise<boolean> {
     const { parts, limits } = this.#term
     const { decree, at } = this.#stored
     if (seen <= decree) return false
     if (seen - decree > QUIET.decrees) return true
-    // Require at least two new decrees. One is always the write of the cursor itself, which alone is no reason to write
-    // it again.
+    // Writing the cursor is itself a decree, so require more than one new decree. Otherwise an idle consumer would
+    // rewrite its cursor forever.
     if (seen - decree > 1 && parts.clock.now() - at >= QUIET.ms) return true
     const { ledgerBytes, snapshot } = await parts.calls.status(limits)
     this.#ledgerBytes ??= ledgerBytes
-    // The history is truncated only at a snapshot, so a cursor after the latest one is safe however large the ledger
-    // is.
+    // Priests discard history only up to a snapshot. So the cursor is at risk if a snapshot has passed it, or if the
+    // ledger has grown enough that one may soon.
     return (snapshot?.decree ?? 0) > decree || Math.abs(ledgerBytes - this.#ledgerBytes) >= QUIET.bytes
   }
 }

@@ -18,7 +18,7 @@ import { type AttemptLimits, lastingPauseMs, report } from './retry-loop.js'
 
 /** Each commit checks the lock, and reads and writes the cursor. */
 const OWN_STEPS = 3
-/** A handler that runs for this many deadlines loses the lock. */
+/** If a handler runs this many times longer than the deadline, the consumer gives up its lock. */
 const HUNG_AFTER = 2
 
 /** A consumer's context while it holds its lock. */
@@ -175,7 +175,8 @@ export class CursorTransaction {
   /** Sends the commit once. @returns null on success, or why it can never succeed */
   async #send(): Promise<ParliamentError | null> {
     const { parts, order, lock, limits } = this.#term
-    // In a restored parliament the same versions may stand for other values.
+    // Do not commit if the citizen has switched to a restored parliament. The versions that we read may stand for
+    // different values there.
     if (this.#parliament.aborted) return movedError(order.name)
     const { reads, writes } = this.tx
     const conditions = [...reads].map(([key, { version }]) => ({ key, version }))
@@ -190,8 +191,8 @@ export class CursorTransaction {
     if (!holders.some(({ token }) => token === lock.token)) {
       // Mark the lock as lost, or the handler would run in vain until the next renewal.
       OwnLock.placeOf(lock).notHeld(decree, false)
-      // With the lock lost, a matching cursor would not prove that this commit passed: the next holder may have
-      // committed the same batch.
+      // Report the lost lock even if the cursor has our new value. The next holder may have written that value, by
+      // committing the same batch.
       return lockLostError(lock)
     }
     if (this.#mayHavePassed && now.get(order.name)?.value === this.#cursor) return null
@@ -199,8 +200,8 @@ export class CursorTransaction {
   }
 
   /**
-   * Whether the transaction may never fit under the memory limit that refused it, because its puts alone take over half
-   * of that limit.
+   * Whether `error` is a refusal by a memory limit that this transaction may never fit under. That is assumed if its
+   * puts alone need over half of the limit.
    */
   #mayNeverFit(error: ParliamentError): boolean {
     const limit = limitsOfErrors.get(error)
@@ -210,8 +211,8 @@ export class CursorTransaction {
   }
 
   /**
-   * Throws a conflict if the handler may have seen inconsistent reads. Called before reporting another error, which
-   * those reads may have caused.
+   * Throws a conflict error if the handler may have read inconsistent values. Such values can cause spurious errors, so
+   * this runs before an error is reported.
    */
   async #checkReads(): Promise<void> {
     if (wereTrueTogether(this.tx.reads)) return

@@ -34,15 +34,14 @@ export interface Verdict {
    * - `later`: from the stored cursor, after a pause or after regaining the lock
    */
   readonly next: 'again' | 'retry' | 'search' | 'later' | 'give up'
-  /** How to shrink later batches. `fewer decrees` never splits a decree. */
+  /** How to shrink later batches. `fewer decrees` keeps each decree whole; `fewer changes` may split one. */
   readonly size: 'same' | 'fewer decrees' | 'fewer changes'
 }
 
 /** Decides what to do about a failed batch. The first matching rule wins. */
 export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   const { code, reason } = error instanceof ParliamentError ? error : {}
-  // If the handler threw the error, ignore its reason: that would describe a timeout or conflict of a call inside the
-  // handler, not of this batch.
+  // Ignore the reason of an error that the handler threw. It describes a call that the handler made, not this batch.
   const own = facts.isThrown ? undefined : reason
   const isSingle = changes === 1
   // Test this before `isTermOver`, since a handler that times out also loses its lock.
@@ -61,7 +60,7 @@ export function verdictOn({ error, changes, ...facts }: FailedBatch): Verdict {
   if (error instanceof ParliamentError && mayHeal(error, facts.followsRestore))
     return { why: 'error', next: 'later', size: 'fewer changes' }
   if (!isSingle) return { why: 'error', next: 'search', size: 'same' }
-  // Retry only if the handler threw. If it returned and the commit failed, its side effects have happened, and each
-  // retry would repeat them.
+  // Retry only if the handler threw. If it succeeded and only the commit failed, each retry would repeat its side
+  // effects.
   return { why: 'error', next: facts.isThrown && facts.mayRetry ? 'retry' : 'give up', size: 'same' }
 }

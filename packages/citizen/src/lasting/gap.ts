@@ -6,8 +6,7 @@ import { progressIn } from './backlog.js'
 import type { Order } from './job.js'
 
 /**
- * When changes after a consumer's cursor are lost, a waiting instance checks this often whether another has moved the
- * cursor on, ms.
+ * How often, in ms, to check whether another instance of the consumer has moved the cursor past a gap in the history.
  */
 const LOOK_MS = 1_000
 

@@ -48,8 +48,8 @@ export class Job {
   }
 
   /**
-   * Makes `consume` reject with `error`. Throwing is not enough: once the lock is lost, errors from the work under it
-   * no longer end the call.
+   * Makes `consume` reject with `error`. A plain throw would not always do that, since `lead` retries work that throws
+   * after its lock was lost.
    */
   giveUp(error: unknown): void {
     this.failure ??= { error }

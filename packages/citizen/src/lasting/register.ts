@@ -73,7 +73,10 @@ export async function register(
   return { set, end, done: running.then(), [Symbol.asyncDispose]: end }
 }
 
-/** Only an object counts as the options of `set`, since `values.map(registration.set)` passes an index. */
+/**
+ * Returns the `signal` in the options of `set`. Anything but an object is ignored, since `values.map(registration.set)`
+ * passes an index there.
+ */
 export function signalIn(options: unknown): AbortSignal | undefined {
   if (typeof options !== 'object' || options === null) return undefined
   checkCall('set', options, { signal: true })
@@ -110,10 +113,11 @@ class KeptKey {
    */
   readonly #leases = new Map<number | undefined, KeptLease>()
   /**
-   * Whose value this registration may overwrite. At first anybody's; after a successful write, only its own.
-   *
-   * If the first write has an unknown outcome, this becomes the writer whose value it tried to replace. Any other value
-   * may come from a newer registration, which must not be overwritten.
+   * Whose value this registration may overwrite:
+   * - at first, anybody's;
+   * - after a successful write, its own;
+   * - if the first write's outcome is unknown, the value that it tried to replace. Any other value may come from a
+   *   newer registration.
    */
   #replaces: Writer | 'anybody' = 'anybody'
   #hasWritten = false
@@ -139,8 +143,8 @@ class KeptKey {
     this.#wake()
     if (signal === undefined) return call.promise
     const stopListening = whenAborted(signal, () => {
-      // If the value was already sent, keep it pending, since it may have been written. Otherwise the next rewrite of
-      // the key would bring back the previous value.
+      // A value that was already sent may have been written, so keep it pending. If we dropped it, a later rewrite
+      // could revert the key to the previous value.
       if (!call.isSent) this.#unwritten.delete(call)
       call.reject(abortedError(signal, outcomeOf(call)))
     })
@@ -230,8 +234,8 @@ class KeptKey {
     const { ok, decree } = await tryWrite(calls, write, limits).catch((error: ParliamentError) => {
       if (replaces === 'anybody' && error.outcome === 'unknown') this.#replaces = got
       if (error.code !== 'TOO_LARGE' || latest === undefined || !this.#hasWritten) throw error
-      // The value is too large: reject only this `set`, and keep the previous value. `set` could not check this itself,
-      // since the limit depends on whether the priest needs the bulkier plain JSON encoding.
+      // The value is too large: reject only this `set`, and keep the previous value. `set` cannot detect this in
+      // advance, since older priests have a lower limit.
       this.#unwritten.delete(latest)
       latest.reject(error)
       return { ok: false, decree: 0 }
@@ -249,8 +253,8 @@ class KeptKey {
 }
 
 /**
- * Whether two reads of the key show the same writer. The lease identifies the writer, but reads report none below
- * feature level 4, so an equal version counts too.
+ * Whether two reads of the key show the same writer: they have the same version, or the same lease. Below feature level
+ * 4, reads report no lease.
  */
 const isOfSameWriter = (a: Writer, b: Writer): boolean =>
   a.version === b.version || (a.lease !== undefined && a.lease === b.lease)

@@ -38,8 +38,8 @@ const PAUSE_MS_MIN = 100
 const PAUSE_MS_MAX = 3_000
 
 /**
- * The default listener warns about an error code again only after that code has not occurred for this many ms, plus one
- * deadline.
+ * The default listener repeats its warning for an error code only if that code has been absent for this many ms, plus
+ * the call's deadline.
  */
 const CALM_MS = 60_000
 
@@ -97,7 +97,7 @@ export interface AttemptLimits {
 }
 
 /**
- * Returns the program's `onError`, or a default that warns at the start of each run of errors.
+ * Returns the program's `onError`, or a default listener that warns once per streak of errors with the same code.
  * @param subject begins the warning: `The registration of "a"`
  */
 export function listenerOf(
@@ -117,9 +117,9 @@ export function listenerOf(
 const heardBy = new WeakMap<object, WeakSet<object>>()
 
 /**
- * Passes `error` to `onError`, unless that error or its cause was already reported. So a lost lock can be reported at
- * once and thrown later, without being reported twice. The listener runs asynchronously, so that its exceptions cannot
- * break the retry loop.
+ * Passes `error` to `onError`, unless that error or its cause was already reported. For example, a lost lock is
+ * reported at once, and thrown again later. The listener runs asynchronously, so that its exceptions cannot break the
+ * retry loop.
  */
 export function report({ onError }: LastingOptions, error: ParliamentError): void {
   if (onError === undefined) return

@@ -5,7 +5,10 @@ import { endsCall, ParliamentError } from '@paxon/wire'
 export interface Turn {
   /** Resolves when all earlier calls have finished. */
   readonly begun: Promise<void>
-  /** Marks the call as answered or failed, so that the next can start. May be called twice, or before `begun`. */
+  /**
+   * Marks the call as answered or failed, so that the next one can start. Safe to call twice, or before this call's
+   * turn has come.
+   */
   end(error?: unknown): void
 }
 
@@ -26,12 +29,13 @@ export class CallOrder {
 
   /**
    * Queues a call.
-   * @param deadlineMs after this time, the call fails unsent as soon as an earlier call fails for lack of an answer
+   * @param deadlineMs the call's deadline. It is checked only when the call in front fails for lack of an answer. If
+   * the deadline has gone by then, this call fails without being sent.
    */
   enter(deadlineMs: number): Turn {
     const waiting = { deadlineAt: this.#clock.now() + deadlineMs, begin: () => {}, fail: (_: ParliamentError) => {} }
     const begun = new Promise<void>((begin, fail) => Object.assign(waiting, { begin, fail }))
-    // The call may not await `begun` yet, and an unhandled rejection would end the program.
+    // `begun` may reject before the caller awaits it. Without this handler, that would be an unhandled rejection.
     begun.catch(() => {})
     this.#line.add(waiting)
     if (this.#line.size === 1) waiting.begin()

@@ -11,19 +11,22 @@ import type { LockOptions } from './lock-option-checks.js'
 import { LockPages } from './lock-status.js'
 import type { LockTaker } from './locks.js'
 
-/** A lease that its new owner has to renew. */
+/** A lease obtained for an HTTP caller, which must renew it from now on. */
 export interface HandedLease {
   readonly lease: number
   /** How long the owner may rely on the lease, in ms from when it sent its request. */
   readonly validMs: number
 }
 
-/** Wraps one write of an HTTP request, and may supply an abort signal for it. */
+/**
+ * A wrapper that the HTTP API puts around each write that it makes for a request. It may pass the write an abort
+ * signal.
+ */
 export type Writing = <T>(write: (signal: AbortSignal | undefined) => Promise<T>) => Promise<T>
 
 /**
- * Routes petitions through `writing`, so that the HTTP API can tell when a lock request is writing, and when it only
- * waits for the lock. Releases bypass `writing`.
+ * Returns `calls` with each petition wrapped in `writing`. That lets the HTTP API tell whether a lock request is
+ * writing, or only waiting for the lock. Releases are not wrapped.
  */
 export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   const { clock, inquiry, deadlineMs, times, limitSince, parliamentSignal } = calls
@@ -34,7 +37,10 @@ export function writingThrough(calls: LawCalls, writing: Writing): LawCalls {
   return { clock, petition, inquiry, deadlineMs, times, limitSince, parliamentSignal }
 }
 
-/** The fraction of the waiting time that is added to `validMs`. The rest is a margin for clock drift. */
+/**
+ * An HTTP caller's lease is renewed here while it waits for a lock. This fraction of the wait is added to the `validMs`
+ * that the caller gets. The rest is a margin for clock drift.
+ */
 const WAIT_COUNTED = 9 / 10
 
 /** Obtains leases and locks on behalf of an HTTP caller, which then renews them itself. */
@@ -73,8 +79,8 @@ export class HandedLeases {
   }
 
   /**
-   * Acquires a lock with a dedicated lease, which is renewed here only while waiting. If the call fails or is aborted,
-   * the lease is ended, since nobody would renew it.
+   * Acquires a lock for an HTTP caller, with a lease of its own. That lease is renewed here until the lock is granted,
+   * and by the caller afterwards. If the call fails or is aborted, the lease is ended.
    * @param onLease called with each new lease, before the wait for the lock
    * @throws ParliamentError LOCKED after `waitMs`
    */
@@ -133,8 +139,8 @@ export class HandedLeases {
 }
 
 /**
- * The HTTP caller counts `validMs` from when it sent its request, but the TTL runs from the last renewal. So add the
- * time in between.
+ * Computes how long the HTTP caller may rely on a lease, counted from when it sent its request. We may have renewed the
+ * lease since then, so the time up to that renewal is added.
  */
 const handed = ({ id, ttlMs, renewedAt }: KeptLease, askedAt: number): HandedLease => ({
   lease: id,

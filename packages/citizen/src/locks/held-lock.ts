@@ -16,17 +16,18 @@ export interface HeldLock {
    */
   readonly token: number
   /**
-   * Aborts when the lock is lost. Stop working then. If the lock cannot be renewed, it aborts a fifth of `ttlMs` before
-   * somebody else can get the lock. If somebody frees or steals the lock, it aborts only afterwards, by the next
-   * renewal. `signal.reason` is a `ParliamentError` with the cause. In `lead` it also aborts when the work has ended,
-   * with the code `ABORTED`.
+   * Aborts when the lock is lost. Stop working then. `signal.reason` is a `ParliamentError` with the cause.
+   * - If the lock cannot be renewed, the signal aborts a fifth of `ttlMs` before anybody else can get the lock.
+   * - If somebody frees or steals the lock, there is no advance warning: the signal aborts by the next renewal.
+   * - In `lead`, it also aborts when the work has ended, with the code `ABORTED`.
    */
   readonly signal: AbortSignal
   /**
-   * Releases the lock. Never rejects. If the parliament does not answer by `deadlineMs`, or within 10 s, the library
+   * Releases the lock. Never rejects. If the parliament does not answer within `deadlineMs` (10 s at most), the library
    * retries in the background until the citizen is closed. At worst the lock becomes free after `ttlMs`.
-   * @returns whether the lock was held without interruption until now. Without an answer, true only means that the
-   * lease had not expired: somebody may have freed or stolen the lock since the last renewal. False if the release is
+   *
+   * @returns whether the lock was held without interruption until now. If the parliament did not answer, true means
+   * only that the lease had not expired; somebody may still have freed or stolen the lock. False if the release is
    * refused because this client's rights were revoked.
    */
   release(): Promise<boolean>
@@ -46,15 +47,18 @@ export class Place implements Claim {
   /** Called when the lock is lost for any reason. */
   onLost: (() => void) | null = null
   /**
-   * The decree that queued this request. Tokens are decree numbers, so a grant with a lower token belongs to an earlier
-   * request of the same lease.
+   * The decree that put this request in the lock's queue. A lock's token is the number of the decree that granted it.
+   * So a token lower than this was granted to an earlier request, and is ignored.
    */
   queuedIn = Number.POSITIVE_INFINITY
   token: number | null = null
   isLeaving = false
   /** Whether somebody freed or stole the lock, so that the lease neither holds it nor waits for it. */
   isTaken = false
-  /** The decree that last stole this lock. A grant with a lower token is void, even if it arrives later. */
+  /**
+   * The number of the decree that last stole this lock. If we hear of our grant only afterwards, a token lower than
+   * this shows that the lock is already gone.
+   */
   #stolenIn = 0
   #whyLost: ParliamentError | null = null
   #loss: AbortController | null = null
@@ -82,7 +86,7 @@ export class Place implements Claim {
     this.#loss.abort(this.#whyLost ?? why)
   }
 
-  /** A signal that is aborted only if the lock is already lost. It never aborts later. */
+  /** Returns a signal that shows whether the lock is lost at this moment. Unlike `signal`, it does not abort later. */
   get lossSignal(): AbortSignal {
     return this.isLost ? AbortSignal.abort(this.#whyLost) : new AbortController().signal
   }
@@ -123,15 +127,15 @@ export class Place implements Claim {
 }
 
 /**
- * Returns the ms since the last answered renewal of a lock's lease was sent. Nobody else gets the lock before this
- * reaches `ttlMs`, unless it is freed or stolen. Only `parliament lock` needs it, and `paxon` does not export it.
+ * Returns how many ms ago the last successful renewal of the lock's lease was sent. The lease cannot expire before this
+ * reaches `ttlMs`. Only `parliament lock` uses it, and `paxon` does not export it.
  */
 export const leaseAgeMs = (held: HeldLock, clock: Clock): number =>
   msSince(OwnLock.placeOf(held as OwnLock).lease.renewedAt, clock)
 
 /**
- * The `signal` getter reads this symbol instead of a private field, which would throw if the program wrapped the lock
- * in a Proxy.
+ * The key under which a lock keeps the function that returns its signal. A private field would not work: reading it
+ * throws if the program has wrapped the lock in a Proxy.
  */
 const SIGNAL_OF = Symbol('signal')
 
@@ -160,7 +164,8 @@ export class OwnLock implements HeldLock {
     this.#release = release
     Object.defineProperty(this, SIGNAL_OF, { value: () => place.signal })
     Object.defineProperty(this, 'signal', OwnLock.#SIGNAL)
-    // After a steal the work may never call `release`, and the lease would be renewed for ever.
+    // Release a stolen lock ourselves. The program may never call `release`, and the lease would then be renewed
+    // forever.
     place.onTaken = () => void this.release()
   }
 

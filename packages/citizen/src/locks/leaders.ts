@@ -17,14 +17,14 @@ export interface Leader {
 type LockEvents = AsyncIterableIterator<LockEvent, undefined>
 
 /**
- * How many of this citizen's own lost locks are remembered, so that a lagging `leaders` loop does not report them as
- * held.
+ * How many of its own lost locks a citizen remembers. A watch may lag, and without this record `leaders` would still
+ * report the citizen as the leader.
  */
 const ENDED_MAX = 10_000
 
 /**
- * Tracks who leads each election. A disconnected citizen cannot learn of a new leader, but still reports when it has
- * lost its own lock.
+ * Tracks who leads each election, by watching its lock. While disconnected, the watch shows nothing new. If this
+ * citizen loses its own lock meanwhile, that is still reported, from local knowledge.
  */
 export class Leaders {
   readonly #watches: Pick<OpenWatches, 'watchLock'>

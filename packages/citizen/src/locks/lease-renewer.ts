@@ -32,9 +32,9 @@ export interface Lease {
   /** The lease expires after this many ms without a renewal. Each new president restarts the countdown. */
   readonly ttlMs: number
   /**
-   * Aborts when the lease is lost, or could not be renewed for four fifths of `ttlMs`, which leaves the program the
-   * last fifth to react. This is final, even if a renewal succeeds later. `signal.reason` is a `ParliamentError` with
-   * the cause.
+   * Aborts when the lease is lost, or has gone unrenewed for four fifths of `ttlMs`. The last fifth gives the program
+   * time to react. Treat the lease as lost from then on, even if a late renewal succeeds. `signal.reason` is a
+   * `ParliamentError` with the cause.
    */
   readonly signal: AbortSignal
   /**
@@ -76,17 +76,20 @@ export interface Claim {
 /** A lease is renewed after this fraction of its TTL, so three renewals may fail before it counts as lost. */
 const RENEWED_AFTER = 1 / 4
 /**
- * A lease with a short TTL is renewed earlier, and by an exact timer. That leaves enough time to wait out an election
- * before the lease counts as lost.
+ * A lease with a TTL under `belowMs` is renewed sooner than others, and by an exact timer. Otherwise an election could
+ * delay its renewal until the lease counted as lost.
  */
 const SHORT = { belowMs: 5_000, renewedAfter: 1 / 5 }
 /** When any lease is due, leases past this fraction of their TTL join the same renewal. */
 const RENEWED_ALONG_AFTER = 1 / 6
 /** A lease counts as lost after this fraction of its TTL. The rest lets the program stop, and covers clock drift. */
 export const LOST_AFTER = 4 / 5
-/** An idle lease is dropped after this fraction of its TTL. */
+/** A lease that holds no lock is not renewed, and is dropped after this fraction of its TTL. */
 const IDLE_UNTIL = 1 / 2
-/** How many leases a call starts before it gives up. An election may explain the loss of one or two. */
+/**
+ * How many times a call tries to start a lease before it gives up. A new lease may expire before it can be used, for
+ * example during an election.
+ */
 export const BEGINNINGS_MAX = 3
 /**
  * How many times per TTL a lease's age is checked. A single timer would not do, since timers stop while the machine
@@ -99,8 +102,8 @@ const CHECK_MS_MIN = LEASE_TTL_MS_MIN / CHECKS
 /**
  * Keeps the leases of a citizen alive. One inquiry renews all that are due, so many leases cost little more than one.
  *
- * The citizen counts a lease's TTL from when it sent the last acknowledged renewal. The parliament counts from a later
- * time, so the citizen knows that the lease is lost before its locks can go to somebody else.
+ * The citizen counts a lease's TTL from when it sent the last acknowledged renewal, and the parliament from a later
+ * time. So the citizen counts a lease as lost before the parliament can expire it and hand its locks to somebody else.
  */
 export class LeaseRenewer {
   readonly #calls: LawCalls
@@ -167,11 +170,12 @@ export class LeaseRenewer {
   }
 
   /**
-   * Retries a request that releases a lock or ends a lease, until it is answered or permanently refused. Even after the
-   * TTL the lease may still exist, since each new president restarts its countdown. Never rejects.
+   * Retries a request that releases a lock or ends a lease, until it is answered or permanently refused. It does not
+   * give up after the TTL, because each new president restarts the lease's countdown. Never rejects.
    */
   async untilAnswered(lease: KeptLease, ask: (limits: CallOptions) => Promise<unknown>): Promise<void> {
-    // Stop retrying for a lost lease if the citizen switches parliaments: there its id may belong to somebody else.
+    // Stop retrying if the citizen switches to another parliament, as after a restore. There, the same lease id may
+    // belong to somebody else.
     const signal = lease.signal.aborted ? lease.parliamentSignal : this.#calls.parliamentSignal()
     const attempt = () => ask({ signal, deadlineMs: this.#calls.times().deadlineMs })
     const pauseAfter = (error: ParliamentError) => (!signal.aborted && repeatsRelease(error) ? PAUSE_MS_MAX : null)
@@ -222,9 +226,10 @@ export class LeaseRenewer {
   }
 
   /**
-   * Checks whether `lease` has expired. Call this before relying on a lease, since timers fire late after a process
-   * pause. Occasionally it checks all other leases too. Doing that every time would make each lock grant slower the
-   * more leases there are.
+   * Checks whether `lease` has expired. Call this before relying on a lease: after a process pause, the expiry timer
+   * may not have fired yet.
+   *
+   * It also checks all other leases, but at most once per `CHECK_MS_MIN`, since that is slow when there are many.
    */
   check(lease: KeptLease): void {
     const moment = momentOf(this.#clock)
@@ -290,7 +295,7 @@ export class LeaseRenewer {
   async renew(leases: readonly KeptLease[]): Promise<void> {
     const sentAt = momentOf(this.#clock)
     for (const lease of leases) lease.askedAt = sentAt.now
-    // An answer lists the locks of each lease, and leaves out the last leases if it gets too long.
+    // The priest may truncate a long answer, and leave out the last leases. Loop until all are renewed.
     for (let rest = leases; rest.length > 0; ) {
       const answered = await this.#renewFirst(rest.slice(0, RENEWED_MAX), sentAt)
       if (answered === 0) break
@@ -352,8 +357,8 @@ export class LeaseRenewer {
 }
 
 /**
- * Explains why a lease was not renewed. A running program renews every quarter of the TTL, so a much longer gap means
- * that it was paused.
+ * Explains, for an error message, why a lease was not renewed. Renewals are sent every quarter of the TTL. If ours were
+ * not sent on schedule, this program must have been paused.
  */
 function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: number): string {
   if (refusal !== null) return `that was refused (${refusal})`
@@ -362,7 +367,7 @@ function obstacleOf({ askedAt, renewedAt, ttlMs, refusal }: KeptLease, now: numb
     : 'the parliament did not answer in time'
 }
 
-/** Brands a lease. The brand survives `{ ...lease }`, and a program's own object with `id` and `ttlMs` lacks it. */
+/** Marks an object as a lease. Unlike `instanceof`, the mark survives a copy such as `{ ...lease }`. */
 const IS_LEASE = Symbol.for('paxon.lease')
 
 export const isLease = (given: unknown): given is Lease => Object(given)[IS_LEASE] === true
@@ -376,8 +381,8 @@ export class KeptLease implements Lease {
   /** Whether the lease is unused. An idle lease is not renewed. */
   isIdle = false
   /**
-   * Whether a request of this lease got no answer, and may still pass. The lease then takes no new locks, and is ended
-   * when its last lock is released.
+   * Set when a lock or unlock request of this lease got no answer, so that we do not know which locks it holds. The
+   * lease is then not used for new locks, and is ended once its remaining locks are released.
    */
   isInDoubt = false
   /** When the last acknowledged renewal was sent. */
@@ -386,7 +391,10 @@ export class KeptLease implements Lease {
   askedAt: number
   /** The error message of a refused renewal. Reset by the next successful one. */
   refusal: string | null = null
-  /** Aborts when the citizen leaves the parliament that has last confirmed this lease. */
+  /**
+   * Aborts when the citizen switches to another parliament than the one that last renewed this lease, as after a
+   * restore.
+   */
   parliamentSignal: AbortSignal
   readonly #leases: LeaseRenewer
   readonly #loss = new AbortController()
@@ -405,8 +413,8 @@ export class KeptLease implements Lease {
   }
 
   /**
-   * Marks the lease and its locks as lost. The lease's signal aborts first: a lock's abort listener may request another
-   * lock, and must not be given this lease.
+   * Marks the lease and its locks as lost. The lease's signal must abort first. Otherwise a lock's abort listener could
+   * request a new lock, and be given this dead lease.
    */
   lose(why: ParliamentError): void {
     this.#loss.abort(why)

@@ -18,7 +18,7 @@ export interface LockOptions extends CallOptions {
   readonly ttlMs?: number | undefined
   /**
    * How long to wait while others hold the lock. Default: forever, or until `signal` aborts. With 0 the call does not
-   * wait. If the parliament fails meanwhile, the call may end up to `deadlineMs` later, but no more than 10 s.
+   * wait. During an outage, the call may overrun this by up to `deadlineMs` or 10 s, whichever is less.
    */
   readonly waitMs?: number | undefined
   /**

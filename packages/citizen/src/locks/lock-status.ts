@@ -109,7 +109,10 @@ export function lockStatus(calls: LawCalls, name: string, options?: InquiryOptio
   })
 }
 
-/** Not itself a generator, so that bad arguments throw at the call and not at the first iteration. */
+/**
+ * Lists the locks. This function is not a generator, so that bad arguments throw at the call and not at the first
+ * iteration.
+ */
 export function listLocks(
   { list: ask, clock }: ListReader,
   what: { readonly prefix?: string | undefined } = {},
@@ -139,7 +142,7 @@ export class LockPages {
     return this.#range !== null
   }
 
-  /** The requests that keep the priest's snapshot alive for later pages. */
+  /** The requests that `keepingView` sends so that the priest keeps its snapshot of the locks for later pages. */
   readonly view: Pick<View, 'ask' | 'beginning'> = {
     ask: (question, limits) => this.#ask(question, limits, this.#copy, () => {}),
     beginning: () => locksQuestion({ prefix: this.#prefix }),
@@ -161,8 +164,8 @@ export class LockPages {
 }
 
 /**
- * How often a slow reader asks the priest to keep the list's snapshot. This is rare, because a lock query cannot be
- * limited to one entry, and may return a whole page.
+ * How often to refresh the priest's snapshot of the locks while the program reads a page. The interval is long because
+ * each refresh may return a whole page: a lock query has no `limit`.
  */
 const REFRESH_MS = 15_000
 
@@ -195,8 +198,8 @@ export async function freeLock(calls: LawCalls, name: string, whose: WhoseLock, 
       ({ decree, body }) => ({ decree, freed: Number(decode(readFreeAnswer, body, 'unknown').freed) }),
     )
   if (lease !== undefined) return await free(lease)
-  // Find the holders of this token. A token is granted by a single decree, so no further holder can appear after this
-  // read.
+  // No lease was given, so look up which leases hold the lock with this token. That list cannot grow afterwards, since
+  // only one decree ever grants a given token.
   const { decree, holders } = await lockStatus(calls, name, limits)
   const leases = holders.filter((holder) => holder.token === token).map((holder) => holder.lease)
   if (leases.length > 1 && !all)

@@ -18,8 +18,10 @@ import { type LockOptions, type Wish, wishFrom } from './lock-option-checks.js'
 type LockWatches = Pick<OpenWatches, 'watchLock' | 'watchPlace'>
 
 /**
- * Why an attempt must be repeated. `behind others`: the request was still queued. `taken away`: the lock was stolen
- * before the caller received it.
+ * Why an attempt to take a lock must be repeated:
+ * - `lease lost`: the attempt's lease ended.
+ * - `lease lost behind others`: it ended while the request was waiting in the lock's queue.
+ * - `taken away`: the lock was freed or stolen before the caller received it.
  */
 type Loss = 'lease lost' | 'lease lost behind others' | 'taken away'
 
@@ -53,13 +55,14 @@ export class LockTaker {
 
   /**
    * Acquires a lock. Resolves to null after `waitMs`.
-   * @param turn if given, the request waits until earlier calls are answered, and later calls wait for its answer.
-   * After an abort, `take` then settles only once the request is withdrawn.
+   * @param turn keeps requests in call order: this one is sent after the earlier ones are answered, and holds back the
+   * later ones until its own answer. With a `turn`, an aborted `take` rejects only once the request has left the lock's
+   * queue.
    */
   async take(wish: Wish, turn?: Turn): Promise<OwnLock | null> {
     const giveUpAt = this.#clock.now() + wish.waitMs
-    // If the lease is lost, so is its place in the lock's queue, and the request starts over. Even `waitMs: 0` gets a
-    // second attempt, since the first may have reused a lease that had expired unnoticed.
+    // Loop, because losing the lease also loses our place in the lock's queue. Even `waitMs: 0` gets a second attempt:
+    // the first may have reused a lease that had already expired.
     for (let attempts = 1, shortLived = 0; ; attempts++) {
       const begunAt = this.#clock.now()
       const outcome = await this.#try(wish, giveUpAt, turn)
@@ -73,16 +76,16 @@ export class LockTaker {
     }
   }
 
-  /** Handles a lock that was granted to `lease` after its caller had given up. */
+  /** Called when a renewal shows that `lease` holds a lock that no caller wants any more. */
   unclaimed(lease: KeptLease, name: string): void {
-    // The renewal that reported this lock may be older than our unlock. So unlock again only if a request of this lease
-    // went unanswered.
+    // Unlock only if a request of this lease went unanswered (`isInDoubt`). Otherwise we have already unlocked, and the
+    // renewal's answer is just out of date.
     if (lease.isInDoubt) this.#unlock(lease, name, { deadlineMs: this.#calls.times().deadlineMs }).catch(() => {})
   }
 
   /**
-   * Waits briefly until this citizen's releases of a lock are answered. If the program exited before then, it could
-   * remain in the lock's queue, be granted the lock, and block it for a whole TTL.
+   * Waits briefly until this citizen's releases of a lock are answered. A program that exited sooner could stay in the
+   * lock's queue. It would then be granted the lock, and block others until its lease expired.
    */
   async whenLeft(name: string, deadlineMs: number | undefined): Promise<void> {
     const open = () => [...this.#releases].flatMap(([release, lock]) => (lock === name ? [release] : []))
@@ -115,15 +118,15 @@ export class LockTaker {
     let waits: boolean
     try {
       if (turn !== undefined) await abortable(turn.begun, signal)
-      // The lease may have been lost before our claim was added, or while we waited for earlier calls. A late claim is
-      // not notified, so check here.
+      // The lease may have been lost while we were waiting. If that happened before `place` was registered with it,
+      // `place` was not notified, so check here.
       if (lease.signal.aborted) {
         this.#leave(shared, name)
         return 'lease lost'
       }
       waits = this.#clock.now() < giveUpAt
-      // If the request must keep call order (it has a `turn`), do not let the signal abort it. Later requests would
-      // then be sent, and this one might still pass after them.
+      // A request with a `turn` must pass before later ones, so send it without the abort signal. An abort would let
+      // the later requests start while this one could still pass.
       await this.#ask(turn === undefined ? wish : { ...wish, limits: { ...limits, signal: undefined } }, place, waits)
     } catch (error) {
       const { code, outcome } = error as ParliamentError
@@ -136,7 +139,7 @@ export class LockTaker {
     turn?.end()
     if (place.token === null && waits) wish.lasting?.onQueued()
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
-    // The process may have been paused for longer than the TTL before it read the grant.
+    // Check that the lease is still alive. This process may have been paused for longer than the TTL since the grant.
     this.#leases.check(lease)
     const release = () =>
       this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
@@ -150,10 +153,11 @@ export class LockTaker {
       this.#leave(shared, name)
       return null
     }
-    // If the lock was freed or stolen, renewals over HTTP would report this lease as ended. Keep it from being used for
-    // another lock.
+    // The lock was freed or stolen, so stop using this lease for new locks. A renewal over HTTP would report the lease
+    // as ended.
     if (place.isTaken) lease.isInDoubt = true
-    // A single unlock either leaves the queue, or releases the lock if it was granted meanwhile.
+    // The caller will not get the lock, so send an unlock. That removes us from the lock's queue, or releases the lock
+    // if it was granted meanwhile.
     const released = release()
     this.#track(name, released)
     if (signal?.aborted && turn !== undefined) await released
@@ -202,7 +206,8 @@ export class LockTaker {
   async #follow(place: Place, events: AsyncIterable<PlaceEvent>): Promise<void> {
     for await (const { decree, holders, isQueued, mayBeOld } of events) {
       const mine = holders.find(({ lease }) => lease === place.lease.id)
-      // A follower may report a grant that has been freed since, so verify it with a renewal.
+      // The event may be outdated if it came from a follower: the lock may have been freed again since. Verify it with
+      // a renewal.
       if (mine !== undefined && mayBeOld) await this.#leases.renew([place.lease])
       if (mine === undefined) place.notHeld(decree, isQueued)
       else place.held(mine.token)
@@ -215,7 +220,7 @@ export class LockTaker {
     this.#leases.check(lease)
     const wasHeld = !place.isLost
     place.isLeaving = true
-    // The caller does not wait for longer than the lease has left.
+    // Wait for the answer no longer than the lease has left.
     const limits = { deadlineMs: Math.min(this.#leases.leftMs(lease), deadlineMs) }
     try {
       return !place.isTaken && (await this.#unlock(lease, name, limits)) && wasHeld
@@ -223,9 +228,10 @@ export class LockTaker {
       this.leaders.ended(place)
       this.#freeLater(shared, lease, name)
       const { code } = error as ParliamentError
-      // Without an answer, all we know is whether the lock was held when the release began.
+      // The unlock got no answer. Report whether the lock was still held when the release began.
       if (code !== 'FORBIDDEN' && code !== 'WRONG_SECRET') return wasHeld
-      // We have lost the right to unlock. The lock becomes free only if its lease is no longer renewed.
+      // This client may no longer unlock. Stop renewing the lease, so that the lock becomes free when the lease
+      // expires.
       this.#leases.ended(lease, `the parliament has refused a release with ${code}`)
       return false
     } finally {
@@ -236,7 +242,7 @@ export class LockTaker {
   /** Retries an unanswered unlock in the background. Otherwise a short outage could block others for a TTL of hours. */
   #freeLater({ names }: SharedLease, lease: KeptLease, name: string): void {
     lease.isInDoubt = true
-    // With no other lock, `#leave` ends the whole lease, which frees this one too.
+    // If this is the lease's only lock, no retry is needed: `#leave` ends the lease, which frees the lock.
     if (names.size > 1)
       this.#track(
         name,
@@ -253,8 +259,8 @@ export class LockTaker {
   }
 
   /**
-   * Finds or starts a lease that neither holds nor waits for this lock. Each call keeps its own deadline, however many
-   * locks are requested concurrently during an outage.
+   * Finds or starts a lease that neither holds nor waits for this lock. If it waits for a lease that another call is
+   * starting, it still keeps to this call's own deadline.
    */
   async #join(wish: Wish): Promise<{ readonly shared: SharedLease; readonly lease: KeptLease }> {
     const { name, limits } = wish
@@ -265,7 +271,8 @@ export class LockTaker {
         return { shared, lease: await abortable(shared.opened, limits.signal) }
       } catch (error) {
         this.#leave(shared, name)
-        // Try again if another call had started the lease, since that call's deadline may have been earlier.
+        // The lease could not be started. If another call was starting it, that call may just have had an earlier
+        // deadline, so try again.
         if (isOwn || limits.signal?.aborted || until - this.#clock.now() < AGAIN_MS_MIN) throw error
       }
     }
@@ -296,8 +303,8 @@ export class LockTaker {
   }
 
   /**
-   * Offers a lease for other locks to share. Only the newest leases stay on offer: each waiter for one lock needs its
-   * own lease, so there could be thousands to search.
+   * Adds a lease to the pool that new lock requests search. The pool keeps only the newest leases, so that the search
+   * stays fast. There could be thousands, since every waiter for the same lock needs its own lease.
    */
   #offer(shared: SharedLease): void {
     this.#shared.add(shared)
@@ -307,8 +314,8 @@ export class LockTaker {
   }
 
   /**
-   * Detaches a lock from the lease. If that was its last lock, and one of its requests went unanswered (`isInDoubt`),
-   * ends the lease.
+   * Detaches a lock from its lease. A lease without locks stays idle for reuse, unless one of its requests went
+   * unanswered (`isInDoubt`). Then it is ended.
    */
   #leave(shared: SharedLease, name: string): void {
     const { names, lease } = shared
@@ -324,10 +331,16 @@ export class LockTaker {
   }
 }
 
-/** If leases are repeatedly lost within this many TTLs, the parliament is too slow for them, and the call gives up. */
+/**
+ * A lease that is lost within this many TTLs counts as short-lived. After several in a row, `take` concludes that the
+ * parliament is too slow for this TTL, and gives up.
+ */
 const SHORT_LIVED_TTLS = 10
 
-/** With less time left than this, another attempt to start a lease would only hide the first attempt's error. */
+/**
+ * The least time that a call must have left to try again to start a lease. A shorter attempt would only time out, and
+ * hide the first attempt's error.
+ */
 const AGAIN_MS_MIN = 100
 
 /** The maximum number of locks per lease. Renewal answers list each lease's locks, and must stay short. */

@@ -3,10 +3,7 @@ import { settleable, whenAborted } from '../signals.js'
 
 /** The outcome that a finishing `runOnce` call reports to the calls queued behind it in this citizen. */
 export type Parting =
-  /**
-   * The work is not done. Only the next call wakes. If all did, and the work kept throwing, n calls would make n²
-   * reads.
-   */
+  /** The work is not done, so only the next call wakes. Waking all n calls after each failure would cost n² reads. */
   | 'still to do'
   /** The work is recorded as done. All calls wake and read the record. */
   | 'noted'
@@ -33,8 +30,8 @@ interface Queue {
 }
 
 /**
- * Queues `runOnce` calls so that only one per name requests the lock. Each of the others would spend four decrees just
- * to read the result.
+ * Queues a citizen's `runOnce` calls, so that only one per name requests the lock. Without the queue, each of the
+ * others would spend four decrees on locking, only to find the work done.
  */
 export class OnceQueues {
   readonly #queues = new Map<string, Queue>()

@@ -66,11 +66,13 @@ const WITHOUT_RESULT = {
   'done, no room': ['REFUSED_BY_LAW', 'the store or its prefix was full'],
 } as const
 /**
- * The key's value while the work runs. It reserves space: the `WITHOUT_RESULT` values are no longer than this, so the
- * work can be marked as done even in a full store.
+ * The placeholder stored in `once/NAME` while the work runs. It reserves space: it is at least as long as each
+ * `WITHOUT_RESULT` value, so the work can be marked as done even in a full store.
  */
 const RESERVED = 'not yet finished'
-/** The minimum TTL of the `RESERVED` value, which must outlast the work however short `rememberMs` is. */
+/**
+ * The minimum TTL of the `RESERVED` placeholder. It must not expire while the work runs, even if `rememberMs` is short.
+ */
 const RESERVED_MS_MIN = 7 * 86_400_000
 
 export async function runOnce<T>(
@@ -95,7 +97,7 @@ export async function runOnce<T>(
       parting = 'noted'
       return resultIn(name, turn)
     }
-    // Work that has lost its lock may never finish, and must not block the queued calls.
+    // If the lock is lost, let the next queued call start at once, since this call's work may never finish.
     whenAborted(turn.signal, () => place.leave('still to do'))
     const ranOnce = await runUnder(parts, wish, turn, work, rememberMs)
     parting = 'noted'
@@ -164,12 +166,12 @@ async function runUnder<T>(
       })
       await allOf(result)
     } catch (error) {
-      // Removing the reservation is best effort, since a leftover one blocks nobody.
+      // The work failed, so delete the placeholder. Errors are ignored, since a leftover placeholder blocks nobody.
       if (!signal.aborted) await fenced({ delete: key }, vital({ deadlineMs: wish.limits.deadlineMs })).catch(() => {})
       throw signal.aborted ? lockLostError(held, error) : error
     }
-    // If the work has looked at its signal, the abort may have made it return early. Do not record it as done then,
-    // even if the parliament still counts us as the holder.
+    // The lock's signal has aborted. Work that has read its `signal` may have stopped halfway because of that, so do
+    // not record it as done.
     if (knowsSignal && signal.aborted) throw lockLostError(held)
     const write = (value: string) =>
       writeNote(parts, wish, held, reserved.decree, { put: key, value, ttlMs: rememberMs })
@@ -185,9 +187,11 @@ async function runUnder<T>(
 }
 
 /**
- * Records the work as done, ignoring the caller's signal. It retries until the lock's signal aborts, and then once
- * more, since the parliament keeps the lock a little longer. If the lease has expired, it tries to retake the lock.
- * @param reservedIn the key's version when our work began. Any other caller changes it before running the work.
+ * Records the work as done, even if the caller's signal has aborted.
+ *
+ * It retries while the lock is held. It tries once more after the lock's signal aborts, since the parliament keeps the
+ * lock a little longer. If the lease has expired, it tries to retake the lock and write then.
+ * @param reservedIn the key's version when our work began. If it has changed, another caller has started the work.
  * @returns false if the lock was freed, or somebody else may have started the work
  */
 async function writeNote(
@@ -208,7 +212,8 @@ async function writeNote(
   const pauseAfter = (error: ParliamentError, failures: number) =>
     !isLast && repeatsRelease(error) ? retryPauseMs(failures, chance()) : null
   if (await repeating(clock, attempt, pauseAfter)) return true
-  // The lease may have expired while the work blocked the event loop. `release` detects that.
+  // The write was refused, so the lock is lost. Call `release` so that `held.signal` shows whether the lease expired,
+  // as it can while the work blocks the event loop.
   await held.release()
   const hasRunOut = held.signal.aborted && !(held.signal.reason instanceof LockTakenError)
   const again = hasRunOut ? await locks.take({ ...wish, waitMs: 0, limits }) : null
@@ -272,7 +277,7 @@ function resultIn<T>(name: string, note: string): RanOnce<T> {
     if (note === DONE) return { ran: false, result: undefined as T }
     if (note.startsWith(DONE)) return { ran: false, result: JSON.parse(note.slice(DONE.length)) }
   } catch {
-    // Somebody else has written the key.
+    // The value is not valid JSON, so something other than `runOnce` wrote it.
   }
   throw badRequest(`The key ${quoted(PREFIX + name)} was not written by runOnce: delete it, or choose another name.`)
 }

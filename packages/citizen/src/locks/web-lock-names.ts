@@ -2,8 +2,8 @@ import { LOCK_TEXT_BYTES_MAX } from '@paxon/law'
 import { hexOf, missingMacReason, platformMac } from '@paxon/messenger'
 import { utf8 } from '@paxon/wire'
 
-// The Web Locks API allows lock names that the law rejects, such as the empty string. These are escaped, and stored
-// with a leading hyphen. The standard forbids requesting such a name, so there is no collision.
+// The Web Locks API allows some lock names that the law rejects, such as the empty string. We store them as a hyphen
+// followed by their JSON. That cannot collide with a real name, since the API forbids names that start with a hyphen.
 
 const LONE_SURROGATE = /\p{Surrogate}/u
 const HASH_KEY = utf8('the name of a web lock')

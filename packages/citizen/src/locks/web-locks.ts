@@ -157,8 +157,8 @@ export class WebLockManager implements WebLocks {
   }
 
   /**
-   * Releases the lock only after earlier requests are answered. The standard requires that a request made while the
-   * lock was held finds it held.
+   * Releases the lock, but only after this citizen's earlier requests are answered. Otherwise the release could
+   * overtake a request made while the lock was held. The standard requires that request to find the lock taken.
    */
   #release(held: HeldLock): Promise<boolean> {
     return this.#inTurn(async ({ begun }) => {

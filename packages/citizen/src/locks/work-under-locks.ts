@@ -30,8 +30,8 @@ export interface LockParts {
 export type Work<Held, T> = (held: Held) => T | Promise<T>
 
 /**
- * A type that only `any` satisfies, for the overload of `lock` with an untyped name. Such a name may be a string or a
- * list, so the work gets both `HeldLock` and `HeldLocks`.
+ * Selects the overload of `lock` for a name of type `any`: no other type is both a string and an array. Such a name
+ * could be one lock or several, so the work's argument is typed as both `HeldLock` and `HeldLocks`.
  */
 export type UntypedName = string & readonly string[]
 
@@ -79,14 +79,15 @@ export async function underLocks<T>(
 }
 
 /**
- * The smallest `waitMs` at which a list of locks is requested concurrently, not one by one. Two concurrent callers may
- * each get some of the locks, and one must then have time to wait for the other to release them.
+ * With a `waitMs` of at least this, a list of locks is requested concurrently; otherwise one by one. With concurrent
+ * requests, two callers may each get half of the locks. One must then wait for the other, which a short `waitMs` would
+ * not allow.
  */
 const AT_ONCE_MS = 1_000
 
 /**
- * Acquires all locks. Returns null if one was lost before the last was granted: the caller must start over, since
- * retaking only that lock would break the lock order.
+ * Acquires all locks in order. Returns null if an earlier lock was lost while waiting for a later one. The caller must
+ * then start over, since retaking the earlier lock out of order could deadlock.
  */
 async function takeAll(
   { calls, locks, leases, clock }: LockParts,
@@ -110,8 +111,8 @@ async function takeAll(
       if (held === null) throw lockedError(wish.name, waitMs)
       all.push(held)
     }
-    // While we waited for the later locks, somebody may have freed an earlier one. Check now: the next renewal would
-    // show it only after the work has begun.
+    // Check that we still hold the earlier locks: somebody may have freed one while we waited. The next renewal would
+    // reveal that too late, after the work has begun.
     const earlier = rest.length > 0 ? all.slice(0, -1) : clock.now() - askedAt < AT_ONCE_MS ? [] : all
     await Promise.all(
       earlier.map(async (held) => {
@@ -133,9 +134,9 @@ async function takeAll(
 }
 
 /**
- * Tries all locks concurrently, without queueing. Locks after the first unavailable one are released again, since
- * waiting for a lock while holding a later one could deadlock.
- * @returns the locks before the first unavailable one
+ * Tries all locks concurrently, without waiting, and keeps those before the first unavailable one. For example, if it
+ * gets a and c but not b, it releases c. Holding c while waiting for b could deadlock.
+ * @returns the locks that it keeps
  */
 async function takeFree(locks: LockTaker, wishes: readonly Wish[]): Promise<OwnLock[]> {
   const errors: unknown[] = []
@@ -165,8 +166,8 @@ export async function endingOf<Held, T>(work: Work<Held, T>, held: Held): Promis
 }
 
 /**
- * Returns the work's result or rethrows its error. @param lost a lock that was lost during the work; its error is
- * thrown instead
+ * Returns the work's result or rethrows its error.
+ * @param lost a lock that was lost during the work. If given, a lost-lock error is thrown instead.
  */
 export function resultOf<T>(ending: Ending<T>, lost?: HeldLock): T {
   if (lost !== undefined) throw lockLostError(lost, 'error' in ending ? ending.error : undefined)

@@ -28,14 +28,17 @@ function secondsOf(change: HistoryChange | undefined): number {
 }
 
 /**
- * History can only be read forwards, so the backward search reads ever larger ranges. The first has this many decrees,
- * and each next one is this many times larger.
+ * The search for earlier changes goes backwards in growing ranges, since history can only be read forwards. The first
+ * range has 16 decrees, the next 256, and so on.
  */
 const STEP = 16
 /** The backward search stops after this many decrees without a change to the keys. */
 const GAP_MAX = 4_096
 
-/** Extends the range `first` to `last` by adjacent decrees with the same author and operation in quick succession. */
+/**
+ * Guesses the whole range of decrees written by the command that made the changes `first` to `last`. It adds
+ * neighbouring decrees that have the same author and operation, and are close in time.
+ */
 export async function burstBeside(
   citizen: Pick<Citizen, 'history'>,
   what: Watched,

@@ -10,8 +10,8 @@ import {
 } from './plan.js'
 
 /**
- * If more keys than this already have the target value, they are not read one by one. Those reads only serve to report
- * leases and TTLs, and take several times as long as the listing.
+ * Keys that already have the target value are normally read one by one, to report their leases and TTLs. With more such
+ * keys than this, that is skipped, since it takes several times as long as listing them.
  */
 export const EQUAL_KEYS_READ_MAX = 10_000
 

@@ -26,8 +26,8 @@ export interface UndoPlan extends Plan {
    */
   readonly hasGap: boolean
   /**
-   * Whether some key keeps the value that should be undone. This happens if it had a lease or TTL before, which cannot
-   * be restored.
+   * Whether the undo leaves some unwanted value in place. That happens when the key's earlier value had a lease or TTL,
+   * and so cannot be restored.
    */
   readonly keepsValue: boolean
 }
@@ -41,7 +41,10 @@ interface UndoOptions extends PlanOptions {
 interface Touched {
   /** The first of the decrees to undo that changed the key. */
   readonly first: number
-  /** The last other decree that changed the key before `first`; 0 if there is none within the range to undo. */
+  /**
+   * The last decree before `first` that changed the key, and that is not being undone. 0 if there is none since the
+   * start of the range to undo.
+   */
   readonly since: number
   /** The value that the selected decrees left; null if deleted. */
   value: string | null
@@ -49,7 +52,7 @@ interface Touched {
   length: number
   /** Whether a decree that is not being undone changed the key after `first`. */
   isChangedLater: boolean
-  /** Whether such another decree changed the key between two of the decrees to undo. */
+  /** Whether a decree that is not being undone changed the key between two that are. */
   isChangedBetween: boolean
   /** The key just before decree `first`; undefined if it did not exist. */
   earlier?: Pick<PastEntry, 'value' | 'lifetime'> | undefined
@@ -104,17 +107,18 @@ export async function planUndo(
 }
 
 /**
- * Whether a key still has the value that the decrees to undo left. Versions are not compared: undoing a later decree
- * restores the value, but with a new version.
+ * Whether a key still has the value that the decrees to undo gave it. It compares values, not versions, so that a later
+ * change which was itself undone does not count.
  *
- * A deleted key does not qualify if it was recreated and deleted again. It may stand for finished work.
+ * The exception is a deleted key that was recreated and deleted again. It counts as changed, since the second deletion
+ * may mark finished work.
  */
 const isAsLeft = (touched: Touched | undefined, value: string | null): boolean =>
   touched?.value === value && (value !== null || !touched.isChangedLater)
 
 /**
- * Finds the keys that `spans` changed. It reads on to the present, since only the history shows whether a deleted key
- * was recreated and deleted again.
+ * Finds the keys that the decrees in `spans` changed. It reads the history up to the present, to learn which of these
+ * keys were changed again later.
  */
 async function touchedBy(
   citizen: Pick<Citizen, 'history'>,
@@ -157,9 +161,9 @@ async function touchedBy(
 }
 
 /**
- * Finds the value to restore (`earlier`) for each key. For most keys it is in the state before decree `from`. If
- * another decree wrote the key after `from`, a later state is read. The history has that value too, but not its lease
- * or TTL.
+ * Finds the value to restore (`earlier`) for each key, by reading past states. For most keys, that is the state before
+ * decree `from`. A key that somebody else wrote after `from` needs a later state. The history of changes would not do,
+ * since it omits leases and TTLs.
  */
 async function readEarlier(
   citizen: Pick<Citizen, 'past'>,
@@ -176,8 +180,8 @@ async function readEarlier(
     }
   }
   await read(what, from)
-  // The keys are ordered by the first decree to undo. Read the state just before the earliest of these, which often
-  // serves later keys too.
+  // Now the keys that somebody else wrote after `from`, but before a decree to undo changed them. Each round reads the
+  // state just before the earliest such change, and resolves every key that it can.
   let open = [...touched].filter(([, { since }]) => since > 0)
   for (let states = 1; open[0] !== undefined && states < PAST_STATES_MAX; states++) {
     const before = open[0][1].first

@@ -110,8 +110,8 @@ const transactionOf = ({ changes, checks }: PlanPart) => ({
 })
 
 /**
- * The encoded size of a transaction. Adding up the sizes of single-item transactions never underestimates their
- * combination.
+ * The encoded size of a transaction. A combined transaction is never larger than its items encoded separately, so their
+ * sizes can safely be added up.
  */
 const bytesOf = (part: PlanPart): number => attachedTransaction(transactionOf(part)).length
 

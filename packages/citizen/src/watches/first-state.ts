@@ -9,11 +9,11 @@ export interface FirstStateOptions {
 }
 
 /**
- * Checks that a watch's initial state is current, since its priest may lag or be refilling its disk. The state's decree
- * is compared with that of a linearizable read.
+ * Checks that a watch's initial state is current, since its priest may lag or be refilling its disk. It compares the
+ * state's decree with that of a linearizable read.
  *
- * That read runs alongside the watch request. If it ran first, the program's next write would often be part of the
- * initial state, instead of appearing as a change.
+ * The read is sent together with the watch request, not before it. Delaying the request would let the program's next
+ * write overtake it. That write would then be in the initial state, instead of arriving as a change.
  */
 export class FirstState {
   readonly #options: FirstStateOptions
@@ -24,8 +24,8 @@ export class FirstState {
   /** The last decree at which the initial state is known to be current. */
   #decree = 0
   /**
-   * Whether the last request accepted a state that no majority has confirmed. Only a voting priest serves such a
-   * request.
+   * Whether the last watch request said `unconfirmed`, because no majority had answered. Only a voting priest serves
+   * such a request, so the state then comes from a voter.
    */
   #isOfVoter = false
   #stopTimer = () => {}
@@ -44,8 +44,8 @@ export class FirstState {
   }
 
   /**
-   * Records that the state is current as of `decree`: it has just arrived, or the priest has shown that it is
-   * unchanged.
+   * Records that the initial state is still valid at `decree`. Called when the state arrives, and when the priest later
+   * reports that nothing has changed.
    */
   noteRightAsOf(decree: number): void {
     this.#decree = decree
@@ -66,8 +66,8 @@ export class FirstState {
   }
 
   /**
-   * Decides whether the initial state may be delivered. Starts the linearizable read if that has not happened yet, as
-   * when the watch expected to resume from a cursor.
+   * Decides whether the initial state may be delivered to the program. Starts the linearizable read first if necessary:
+   * a watch that resumes from a cursor expects no state, and has not sent that read.
    */
   judge(): 'wait' | 'ask again' | 'confirmed' | 'unconfirmed' {
     this.ask()

@@ -4,9 +4,8 @@ import type { Times } from '../scaled-timeouts.js'
 const CHANGES_MIN = 2
 
 /**
- * Notices when a steady flow of changes stops, which may mean that the priest has frozen. The watches' periodic
- * liveness check then runs early. Usually the writer has merely paused, so there is at most one early check per
- * interval.
+ * Notices when a steady flow of changes suddenly stops. The priest may have frozen, so the next liveness check is
+ * brought forward. More often the writer has just paused, so such early checks are rate-limited.
  */
 export class Flow {
   readonly #times: Times

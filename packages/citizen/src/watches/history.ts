@@ -55,8 +55,8 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
   const changes = yieldingItems(options.clock, reading.changes())
   async function reach(): Promise<HistoryReach> {
     if (reading.hasBegun) return await reading.waitForReach()
-    // The loop has not started, and may never. So use a temporary reader, which leaves no watch open. If the loop does
-    // start later, it must begin at the decree reported here.
+    // The program has not started iterating, and may never. So ask with a temporary reader, which leaves no watch open.
+    // Then pin the real reader's start, so that it matches the answer given here.
     const told = await new HistoryReading(options, place).waitForReach()
     if (!reading.hasBegun) reading.after ??= told.from - 1
     return told
@@ -65,9 +65,9 @@ export function historyOf(options: ReadingOptions, place: CountedPlace | undefin
 }
 
 /**
- * Reads the changes after `place`, or else from as far back as any priest's history goes. To find that point, it asks
- * the other priests if the connected one's history is truncated. It then fetches the older changes from them, like any
- * watch.
+ * Reads the changes after `place`. Without a `place`, it reads from the oldest change that any priest still has. If the
+ * connected priest has truncated its history, it asks the other priests how far back theirs go, and fetches the older
+ * changes from them.
  */
 class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   readonly kind = KINDS.history
@@ -78,7 +78,10 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
   #upTo = Number.POSITIVE_INFINITY
   /** Cancels the query of how far back the other priests' histories go. Null until that query starts. */
   #stopAsking: (() => void) | null = null
-  /** The starting decree that another priest offered. That priest may truncate its history before we read it. */
+  /**
+   * The decree after which another priest said that its history starts. By the time we read from there, that priest may
+   * have truncated it further.
+   */
   #offered: number | null = null
 
   constructor(options: ReadingOptions, place: CountedPlace | undefined) {
@@ -164,7 +167,7 @@ class HistoryReading extends Reading<Extract<Served, { is: 'change' }>> {
     this.wake()
   }
 
-  /** Whether no priest has yet reported a history that includes the first wanted change. */
+  /** Whether we are still waiting for a priest whose history goes back to the first change that we want. */
   get #needsReach(): boolean {
     return this.#reach === null || (!this.#isComplete && this.#reach.from > (this.after ?? 0) + 1)
   }

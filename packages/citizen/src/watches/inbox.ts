@@ -9,7 +9,10 @@ import { WATCH_ROOM_BYTES, WATCH_ROOM_BYTES_MAX } from '../defaults-and-limits.j
 export class Inbox<Item> {
   readonly #grant: ((bytes: number) => void) | null
   readonly #mayGrow: () => boolean
-  /** Set when credit is granted. If the reader then drains the buffer, it is keeping up, and the buffer may grow. */
+  /**
+   * Set when the priest is allowed to send more. If the program then empties the buffer, it is keeping up with the
+   * priest, so the buffer may grow.
+   */
   #growsWhenEmpty = false
   #room = WATCH_ROOM_BYTES
   #slots: { readonly item: Item; readonly bytes: number }[] = []
@@ -53,7 +56,10 @@ export class Inbox<Item> {
     this.#credit -= bytes
   }
 
-  /** Adds `item`, replacing the last item if `isOutdated` is true of it. Neither counts against the credit. */
+  /**
+   * Adds an item that takes no buffer space, such as a progress event. It replaces the last item if `isOutdated` is
+   * true of that one.
+   */
   addInstead(item: Item, isOutdated: (last: Item) => boolean): void {
     const last = this.#slots.at(-1)
     if (last !== undefined && isOutdated(last.item)) this.#slots.pop()
@@ -64,7 +70,10 @@ export class Inbox<Item> {
     this.#slots.unshift({ item, bytes: 0 })
   }
 
-  /** Removes and returns the first item. Grants credit only once half of the buffer is free, to save messages. */
+  /**
+   * Removes and returns the first item. Once half of the buffer is free, it lets the priest send more. Waiting until
+   * then saves messages.
+   */
   take(): Item | undefined {
     const slot = this.#slots.shift()
     if (slot === undefined) return undefined

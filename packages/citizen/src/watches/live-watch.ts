@@ -30,8 +30,8 @@ export interface LiveWatchOptions<E> {
   readonly clock: Clock
   readonly feed: WatchFeed
   /**
-   * Returns the latest decree number, by a linearizable read. Rejects with `WRONG_PARLIAMENT` if the citizen has seen a
-   * later one.
+   * Returns the latest decree number, by a linearizable read. Rejects with `WRONG_PARLIAMENT` if that number is lower
+   * than one the citizen has already seen.
    */
   readonly latest: (signal?: AbortSignal) => Promise<number>
   readonly lastSeen: LastSeen
@@ -42,7 +42,7 @@ export interface LiveWatchOptions<E> {
 type Phase =
   /** The program has not asked for an event yet, so nothing was sent. */
   | { readonly is: 'new' }
-  /** Subscribed, but withholding the initial state until `first` accepts it. */
+  /** Subscribed, but holding back the initial state until `first` has checked that it is current. */
   | { readonly is: 'confirming'; readonly first: FirstState }
   /** Subscribed, and delivering events as they arrive. */
   | { readonly is: 'following' }
@@ -52,29 +52,30 @@ type Phase =
   | { readonly is: 'over'; readonly error: unknown }
 
 /**
- * All reasons for a watch to *start over*: to abandon its position, and continue from a new full state of its keys.
- * `#startOver` applies this table.
- * - `unread`: whether buffered events are kept. A partly delivered state never is.
- * - `next`: where the new state comes from.
+ * The cases in which a watch starts over: it gives up its position, and continues from a new full state of its keys.
+ * For each case, the table tells `#startOver`:
+ * - `unread`: whether the buffered events are kept. A partly delivered state is always dropped.
+ * - `next`: how the new state is obtained.
  *
- * Two cases are not listed:
- * - After a lost connection, a switch of priests, or a pause for a slow reader that wants every change, the watch
- *   resumes after the last decree received.
- * - A watch without a usable cursor begins with a full state, and has nothing to abandon (`#afterIn`).
+ * A lost connection or a switch of priests is not such a case: the watch resumes after the last decree received. It
+ * also resumes there after pausing for a slow reader who needs every change.
  */
 const STARTS_OVER = {
-  /** No reachable priest has the changes. A mirror does not ask other priests, and takes the state immediately. */
+  /**
+   * No reachable priest still has the changes that the watch needs next. For a mirror, it is enough that its own priest
+   * lacks them.
+   */
   'changes are lost': { unread: 'stay', next: 'it has arrived' },
   /**
-   * The priest sends a full state unasked. Either it has rebuilt its law, so earlier events may be wrong, or the state
-   * is cheaper than the changes (for a mirror or a lock).
+   * The priest sends a full state without being asked. It does so after rebuilding its law, when earlier events may
+   * have been wrong. For a mirror or a lock, it also does so if the state is cheaper to send than the changes.
    */
   'the priest sends a state': { unread: 'go', next: 'it has arrived' },
   /** The priest has discarded the remaining pages of a large state, or is unreachable. */
   'a page is lost': { unread: 'go', next: 'ask now' },
   /**
-   * The initial state, not yet delivered, is older than what a majority reports. Or no majority answered, so the state
-   * must come from a voting priest.
+   * The initial state was not delivered, because a majority reports a later decree. Or no majority answered, and the
+   * state must be requested again from a voting priest.
    */
   'the first state is stale': { unread: 'go', next: 'ask now' },
   /** The program reads too slowly, and does not need every change. */
@@ -107,8 +108,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   readonly #waiting: Waiting<E>[] = []
   #phase: Phase = { is: 'new' }
   /**
-   * The position up to which everything has arrived. Its `parliament` names where a cursor came from, and is cleared
-   * once a priest serves the watch.
+   * The watch's position: all events up to here have arrived. If it comes from a cursor, `parliament` is that cursor's
+   * parliament id, until a priest serves the watch.
    */
   #place: Place
   /**
@@ -117,8 +118,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
    */
   #pages: StatePages<E> | null = null
   /**
-   * Set once a priest has discarded a paged state before the program had read it all. From then on all pages are
-   * prefetched, or a slow reader might never finish.
+   * Whether to prefetch all pages of a state. Set once the program was so slow that the priest discarded a state's
+   * remaining pages. Without prefetching, that could happen on every attempt.
    */
   #readsAhead = false
   /** Whether the program is reading an initial state that no majority has confirmed. */
@@ -225,7 +226,9 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   }
 
   /**
-   * Moves from `confirming` to `following`, unless the first event is a possibly stale state. @returns whether it moved
+   * Moves from the phase `confirming` to `following`. If the first buffered event is a full state, it moves only once
+   * that state may be delivered.
+   * @returns whether it moved
    */
   #confirm(first: FirstState): boolean {
     const verdict = this.#inbox.first?.kind === 'state' ? first.judge() : 'confirmed'
@@ -248,7 +251,7 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     if (this.kind.wantsEachChange) this.#place = { ...this.#place, parliament: lastSeen.parliament }
     else this.#startOver('too much is unread')
     feed.leave(this)
-    // The program may be waiting for the rest of a state, which is outdated now.
+    // The program may be waiting for the next page of a state that was just dropped. If so, this subscribes again.
     this.#give()
   }
 
@@ -256,8 +259,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     const { unread, next } = STARTS_OVER[why]
     const hasState = this.#pages?.isDue || this.#inbox.has(({ kind }) => kind === 'state')
     if (unread === 'go' || hasState) this.#dropUnread()
-    // If no priest has accepted the program's cursor yet, keep it across a restore: it may belong to the new
-    // parliament.
+    // After a restore, keep a cursor that no priest has accepted yet (`#place.parliament` is still set). It may be a
+    // cursor of the new parliament.
     const keepsPlace = next === 'it has arrived' || (next === 'the feed asks' && this.#place.parliament !== null)
     if (!keepsPlace) this.#place = { parliament: null, decree: null }
     if (next === 'ask now') this.#subscribe()
@@ -284,8 +287,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     if (!this.#isSubscribed) return this.#broken('replies come only while it is subscribed')
     if (news.is === 'change' && news.decree <= (after ?? 0)) return this.#broken('each change comes once and in order')
     if (news.is === 'gap') {
-      // The priest lacks the next changes (a gap). Still count its reply as progress: it serves the watch, and has
-      // found nothing wrong with the earlier events.
+      // The priest lacks the changes that we need next, so look for them at other priests. Its reply still counts as
+      // progress for the deadline, since it has accepted the watch.
       this.#arrived('progress', after ?? 0)
       if (this.#options.feed.searchElsewhere(this)) return
     }
@@ -294,7 +297,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
     try {
       if (news.is === 'change') this.#addChange(news.decree, news.body)
       else if (news.is !== 'progress') this.#addState(news)
-      // Emit `seen`, or the program would see no progress during a long replay of a quiet prefix.
+      // The priest has advanced without finding a change to our keys. Emit a `seen` event, so that the program can see
+      // progress during a long replay.
       else if (after !== null && news.decree > after && !holdsState) this.#seen(news.decree)
     } catch (error) {
       this.fail(error)
@@ -302,8 +306,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   }
 
   /**
-   * Advances the watch's position. Also cancels the deadline once the watch counts as served, unless its first event
-   * still awaits confirmation.
+   * Advances the watch's position to `decree`. Also cancels the deadline for being served, unless the first event has
+   * yet to be confirmed.
    */
   #arrived(what: 'progress' | 'change' | 'state', decree: number): void {
     const first = this.#first
@@ -327,7 +331,8 @@ export class LiveWatch<E> implements Subscriber, AsyncIterableIterator<E, undefi
   #addChange(decree: number, body: Uint8Array): void {
     this.#inbox.add({ kind: 'change', event: this.#options.events.change(decree, body), more: null }, body)
     this.#give()
-    // A large state takes time to read, which is not lag, so its size is added to the limit.
+    // Pause if too much is unread. The limit is raised by the size of the current full state, since changes pile up
+    // while the program reads a large one.
     if (this.#inbox.bytes > WATCH_LAG_BYTES_MAX + (this.#pages?.size ?? 0)) this.#pause()
   }
 

@@ -18,8 +18,8 @@ export interface MirrorOptions extends CallOptions {
 /** A read-only map of keys and their values that follows the parliament. Its keys are in no particular order. */
 export interface Mirror<Value = string> extends ReadonlyMap<string, Value> {
   /**
-   * Resolves when the map has everything that had passed when `mirror` was called, or a state that
-   * `level: 'local'` allows. Until then it is empty. If it rejects, the mirror has ended.
+   * Resolves when the map has everything that had passed when `mirror` was called. With `level: 'local'`, it may
+   * resolve with an older state. Until then the map is empty. If it rejects, the mirror has ended.
    */
   readonly ready: Promise<void>
   /**
@@ -116,8 +116,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
     this.ready = this.#readiness.promise
     this.done = this.#ending.promise
     this.#stopTimer = options.clock.after(options.deadlineMs, () =>
-      // At the deadline, a `local` mirror starts with any complete state that it has. The majority may have answered
-      // once and then failed, so the confirmation may never come.
+      // At the deadline, a `local` mirror that has a complete state starts with it, although no majority has confirmed
+      // it. Any other mirror fails.
       options.isLocal && this.#isWhole ? this.#begin(null) : this.#fail(this.#lateError()),
     )
     inBackground(() => this.#follow()).then(
@@ -275,8 +275,8 @@ export class KeyMirror<Value> implements Mirror<Value> {
   }
 
   /**
-   * Ends the mirror with an error. At most one rejection goes unhandled: that of `ready` if it is still pending,
-   * otherwise that of `done`.
+   * Ends the mirror with an error, and rejects `ready` and `done`. If both are pending, only `ready` can cause an
+   * unhandled rejection.
    */
   #fail(error: unknown): void {
     if (this.#state === 'over') return

@@ -26,8 +26,8 @@ export interface State {
   /** Whether the pages are to be joined into one event. */
   readonly isSplit: boolean
   /**
-   * Whether this state only replaces missing changes, so that earlier events remain valid. If false, the priest may
-   * have rebuilt its law, and they may be wrong.
+   * True if this state was sent only because the priest lacks some changes. Earlier events then remain valid. If false,
+   * the priest may have rebuilt its law, so earlier events may be wrong.
    */
   readonly followsGap: boolean
   /** Whether the changes are missing because the ledger is unreadable there, and not because it was truncated. */
@@ -40,7 +40,7 @@ export type Noticed =
   | { readonly is: 'seen'; readonly decree: number }
   /** A majority has confirmed that everything that had passed at `asOf` has arrived. */
   | { readonly is: 'confirmed'; readonly asOf: Moment }
-  /** The priest is waiting for the watch's starting decree, which had not passed at the last check. */
+  /** The priest has not started the watch, because the decree to resume after had not passed at the last check. */
   | { readonly is: 'delayed' }
   /** The citizen has switched to another parliament, as after a restore. */
   | { readonly is: 'replaced' }
@@ -52,8 +52,8 @@ export interface Asked {
   /** Whether the subscriber needs every change, so that a full state is no substitute. */
   readonly needsChanges: boolean
   /**
-   * A capability that this watch needs. The first reply must show it, since an older priest silently serves an ordinary
-   * watch.
+   * A capability that the priest must have for this watch. It is checked on the first reply, because an older priest
+   * would silently serve an ordinary watch instead.
    */
   readonly needs: Ability | undefined
   /** Whether the priest has already replied to this request. */
@@ -78,8 +78,8 @@ export function newsIn(
   const { body } = reply
   if (reply.type === 'event') return { is: 'change', decree, body }
   const { lacks = false, isSplit = false, isDamaged = false } = reply
-  // Decide whether the priest sent this state because it lacks the wanted changes. Priests before 0.6, and those
-  // without any history, do not say so in `lacks`.
+  // A state is a gap if the priest sent it because it lacks the wanted changes. `lacks` normally says so. But priests
+  // before 0.6, and those without any history, do not set it, so infer it for them.
   const isGap = needsChanges && (lacks || !hasBegun || !priest.can('pace changes'))
   return { is: isGap ? 'gap' : 'state', decree, body, by, isSplit, followsGap: isGap || lacks, isDamaged }
 }

@@ -8,8 +8,8 @@ import { askedBy, type Subscriber } from './subscriber.js'
 export const ASKED_MAX = 30
 const ASK_AGAIN_MS = 1_000
 /**
- * How often to ask all priests again for the missing changes, if the majority is too slow to show that the unreachable
- * ones are really gone.
+ * The maximum extra passes over the priests in search of missing changes. Extra passes are made while the majority
+ * answers slowly, since an unreachable priest may then just be slow too.
  */
 const CONFIRMED_MAX = 3
 
@@ -21,7 +21,7 @@ interface Search {
   untried: string[]
   /** How many priests have reported in this pass that they lack the changes. */
   lacking: number
-  /** How often a majority has answered. */
+  /** How many times a majority has answered between passes of this search. */
   confirmed: number
   round: number
   /** Whether some priest could not yet say if it has the changes. */
@@ -40,9 +40,9 @@ interface Visit {
 }
 
 /**
- * Catches a watch up from other priests when its own lacks the changes, for example after installing a snapshot. They
- * are asked in turn, over separate connections. The watch falls back to the full state only if no reachable priest had
- * the changes while a majority was working.
+ * Fetches the changes that a watch's own priest lacks, for example because it has installed a snapshot. It asks the
+ * other priests one at a time, over separate connections. If none that can be reached has the changes, and there is no
+ * outage, the watch falls back to the full state.
  */
 export class OtherPriests {
   readonly #options: SearchOptions
@@ -65,8 +65,9 @@ export class OtherPriests {
   }
 
   /**
-   * Searches `urls` for the subscriber's missing changes. @returns false if the search is exhausted, so that the
-   * subscriber must take the state
+   * Starts searching `urls` for the subscriber's missing changes.
+   * @returns false if a search for these changes has already failed for good. The subscriber must then use the full
+   * state.
    */
   take(subscriber: Subscriber, urls: readonly string[]): boolean {
     const { after } = subscriber
@@ -116,9 +117,9 @@ export class OtherPriests {
   }
 
   /**
-   * Runs when all priests were tried and none had the changes. An unreachable one may have them, and the cause may have
-   * been a brief outage. So it counts as gone only if a majority answered both before and promptly after a pass over
-   * the priests. Otherwise make another pass, up to `CONFIRMED_MAX` times.
+   * Decides whether to give up after a pass in which no priest had the changes. A priest that was unreachable may have
+   * them, and a brief outage may have hidden it. To rule that out, a majority must answer before a pass, and again
+   * promptly after it. Otherwise the pass is repeated, up to `CONFIRMED_MAX` times.
    */
   async #confirm(search: Search): Promise<void> {
     const { clock, times } = this.#options
@@ -128,8 +129,8 @@ export class OtherPriests {
       ({ code }) => code === 'REFUSED_BY_LAW',
     )
     if (this.#searches.get(search.subscriber) !== search) return
-    // No majority answers, so try again later. Reset `round`: its limited retries are meant for priests that are
-    // starting, not for an outage.
+    // No majority answers, so search again later. Reset `round`, so that an outage does not use up the limited number
+    // of retries.
     if (!hasAnswered) return this.#end(Object.assign(search, { isOpen: true, round: 0 }))
     const needed = clock.now() - askedAt < times.firstTimeoutMs ? 1 : CONFIRMED_MAX
     if (search.lacking === search.urls.length || search.confirmed >= needed) return this.#end(search)
@@ -175,8 +176,8 @@ export class OtherPriests {
     }
     const heard = () => {
       visit.cancelSilence?.()
-      // The priest has answered on this connection, so if it falls silent, assume that it only lacks a president and is
-      // worth asking again.
+      // If this priest falls silent, treat that as `NO_PRESIDENT`, so that it is asked again later. It has answered
+      // before, so it is probably still running.
       visit.cancelSilence = clock.after(times.deadlineMs, () => end('NO_PRESIDENT'))
     }
     const owner: PriestConnectionOwner = {

@@ -44,7 +44,10 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
   readonly after: number
   /** The lowest `before` that any priest has reported it can serve. */
   #oldest = Number.POSITIVE_INFINITY
-  /** The progress of the current request. `#mostReplies` holds the best progress so far at each priest. */
+  /**
+   * The progress of the current request: which priest serves it, and how many replies it has sent. `#mostReplies` has
+   * each priest's highest count over all requests.
+   */
   #attempt = { by: '', replies: 0, decree: -1 }
   readonly #mostReplies = new Map<string, number>()
 
@@ -108,8 +111,8 @@ export class PastReading extends Reading<Extract<Served, { is: 'progress' | 'cha
   }
 
   /**
-   * Whether a reply is new progress. A priest that keeps failing at the same point repeats its replies, which must not
-   * extend the deadline.
+   * Whether a reply gets further than any earlier request to that priest did. Only such replies extend the deadline.
+   * Otherwise a priest that kept failing and restarting would extend it forever.
    */
   #advances(news: Extract<Served, { is: 'progress' | 'change' }>): boolean {
     if (news.is === 'progress' && news.past !== undefined) this.#attempt = { by: news.by, replies: 0, decree: -1 }

@@ -86,8 +86,8 @@ export abstract class Reading<Item> implements Subscriber {
   }
 
   /**
-   * Wakes the callers of `progress`. @param hasAdvanced false keeps the deadline running, for a reply with nothing new,
-   * as from a priest whose disk is stuck
+   * Wakes the callers of `progress`.
+   * @param hasAdvanced whether the reply brought anything new. If not, the deadline keeps running.
    */
   protected wake(hasAdvanced = true): void {
     if (hasAdvanced) this.#deadline.stop()

@@ -39,7 +39,7 @@ export class StatePages<E> {
     return page
   }
 
-  /** Whether the program has started reading the state, and its next page has not arrived. */
+  /** Whether the program has received a page of the state, and the next page has yet to be fetched. */
   get isDue(): boolean {
     return this.#due !== null
   }

@@ -6,7 +6,10 @@ import type { Asked, News } from './news.js'
 export const KINDS = {
   /** Used by `watch` and `consume`. */
   changes: { wantsEachChange: true, confirms: 'first state', keepsPace: true },
-  /** A watch on behalf of an HTTP caller. Its unread changes use a priest's memory. */
+  /**
+   * A watch that a priest runs on behalf of an HTTP caller. Its buffer does not grow, since unread changes use that
+   * priest's memory.
+   */
   relayed: { wantsEachChange: true, confirms: 'first state' },
   mirror: { wantsEachChange: false, confirms: 'regularly' },
   'local mirror': { wantsEachChange: false, confirms: 'both' },
@@ -24,7 +27,10 @@ export interface Kind {
    * are read.
    */
   readonly wantsEachChange: boolean
-  /** What a majority has to confirm, since one priest may lag without knowing it. */
+  /**
+   * What a majority must confirm to be current, since one priest may lag without knowing it: the initial state, the
+   * watch's position at regular intervals, both, or nothing.
+   */
   readonly confirms: 'first state' | 'regularly' | 'both' | 'nothing'
   /** Whether the watch may use more memory and extra checks to keep up with many changes. */
   readonly keepsPace?: boolean

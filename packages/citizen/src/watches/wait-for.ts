@@ -21,8 +21,9 @@ export interface WaitForOptions extends CallOptions {
 const LIMITS = ['waitMs', 'wait', 'timeoutMs', 'timeout']
 
 /**
- * Opens a mirror, and waits until its keys satisfy `condition`. It does not reuse a mirror of the program's. A
- * condition that throws would end that mirror, and awaiting its `done` here would hide its failure from the program.
+ * Opens a new mirror, and waits until its keys satisfy `condition`. Reusing a mirror of the program's would not do: a
+ * condition that throws would end it, and awaiting its `done` here would hide its failure from the program.
+ *
  * @returns the new mirror, closed in the state that satisfies the condition
  */
 export async function waitFor<Value>(
@@ -49,7 +50,7 @@ export async function waitFor<Value>(
     holds = Boolean(verdict)
     if (holds) mirror.close()
   })
-  // `done` rejects with the same error.
+  // Ignore a rejection of `ready`: `done` rejects with the same error.
   mirror.ready.catch(() => {})
   await mirror.done
   if (holds) return mirror

@@ -43,8 +43,8 @@ export class WatchFeed implements Watching {
   readonly #options: SearchOptions
   readonly #main: PendingCalls
   /**
-   * The connection for the watches, normally `#main`. A priest before 0.6 gets a separate one: it has no flow control,
-   * so a lease renewal's answer could queue behind 4 MiB of changes.
+   * The connection for the watches, normally the one for calls (`#main`). With a priest before 0.6, the watches get
+   * their own. Such a priest has no flow control, so up to 4 MiB of changes could delay the answer to a lease renewal.
    */
   #calls: PendingCalls
   readonly #others: OtherPriests
@@ -79,7 +79,7 @@ export class WatchFeed implements Watching {
     return this.#followed.size > 0
   }
 
-  /** Whether few enough watches have growable buffers (`keepsPace`) that these may grow. */
+  /** Whether there are few enough watches to let their buffers grow. Only watches with `keepsPace` count. */
   get hasFewWatches(): boolean {
     let count = 0
     for (const { kind } of this.#ids.keys()) if (kind.keepsPace && ++count > GROWING_WATCHES_MAX) return false
@@ -159,8 +159,8 @@ export class WatchFeed implements Watching {
 
   connected(connection: PriestConnection): void {
     if (connection === this.#connection || !this.isWanted) return
-    // Before watching, we must know the priest's parliament, since events carry no parliament id. Trigger a liveness
-    // check, whose answer names it.
+    // Do not start the watches until we know this priest's parliament, since events carry no parliament id. Trigger a
+    // liveness check, whose answer has that id.
     if (connection.parliament === null) return this.#calls.link.touch.wake(0)
     if (this.#calls === this.#main && !connection.can('pace changes'))
       return this.#use(new PendingCalls({ ...this.#options, objectionTo }))
@@ -185,7 +185,8 @@ export class WatchFeed implements Watching {
     if (reply.type === 'seen') this.#seen(connection, reply.decree, new Set(reply.behind))
     const followed = 'id' in reply ? this.#followed.get(reply.id) : undefined
     if (followed === undefined) return false
-    // Record the reply first: it establishes the parliament, which decides whether the subscriber's cursor is valid.
+    // Record the reply before the subscriber sees it. A first reply tells the citizen which parliament it is in, and
+    // the subscriber needs that to validate its cursor.
     if ('decree' in reply) this.#calls.link.answered(connection, reply.decree)
     const news = newsIn(reply, askedBy(followed.subscriber, followed.reached !== 'asked'), connection)
     if (news instanceof ParliamentError) this.#refused(connection, followed, news)
@@ -223,8 +224,8 @@ export class WatchFeed implements Watching {
   }
 
   /**
-   * Returns when the watches next need a liveness check. Plain watches are checked sooner than mirrors, since they
-   * cannot tell the program that they may be stale.
+   * Returns when the watches next need a liveness check. Plain watches are checked a little more often than mirrors,
+   * because they have no `inTouch` to warn the program of stale data.
    */
   dueAt(latest: Confirmation | null, everyMs: number): number {
     const moment = momentOf(this.#options.clock)

@@ -172,8 +172,8 @@ export class OpenWatches {
   /** Watches one lease's request for a lock: yields its current status, and then the grant. */
   watchPlace(lock: string, lease: number, options: CallOptions): AsyncIterableIterator<PlaceEvent, undefined> {
     const events = eventsOfLock(({ waiting, waitingCount }) => ({
-      // Normally `waiting` lists only this lease. Below feature level 4 (no `waitingCount`) it lists the first waiters
-      // instead, so `isQueued` is unknown.
+      // Normally `waiting` has this lease if it is queued, and is otherwise empty. Below feature level 4 there is no
+      // `waitingCount`, and `waiting` lists other leases too, so `isQueued` is unknown.
       isQueued: waitingCount === undefined ? undefined : waiting.length > 0,
       mayBeOld: !this.#options.feed.isAtPresident,
     }))
@@ -235,8 +235,8 @@ export class OpenWatches {
   /**
    * Turns one page of a full state into an event, plus a function that fetches the next page.
    *
-   * Lease renewals queue behind a page, so the next one is sized to arrive within one attempt's timeout. There is a
-   * minimum size, which is divided among the states being read at once.
+   * The next page is sized to arrive within `firstTimeoutMs` at the measured speed, so that it does not delay lease
+   * renewals for longer. Its minimum size shrinks when several states are being read at once.
    * @param held the earlier pages of a state that is small enough to be one event; null for a larger one
    */
   #piece(topic: Watched, page: Page, held: readonly Entry[] | null, tookMs?: number): Piece<WatchEvent> {

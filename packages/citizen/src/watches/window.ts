@@ -2,8 +2,8 @@ import { ALL_WATCHES, type CitizenRequest, EVENT_ROOM_BYTES, WINDOW_BYTES } from
 import { WATCH_LAG_BYTES_MAX } from '../defaults-and-limits.js'
 
 /**
- * Limits the watch data in flight on one connection to about `aheadMs` of transfer time, since the answer to a lease
- * renewal queues behind it. The client measures the speed. The priest cannot, because network buffers absorb megabytes.
+ * Flow control for all watches of one connection. It keeps about `aheadMs` worth of data in flight, since more would
+ * delay the answers to lease renewals. The client measures the speed, because network buffers hide it from the priest.
  */
 export class Window {
   readonly #aheadMs: number

@@ -4,8 +4,8 @@ import { isAddress } from '@paxon/wire'
 /** The most names in the address book; a roll has at most 31. */
 const ADDRESSES_MAX = 64
 /**
- * A handshake lists at most this many priests that are neither needed by the roll nor connected, in case they have only
- * just started.
+ * A handshake lists at most this many unused priests (not needed by the roll, and not connected). They are listed at
+ * all because they may have only just started.
  */
 const UNUSED_TOLD_MAX = 8
 
@@ -35,8 +35,8 @@ export class PeerAddressBook {
   private readonly use: AddressUse
   private readonly addresses: Map<Name, Address>
   /**
-   * Larger for more recently reported names. Addresses from the ledger have no entry, which counts as 0; hearsay has
-   * -1.
+   * Breaks ties when addresses are evicted: the more recently a name was reported, the higher its number. Names loaded
+   * from the ledger count as 0, and names known only by `hearsay` as -1.
    */
   private readonly freshness = new Map<Name, number>()
   private news = 0
@@ -115,7 +115,7 @@ export class PeerAddressBook {
   }
 
   /**
-   * Returns the priests that the roll does not need and at whose address another priest now listens. Dialling such an
+   * Returns the priests whose address now belongs to another priest, unless the roll still needs them. Dialling such an
    * address would disturb its new owner.
    */
   private succeeded(): Name[] {

@@ -39,8 +39,7 @@ export interface GodClientOptions {
   readonly onForgotten: (name: Name) => void
   /**
    * Called once the founding (decree 0, which creates the parliament) is durable in the ledger.
-   * @param doubted normally null. If the ledger has lost its own vote for the founding, the reason why it must never
-   * vote
+   * @param doubted why this ledger must never vote; null unless it has lost the record of its own vote for the founding
    */
   readonly onFounded: (founding: Founding, doubted: string | null) => void
   readonly onLeave: (all: boolean) => void
@@ -66,11 +65,11 @@ const TIDY_MS = 5_000
  */
 export class GodClient {
   private readonly options: GodClientOptions
-  /** The ledger's state without its votes, so that those can be freed as their decrees pass. */
+  /** A copy of the ledger's state. It omits the votes, which it would otherwise keep in memory forever. */
   private readonly durableState: DurableState
   /**
-   * `doubted` (why the ledger must not vote) as it was when the ledger was opened. That value concerned the ledger's
-   * previous storage id, so only a different value applies to the current id.
+   * The value of `doubted` (why the ledger must not vote) at startup. That reason is obsolete, since the ledger has
+   * been given a new id. Only a different value counts.
    */
   private readonly doubtedBefore: string | null
   private readonly priest: FoundingPriest
@@ -89,8 +88,8 @@ export class GodClient {
   private isUpToDate = false
   private tidiedAt = Number.NEGATIVE_INFINITY
   /**
-   * The roll that was last reported to each god in a hello. The gods in `hearingAgain` accept a second hello, and get
-   * one whenever the roll changes.
+   * The roll that each god was last told of in a hello (handshake message). When the roll changes, the gods in
+   * `hearingAgain` get a new hello; the others accept only one.
    */
   private readonly toldRolls = new WeakMap<GodLink, GodHello['roll']>()
   private readonly hearingAgain = new WeakSet<GodLink>()
@@ -123,8 +122,8 @@ export class GodClient {
       onUp: () => this.presenceChanged(isPresent()),
       onDown: ({ code }) => {
         this.hearingAgain.delete(link)
-        // REPLACED means that a newer connection from this priest has reached the same god at another address. That god
-        // is alive, so keep its id.
+        // Forget which god this link reached, unless the close code is REPLACED. That code means the god is still
+        // alive: this priest has just connected to it through another address.
         if (code !== CLOSE.REPLACED) this.links.set(link, null)
       },
       onWrongSecret: (why) => logWrongSecret(log, why),
@@ -133,8 +132,8 @@ export class GodClient {
   }
 
   /**
-   * Records which god a link has reached, and merges links to the same god. A god accepts one connection per priest, so
-   * two links would close each other's connections forever.
+   * Records which god a link has reached. If another link leads to the same god, the two are merged. A god accepts one
+   * connection per priest, so otherwise the links would keep displacing each other.
    */
   private metGod(link: GodLink, { id, hearsAgain }: Extract<GodMessage, { type: 'god' }>): void {
     if (hearsAgain === true) this.hearingAgain.add(link)
@@ -163,7 +162,10 @@ export class GodClient {
     if (forgotten.length > 0) this.addressesChanged(forgotten)
   }
 
-  /** Whether this priest may have to dial `name`. Learners dial this priest themselves. */
+  /**
+   * Whether this priest may have to dial `name`: the roll needs that priest, or our roll may be outdated. Learners open
+   * the connection themselves.
+   */
   private mayNeed(name: Name): boolean {
     return !this.isUpToDate || this.needed?.has(name) === true
   }
@@ -193,16 +195,19 @@ export class GodClient {
   }
 
   /**
-   * The addresses for the handshake with peers. Until the founding (decree 0) is synced, the handshake cannot carry it,
-   * and lists only this priest. Otherwise an empty peer would dial the others and join the parliament of the first to
-   * answer, which may have a foreign ledger.
+   * The addresses to send in a handshake with a peer. While the founding (decree 0) is written but not yet synced, only
+   * our own address is sent, because the handshake cannot name our parliament yet. Given more addresses, a peer with an
+   * empty ledger would dial them and join whichever parliament answers first, perhaps the wrong one.
    */
   get addressesForPeers(): ReadonlyMap<Name, Address> {
     const { ledger, address } = this.options
     return this.isFounded && !this.hasEntered ? new Map([[ledger.opened.me.name, address]]) : this.addresses.forPeers
   }
 
-  /** Whether this priest has voted for a different founding. Peers with `founding` must then be refused. */
+  /**
+   * Whether this priest has voted for a founding (decree 0, which creates a parliament) other than `founding`. If so,
+   * it must refuse peers that have `founding`.
+   */
   hasVotedAgainst(founding: Founding): boolean {
     return this.priest.judgeFounding(founding) === 'elsewhere'
   }
@@ -219,8 +224,8 @@ export class GodClient {
     this.cancelReminder = environment.clock.after(ms, () => {
       const links = [...this.links.keys()]
       const isReached = links.some(({ isUp }) => isUp)
-      // Postpone the first warning once. Before a god founds a parliament, it waits to learn whether the priests
-      // already have one. On a busy machine that can take all of `ms`.
+      // If a god is connected, postpone the first warning once. That god may still be checking whether the priests
+      // already have a parliament, which is slow on a busy machine.
       if (isFirst && isReached && hasOwnGod !== true) return this.remindAfter(ms)
       const gods = isReached ? 'reached' : links.some(({ hasWrongSecret }) => hasWrongSecret) ? 'unproved' : god
       logUnfounded(log, hasOwnGod === true ? 'own' : gods)
@@ -236,15 +241,19 @@ export class GodClient {
   }
 
   /**
-   * Learns the founding (decree 0) and addresses from a peer's handshake. Priests may have moved while no god was
-   * running. So a peer of the same parliament may overwrite two kinds of known address: its own, and that of a priest
-   * which the peer reaches and we do not.
+   * Learns the founding (decree 0) and addresses from a peer's handshake. A known address is overwritten only if the
+   * peer is in our parliament, and:
+   * - the address is the peer's own, or
+   * - the peer is connected to that priest and we are not.
+   *
+   * That is how priests that have moved are found without a god.
    */
   metPeer(hello: PeerHello): void {
     if (hello.founding !== null && this.durableState.founding === null) {
       const { founding } = hello
       this.write(this.priest.learnFounding(founding).writes)
-      // Inform the gods. One that has not met that peer would otherwise found another parliament, or stop.
+      // Tell the gods that the parliament exists. Otherwise a god that has not met this peer would found a second
+      // parliament, or give up.
       if (this.isFounded) this.afterSync(() => this.tellGods({ type: 'FoundingSuccess', founding }))
       this.enterIfFounded()
     }
@@ -269,8 +278,8 @@ export class GodClient {
   }
 
   /**
-   * Sends a message to all gods, even a reply to just one: each must learn of a founding, and ignores other gods'
-   * ballots.
+   * Sends a message to all gods, even if it replies to only one. Every god must learn when a parliament is founded. A
+   * god ignores replies meant for another.
    */
   private tellGods(message: GodMessage | FoundingMessage): void {
     for (const link of this.links.keys()) link.send(message)
@@ -301,14 +310,14 @@ export class GodClient {
   private trustInGod(name: Name): Trust {
     // A connected peer's own address takes precedence: god may have missed that it has moved.
     if (this.options.isMet(name) || !this.mayNeed(name)) return 'none'
-    // Just after a restart, the roll is unknown, so nothing protects its members' addresses from eviction. `hearsay`
-    // keeps god's list from evicting them.
+    // Just after a restart we do not know the roll, so god's addresses could evict those of its members from the
+    // address book. Addresses marked `hearsay` evict nothing.
     return this.roll === null && this.wasSeated ? 'hearsay' : 'fresh'
   }
 
   /**
-   * Whether the ledger's records show that it has ever been on the roll. The law cannot be asked, since after a restart
-   * it may not have replayed that far.
+   * Whether this priest has ever been on the roll with its current ledger. This is read from the ledger's records,
+   * since after a restart the law may still be replaying.
    */
   private get wasSeated(): boolean {
     const { incarnation, founding } = this.durableState

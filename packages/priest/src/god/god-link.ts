@@ -38,8 +38,8 @@ const DIAL_MS = 1_000
 const PAUSE_FIRST_MS = 20
 const PAUSE_MAX_MS = 1_000
 /**
- * If more than this is unsent, god has stopped reading, since a priest sends it little. The connection is then
- * terminated.
+ * The connection is terminated if more than this many bytes wait to be sent. A priest sends god very little, so such a
+ * backlog means that god has stopped reading.
  */
 const BUFFERED_BYTES_MAX = 4 * GOD_FRAME_BYTES_MAX
 

@@ -5,8 +5,8 @@ import { type Digest, digestText } from './digest-comparison.js'
 import type { Halt, LawGuard } from './law-guard.js'
 
 /**
- * How many recent decrees have their digests kept, to check the last majority-agreed digest that a peer reports. Even a
- * killed priest's is at most a few thousand decrees old.
+ * For how many recent decrees this priest keeps its digest (checksum). A peer may report a digest that a majority
+ * agreed on, and we need our own for the same decree to compare. Such a report lags by a few thousand decrees at most.
  */
 const KEPT = 16_384
 const WORDS = 4
@@ -15,13 +15,14 @@ const CURE = `No data is lost. If no majority is ready, first go back to the old
 const RECIPE = 'see docs/programs/STATE-MACHINE.md, "Change a law"'
 
 /**
- * Checks that a user-defined law reproduces the binding digests: checksums of answers that a majority has shared,
- * according to this priest's ledger or a peer. See docs/internals/LAWS.md.
+ * Detects that a user-defined law was edited and now answers old decrees differently. A digest (checksum) of the
+ * answers becomes binding once a majority has shared it, and the law must reproduce it in every replay. See
+ * docs/internals/LAWS.md.
  */
 export class AgreedPast implements LawGuard {
   /**
-   * To persist: the latest majority-agreed digest, and the last decree at which the law's code may have changed. Each
-   * change makes a new object.
+   * What the ledger must remember: the latest checksum of answers that a majority agreed on, and the last decree at
+   * which the law's code may have changed. Replaced, never mutated.
    */
   agreed: Agreed
   /** The decree number of the snapshot that the law started from; infinite while one is being read. */
@@ -62,9 +63,9 @@ export class AgreedPast implements LawGuard {
     const lacked = executor.lackedCommands[0]
     const ofRevision = this.haltForRevision
     const isStuck = ofRevision !== null || missed !== null || thrown !== null || lacked !== undefined
-    // At decree `boundary` the law was paused for a code change. A law that started before it needs a later snapshot.
-    // Exception: a law that reached the pause live, not in a replay, is still the old code, and may answer reads until
-    // it is replaced.
+    // The law's code may have changed at decree `boundary`, and new code must not replay earlier decrees. So a law that
+    // started from an older snapshot halts until it gets a newer one. Exception: a healthy law that applied `boundary`
+    // live, not in a replay, is still the old code.
     if (this.base < boundary && (isStuck || executor.number < boundary || boundary <= this.replayedTo)) {
       const why = `the law may have been changed at decree ${boundary}, so earlier decrees must not be carried out again: it waits for a snapshot from another priest; ${RECIPE}`
       return { kind: 'needs a snapshot', why }
@@ -138,7 +139,8 @@ export class AgreedPast implements LawGuard {
   }
 
   /**
-   * If the law throws on a decree that a majority has already answered, counts that as a digest mismatch.
+   * Handles an exception from the law. If a majority has already answered this decree, the law must differ from theirs,
+   * so the exception counts as a checksum mismatch.
    * @returns whether it counted
    */
   private threw(error: unknown): boolean {
@@ -149,9 +151,10 @@ export class AgreedPast implements LawGuard {
   }
 
   /**
-   * Handles an error in the replay at startup. If the law's code was changed while this priest was away, the new code
-   * may throw on old decrees. Only a peer can report that change.
-   * @returns true if the law halts and the priest stays up to hear from its peers
+   * Handles an error in the replay at startup. The law's code may have been changed while this priest was away, and the
+   * new code may throw on old decrees. The priest should then stay up, since a peer can report the change and supply a
+   * later snapshot.
+   * @returns true if only the law halts, false if the error is fatal
    */
   threwAtStart(error: Error): boolean {
     const isRestored = Number.isFinite(this.base)
@@ -159,7 +162,10 @@ export class AgreedPast implements LawGuard {
     return this.thrown !== null
   }
 
-  /** Takes from a peer's handshake the latest majority-agreed digest, and the decree of the law's last code change. */
+  /**
+   * Processes a peer's handshake, which reports the latest digest (checksum) that a majority agreed on, and the decree
+   * at which the law's code last changed.
+   */
   told({ digest, boundary }: Agreed): void {
     if (boundary !== null) this.raiseBoundary(boundary)
     if (digest === null || digest.number <= this.boundTo || this.halt !== null) return
@@ -188,8 +194,8 @@ export class AgreedPast implements LawGuard {
     const own = this.digestAt(digest.number)
     if (own === null) return
     this.due.delete(digest.number)
-    // Differing decrees are the ledger's fault, not the law's. The digest comparison with peers finds which ledger is
-    // wrong.
+    // If even the decrees differ, a ledger is at fault, not the law. The regular comparison with peers will find out
+    // which ledger.
     if (own.decrees !== digest.decrees) return
     if (own.answers === digest.answers) return this.bind(digest)
     this.due.set(digest.number, digest)

@@ -33,8 +33,8 @@ type Mode = AmendEnvelope['mode']
 export type Waiting = Iterable<{ readonly message: { readonly type: string; readonly body?: Uint8Array } }>
 
 /**
- * How long a brief pause of the law lasts, ms. `parliament up` makes one just before it stops its priests. Priests that
- * still run after this time assume that `up` was killed, and resume.
+ * How long the law stays `paused briefly`, ms. `parliament up` pauses the law in this way just before it stops its
+ * priests. If they are still running after this time, they assume that `up` was killed, and resume.
  */
 const BRIEF_MS = 30_000
 const THROWN_CHARS_MAX = 200
@@ -79,8 +79,8 @@ export class Amendments {
   }
 
   /**
-   * Why the law cannot be resumed after a pause, or started for the first time; null if nothing is known to prevent
-   * that. Does not try the migration.
+   * What prevents the law from resuming after a pause, or from starting for the first time; null if no obstacle is
+   * known. Unlike `mayRun`, this does not test the state's migration.
    */
   get obstacle(): string | null {
     if (!this.holdsCommands) return null
@@ -112,15 +112,16 @@ export class Amendments {
 
   /**
    * Returns the error for a call that must not reach the law now, or null.
-   * @param owner the name of the caller's restricted rights, if any. A restricted caller is not shown the error of
-   * `migrate`, which may quote the state
+   * @param owner the caller's name, if its rights are restricted. Such a caller is not shown errors from the law's
+   * `migrate`, which may quote data
    */
   refusalOf(type: 'petition' | 'inquiry', owner: string | null): ParliamentError | null {
     if (!(type === 'inquiry' ? this.awaitsMigration : this.holdsCommands)) return null
     if (this.options.executor.terms.mode === 'paused') return lawPaused()
     const { core, keeper } = this.options
     const isCurrent = core.presidentName !== null && keeper.number >= core.knownTo
-    // The migration fails, so report that instead of making the caller wait for a deployment to finish.
+    // If the state's migration fails, report that error. Otherwise the caller would keep retrying, as if a deployment
+    // were still in progress.
     if (isCurrent && !this.mayRun() && this.failure !== null) return this.refusalForObstacle(owner)
     const why =
       this.obstacle ?? (this.awaitsMigration ? `the state is not migrated to revision ${this.revision} yet` : null)
@@ -137,8 +138,8 @@ export class Amendments {
   prepare(waiting: Waiting): boolean {
     const { executor, keeper, own } = this.options
     if (executor.level < TERMS_LEVEL) return true
-    // This priest's law cannot be read now. Hold requests unless a decree has already listed the enabled commands, or a
-    // call could reach a priest whose law lacks that command.
+    // This priest's law cannot be read now, so no `amend` decree can be proposed. If no `amend` has listed the enabled
+    // commands yet, requests must wait. Otherwise a command could pass that some priest's law lacks.
     if (!keeper.verdict.mayRead) return this.commands === null || executor.terms.commands !== null
     if (this.proposedAs > keeper.number) return false
     const due = this.dueFor(waiting)
@@ -175,8 +176,8 @@ export class Amendments {
   }
 
   /**
-   * Whether the brief pause may end: this priest has restarted since it began, or it has timed out. A priest that has
-   * not restarted still has the old code, and is about to be stopped.
+   * Whether a brief pause of the law, made just before the priests are stopped, may end. It may once this priest has
+   * restarted, and so has the new code, or after a timeout.
    */
   private isBriefPauseOver(amendedAt: number): boolean {
     const { past, clock } = this.options
@@ -201,8 +202,10 @@ export class Amendments {
   }
 
   /**
-   * The connected priests known to run the right code after a pause: those restarted during it. If this president was
-   * not restarted, the change is called off, and the previous witnesses that were not restarted remain.
+   * The ledger ids of the connected priests that are trusted to run the right code when the law resumes:
+   * - Normally, those that were restarted during the pause, and so have the new code.
+   * - If this president was not restarted, the code change counts as cancelled. Then it is those that were trusted
+   *   before and were not restarted either.
    */
   private get witnesses(): string[] {
     const { me, executor, past, loadedAt, hellos } = this.options
@@ -227,8 +230,8 @@ export class Amendments {
   }
 
   /**
-   * If `answer` says that the command is not enabled, adds which priests lack it. The law itself cannot add this, since
-   * its answer must be the same on all priests.
+   * If `answer` is the error "command not enabled", adds the names of the priests that lack the command. The law cannot
+   * add them itself: its answers must be identical on all priests.
    */
   explained(answer: Uint8Array, call: Uint8Array): Uint8Array {
     if (this.commands === null || !isNotInForce(answer)) return answer

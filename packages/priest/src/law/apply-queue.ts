@@ -11,20 +11,20 @@ export interface ApplyQueueOptions {
 }
 
 /**
- * The time slice for applying decrees, ms. A president that did nothing else for an election timeout would have to
- * resign.
+ * How long the law may apply decrees without a break, ms. Without this limit, a busy president could miss its
+ * heartbeats and have to resign.
  */
 const SLICE_MS = 50
 /** The clock is read once for this many decrees. Reading it for each would slow a fast law down. */
 const DECREES_PER_CLOCK_READ = 8
 /**
- * The clock is also read before each decree of at least this size, since one large transaction can use up a whole time
- * slice during garbage collection.
+ * Before a decree of at least this size, the clock is always read. One large transaction can trigger a garbage
+ * collection that uses up the whole time slice.
  */
 const LONG_DECREE_BYTES = 2_048
 /**
- * While more than this is queued, the law overruns its time slice. Otherwise the queue would grow without bound if
- * decrees pass faster than the law applies them.
+ * While more decrees or bytes than this are queued, the law keeps applying them even after its time slice has ended.
+ * Otherwise the queue of a slow law could grow without bound.
  */
 const WAITING_MAX = 65_536
 const WAITING_BYTES_MAX = 64 * 1024 * 1024

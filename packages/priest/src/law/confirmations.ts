@@ -24,14 +24,15 @@ const ASKS = 0
 const TELLS = 1
 
 /**
- * Asks the peers up to which decree their answers match this law's. A priest whose law may be wrong holds its replies
- * until a majority confirms them. Asking takes one round trip; the periodic digest comparison takes up to a second.
+ * Asks the peers whether their laws gave the same answers as ours, up to a given decree. A priest whose law may be
+ * wrong delays its replies until a majority says yes. Asking takes one round trip, whereas the periodic comparison of
+ * checksums takes up to a second.
  */
 export class Confirmations {
   private readonly options: ConfirmationsOptions
   /** For each member, the decree up to which its answers are known to match ours. */
   private readonly sameTo = new Map<Birth, number>()
-  /** The peers that wait for this law's digest of a decree. */
+  /** The peers that have asked for our checksum as of decree `number`, and are still waiting for it. */
   private readonly askers = new Map<Name, { readonly number: number; toldTo: number }>()
   private askedTo = 0
 
@@ -74,8 +75,9 @@ export class Confirmations {
   }
 
   /**
-   * Sends our digest to the peers that asked for it. If our law has not reached the requested decree, sends its latest:
-   * under load, the requested number may keep running ahead.
+   * Sends our digest (checksum of answers) to the peers that asked for it. A peer that asked about a decree we have not
+   * applied yet gets our latest digest meanwhile. Otherwise a busy peer, which keeps asking about newer decrees, might
+   * never get a reply.
    */
   turnEnds(): void {
     for (const [name, asker] of this.askers) {

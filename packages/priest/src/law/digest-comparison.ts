@@ -27,7 +27,7 @@ export type Comparison =
   | { readonly kind: 'other decrees' }
   /** A majority has passed the same decrees, but its laws gave different answers. */
   | { readonly kind: 'other answers'; readonly theirs: Digest }
-  /** The decrees are the same, and the answers differ so much that no majority can agree on them any more. */
+  /** The priests have the same decrees, but their answers are so divided that no answer can reach a majority. */
   | { readonly kind: 'no agreement' }
 
 const NOTHING: Comparison = { kind: 'nothing' }
@@ -37,15 +37,15 @@ export interface DigestsOptions {
   /** Returns the current roll. Its members' digests count, even for decrees that passed under another roll. */
   readonly roll: () => readonly Seat[]
   /**
-   * Returns the guard, which is told of each digest that a majority shares with this priest. Answers up to decree
-   * `boundTo` are already agreed, so differences there are ignored.
+   * Returns the law's guard, which remembers the digests (checksums) that a majority has shared with this priest.
+   * Differences up to the guard's `boundTo` decree are ignored, since those answers are already agreed.
    */
   readonly guard?: () => Pick<LawGuard, 'boundTo' | 'bind'> | null
 }
 
 /**
- * The digests of this priest and its peers, compared wherever both have one for the same decree. A difference persists
- * in all later digests, so the last few of each priest suffice.
+ * Compares this priest's digests (running checksums) with its peers' digests for the same decree. Only the last few of
+ * each priest are kept: once two priests differ, all their later digests differ too.
  */
 export class Digests {
   private readonly options: DigestsOptions
@@ -54,7 +54,10 @@ export class Digests {
   private readonly settled = new Set<number>()
   private readonly received = new Map<Birth, readonly Digest[]>()
 
-  /** The last decree at which a majority shared our digest, and the last at which a member's answers differed. */
+  /**
+   * `sharedAt` is the last decree at which a majority had the same checksums as we did. `contestedAt` is the last at
+   * which some member's answers differed from ours.
+   */
   private sharedAt = 0
   private contestedAt = 0
 
@@ -129,8 +132,8 @@ export class Digests {
   }
 
   /**
-   * Whether this peer's answers differed from ours at a decree for which a majority has confirmed ours. Digests are
-   * cumulative, so the peer's later ones differ too, and are no evidence against ours.
+   * Whether this peer is already known to be wrong: at some decree its answers differed from ours, and a majority
+   * agreed with us. Checksums are cumulative, so its later ones will differ too, and can be ignored.
    */
   private isOutvoted(birth: Birth): boolean {
     const differs = (own: Digest) => (this.digestOf(birth, own) ?? own).answers !== own.answers

@@ -26,8 +26,8 @@ export class LastDecrees {
   }
 
   /**
-   * Records an applied decree. Of consecutive no-ops only the last is kept, or they would crowd out the rest: one
-   * passes each second while keys can expire.
+   * Records an applied decree. A no-op replaces a no-op directly before it. Otherwise no-ops would fill the list, since
+   * one passes each second while any key has a TTL.
    */
   add(number: number, decree: Decree, outcome: DecreeOutcome): void {
     const isIdle = outcome.kind === 'olive-day' || (outcome.kind === 'swept' && outcome.keys === 0)

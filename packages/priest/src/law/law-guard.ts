@@ -14,11 +14,11 @@ export type Halt =
 export interface LawGuard {
   /** Null while the law may continue. */
   readonly halt: Halt | null
-  /** Whether the law has reproduced all known binding digests (those that a majority has shared). */
+  /** Whether the law has reproduced every checksum of answers that a majority is known to have agreed on. */
   readonly isChecked: boolean
   /**
-   * The last decree for which a majority has shared a digest. Peers that report other answers up to that decree are
-   * ignored.
+   * The last decree up to which a majority has agreed on the law's answers. A peer that reports different answers for
+   * those decrees is ignored.
    */
   readonly boundTo: number
   /** @returns null if the law must halt instead */

@@ -38,16 +38,14 @@ export interface LawKeeperOptions extends LawParts {
   /** Called when this priest's digests have changed and must be sent to all peers. */
   readonly onDigests: () => void
   /**
-   * Called before a rebuild, since the law's saved snapshots are wrong.
-   * @param mayBeEdited the law contradicts answers that a majority once shared
+   * Called when the law turns out to be wrong, just before it is rebuilt from the ledger. Snapshots that it saved may
+   * be wrong too.
+   * @param mayBeEdited true if the law contradicts answers that a majority once agreed on, which suggests edited code
    */
   readonly onWrong?: (mayBeEdited: boolean) => void
   /** Reports the outcome of a decree that passed during a rebuild. */
   readonly onApplied: (number: number, outcome: DecreeOutcome) => void
-  /**
-   * Called when a rebuild begins, or the verdict (whether the law can be trusted) changes, except between `answer` and
-   * `hold`.
-   */
+  /** Called when a rebuild of the law begins, or the `status` of `verdict` (whether the law can be trusted) changes. */
   readonly onVerdict: () => void
   /** Called when this ledger's decrees differ from a majority's, so it must stop voting. */
   readonly onDoubt: (why: string) => void
@@ -55,15 +53,15 @@ export interface LawKeeperOptions extends LawParts {
 }
 
 /**
- * Digests are compared every this many decrees, whenever the decrees' timestamps reach a new second, and when the law
- * is idle.
+ * Priests compare digests (checksums) at every multiple of this decree number. They also compare when the law is idle,
+ * and about once a second.
  */
 const COMPARE_EVERY = 1_024
 /** The law counts as idle after this time without a decree, ms. */
 const REST_MS = 100
 /**
- * A new second in the decrees' timestamps triggers a comparison at most once in this many ms. While a priest catches
- * up, it applies days' worth of timestamps in an instant.
+ * The shortest interval between time-triggered comparisons of checksums, ms. One is triggered whenever the decrees'
+ * timestamps reach a new second. Without this limit, a priest that is catching up would trigger thousands at once.
  */
 const SECOND_MS_MIN = 500
 /** Bytes per ledger read in a rebuild. Smaller than at startup, since the priest keeps voting. */
@@ -81,7 +79,8 @@ const REBUILD_BYTES = 1024 * 1024
  * follows from these findings.
  */
 export class LawKeeper {
-  // These three findings are never reset. Reopening the ledger creates a new `LawKeeper`.
+  // `halt`, `isInDoubt` and `isNotDeterministic` are never cleared. They last until the ledger is reopened, which
+  // creates a new `LawKeeper`.
   private halt: Halt | null = null
   private isInDoubt = false
   private isNotDeterministic = false
@@ -95,9 +94,14 @@ export class LawKeeper {
   private announced: LawState = 'good'
   /** Whether the law was rebuilt because its answers differed. If they differ again, it is not deterministic. */
   private wasRebuilt = false
-  /** Whether the law was rebuilt because its state differed, and no snapshot has matched a majority's since. */
+  /**
+   * Whether the law was rebuilt because its snapshot differed from a majority's. Cleared when a later snapshot matches.
+   */
   private wasStateRebuilt = false
-  /** The highest feature level seen. The executor's can drop during a rebuild. */
+  /**
+   * The highest feature level seen so far. The executor's own level can fall, since a rebuild returns it to an older
+   * snapshot.
+   */
   private highestLevel = 0
   /**
    * The last decree given to `apply`. A rebuild must stop here, even if the ledger holds later decrees that have
@@ -109,16 +113,16 @@ export class LawKeeper {
   /** The roll as of `reportedTo`. The executor has an earlier one while the law is rebuilt. */
   private membership: Membership
   /**
-   * The accounts as of decree `reportedTo`. A rebuild takes the executor back to older accounts, whose revoked secrets
-   * must not become valid again.
+   * The accounts as of decree `reportedTo`. Kept here because a rebuild returns the executor to an older state, in
+   * which revoked secrets would be valid again.
    */
   accounts: Accounts
   private lastRecorded = 0
   /** When a new second in the decrees' timestamps last triggered a comparison of digests, by this priest's clock. */
   private secondComparedAt = Number.NEGATIVE_INFINITY
   /**
-   * Keeps `time` from falling while a rebuild replays old decrees. It is the largest timestamp of the decrees applied
-   * before the rebuild or passed during it.
+   * The latest decree timestamp seen before or during a rebuild of the law. It keeps `time` from falling while the
+   * rebuild replays old decrees.
    */
   private timeBeforeRebuild = 0
   private idle: { readonly number: number; readonly since: number } = { number: 0, since: 0 }
@@ -183,8 +187,8 @@ export class LawKeeper {
   }
 
   /**
-   * The highest ballot that a president has recorded in the law. The law ignores decrees from lower ballots that would
-   * expire a lease.
+   * The highest ballot that a president has announced in a decree. From then on, the law ignores lease expiries
+   * proposed by earlier presidents.
    */
   get namedBallot(): Ballot | null {
     const named = this.options.executor.namedBallot
@@ -278,9 +282,9 @@ export class LawKeeper {
   }
 
   /**
-   * Whether to compare digests now, because the last decree's timestamp began a new second. All priests see that at the
-   * same decree. Without this trigger, a parliament with a decree every 150 ms would rarely compare: it is never idle,
-   * and takes minutes to reach the next multiple of 1,024.
+   * Whether the last decree's timestamp has begun a new second, which triggers a comparison of checksums. All priests
+   * see this at the same decree. Without this trigger, light steady traffic would go unchecked for minutes: the law is
+   * never idle, and is slow to reach the next multiple of `COMPARE_EVERY`.
    */
   private isSecondDue(before: number): boolean {
     const { executor, clock } = this.options
@@ -306,7 +310,8 @@ export class LawKeeper {
   tick(now: number): void {
     this.rebuild?.goOn()
     const { number } = this.options.executor
-    // A peer that sent a digest for this decree may be waiting for ours before it shuts down.
+    // A peer that is shutting down sends its last checksum and waits for ours. So if we are at the same decree, send
+    // ours now.
     if (this.options.isOwn && number === this.lastReceived) this.compareNow()
     if (this.rebuild !== null || number !== this.idle.number) this.idle = { number, since: now }
     else if (number > this.lastRecorded && now - this.idle.since >= REST_MS) this.recordDigest()
@@ -350,9 +355,9 @@ export class LawKeeper {
   }
 
   /**
-   * Called when this law's snapshot differs from a majority's. The first time, the law is rebuilt. If the snapshot
-   * differs again, the law keeps answering: its answers match, so it may just serialize the same state differently, as
-   * during an upgrade.
+   * Called when this law's snapshot differs from a majority's. The first time, the law is rebuilt. A second difference
+   * is tolerated: the law's answers still match, so it may just serialize the same state differently, as during an
+   * upgrade.
    * @returns whether a rebuild has begun
    */
   stateDiffers(why: string): boolean {

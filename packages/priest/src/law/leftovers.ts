@@ -19,8 +19,8 @@ export class Leftovers {
   /** Set while a microtask queued by a law's call runs, since Node does not report which microtask threw. */
   private lastMicrotask: Leftover | undefined
   /**
-   * `crypto` jobs to check later. Only background jobs are leftovers. They look like synchronous ones when created, but
-   * later get `ondone`.
+   * `crypto` jobs that the law has started. Only asynchronous ones must be reported. They are recognized by their
+   * `ondone` property, which Node sets after creation, so they are checked later.
    */
   private readonly jobs: [job: { ondone?: unknown }, origin: Leftover][] = []
   private readonly onFound: (leftover: Leftover) => void
@@ -70,8 +70,9 @@ export class Leftovers {
   }
 
   private expectMicrotask(origin: Leftover): void {
-    // Set `lastMicrotask` while the law's microtask runs. The outer callback runs just before that microtask. The inner
-    // callback, which clears the field, runs after all microtasks queued by then.
+    // Make `lastMicrotask` name the law's call while its microtask runs. The law's microtask is about to be queued, so
+    // the order will be: our outer callback (sets the field), the law's microtask, our inner callback (clears the
+    // field).
     queueMicrotask(() => {
       this.lastMicrotask = origin
       queueMicrotask(() => {
@@ -89,7 +90,10 @@ const OF_NODE = /node:internal\/console|Sync \(node:|\bsyncBufferWrapper /
 /** Matches frames that are not the law's fault, such as asynchronous loggers and our own handling of its promises. */
 const OF_OTHERS = new RegExp(`${OF_NODE.source}|node_modules|^at isPromise |^$`)
 
-/** Returns the first stack frame below the hook that is outside Node, or that shows the work to be harmless. */
+/**
+ * Returns the stack frame that started the asynchronous work. Node's own frames are skipped, unless one shows that the
+ * work is harmless (`OF_NODE`).
+ */
 function placeOfCaller(): string {
   const { stackTraceLimit } = Error
   Error.stackTraceLimit = 24

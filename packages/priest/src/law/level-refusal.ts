@@ -15,8 +15,8 @@ export interface LevelFacts {
 export function refusalBelow(level: number, { me, core, loop, law }: LevelFacts): ParliamentError | null {
   if (level <= law.level) return null
   const needs = `this needs feature level ${level}`
-  // This law may not have applied the decree that raised the level yet. Without a president, it cannot know whether it
-  // is behind.
+  // The level may already have been raised by a decree that this priest has not applied yet. That is possible if the
+  // priest is behind, or hears no president and so cannot tell.
   if (core.presidentName === null || core.isBehind || loop.isLawBehind) {
     const unknown = 'it does not know yet whether the parliament has that level'
     return new ParliamentError('BEHIND', `${needs}, and the law of ${me} is only at decree ${law.number}: ${unknown}`)

@@ -31,8 +31,8 @@ export class OwnLaw {
   readonly confirmations: Confirmations
   private readonly past: AgreedPast
   /**
-   * Set at shutdown. No more writes are proposed, since there would be no time to agree on their answers with a
-   * majority.
+   * Set at shutdown. From then on no writes are proposed, since there would be no time left to compare their results
+   * with the other priests.
    */
   private isLeaving = false
   private readonly options: OwnLawOptions
@@ -54,8 +54,10 @@ export class OwnLaw {
   }
 
   /**
-   * For peers: the latest majority-agreed digest, the decree of the law's last code change, and that of the snapshot it
-   * started from.
+   * What this priest tells peers about its law:
+   * - `digest`: the latest checksum of answers that a majority agreed on.
+   * - `boundary`: the decree at which the law's code last changed.
+   * - `base`: the decree of the snapshot that the law started from.
    */
   get known(): Agreed & { readonly base: number } {
     const { agreed, base } = this.past
@@ -68,8 +70,9 @@ export class OwnLaw {
   }
 
   /**
-   * The lowest snapshot number from which a halted law might continue. The snapshot must include the law's last code
-   * change. If none is known, this priest may have missed one, so any later snapshot is worth trying.
+   * If the law has halted: the lowest decree number of a snapshot that might let it continue. Normally that is the
+   * decree at which the law's code last changed. If the law halted for another reason, this priest may have missed a
+   * change, so any newer snapshot is worth trying.
    */
   get startsAgainFrom(): number | null {
     return this.boundaryToCross ?? (this.past.halt && this.past.base + 1)
@@ -98,8 +101,8 @@ export class OwnLaw {
   }
 
   /**
-   * Calls `leave` once a majority has confirmed the law's last answers, so that the next start can check them, or after
-   * `ms`.
+   * Delays a shutdown until a majority has confirmed the law's latest answers, for at most `ms`, then calls `leave`.
+   * The next start checks the law against those confirmed answers.
    */
   beforeLeaving(ms: number, leave: () => void): void {
     const { clock, keeper, loop } = this.options
@@ -165,8 +168,8 @@ export class OwnLaw {
     if (agreed === this.written || keeper.level < TERMS_LEVEL) return
     ledger.raiseFormat(TERMS_LEVEL)
     loop.write([{ type: 'Agreed', agreed }])
-    // `boundary` marks a change of the law's code. A peer whose law has halted needs it and its snapshot, and learns of
-    // them only in a handshake, so reconnect.
+    // The law's code has changed (a new `boundary`). Peers whose law has halted need to know, and only a handshake
+    // tells them, so reconnect.
     if (agreed.boundary !== this.written.boundary) messenger.reconnectAll()
     this.written = agreed
   }

@@ -3,10 +3,9 @@ import type { Clock } from '@paxon/messenger'
 import { DECREE_BYTES_MAX } from '@paxon/wire'
 
 /**
- * The time that a president writes into each decree, ms. No wall clock is involved. When a priest begins to preside,
- * its time starts at the largest time in any decree that it knows to have passed or has voted for, and then runs with
- * its own monotonic clock. Parliament time therefore never falls when the president changes, and it stands still while
- * there is none.
+ * The clock for the timestamps that a president writes into decrees, ms. It is not a wall clock. A new president starts
+ * it at the latest timestamp in the decrees that it knows (passed or voted for), and advances it with its monotonic
+ * clock. So this time never falls, and stands still while there is no president.
  */
 export class ParliamentTime {
   private readonly clock: Clock

@@ -37,9 +37,9 @@ interface PassedDecree {
 }
 
 /**
- * Limits for the newly passed decrees that a replay keeps in memory. They are kept because the ledger returns a decree
- * only after a later write has recorded that it passed. That lag is less than twice the decrees that may be in flight,
- * which are a few MiB.
+ * Limits on the decrees that pass during a replay and are buffered in memory. The buffer is needed because the newest
+ * passed decrees cannot be read from the ledger until a later write marks them as passed. Normally that is only a few
+ * MiB: less than twice what may be in flight.
  */
 const RECENT_MAX = 16_384
 const RECENT_BYTES_MAX = 128 * 1024 * 1024

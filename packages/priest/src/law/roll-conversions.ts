@@ -13,7 +13,7 @@ import {
 } from '@paxon/synod'
 import { DOUBLED_TEXT, FORMER_MAX, type RollAnswer, type RollState } from '@paxon/wire'
 
-/** Converts the law's form of a roll to that of the core and of citizens. */
+/** Converts a roll from the law's representation to the one that the protocol core and citizens use. */
 
 export const rollChangeOf = ({ from, seats }: RollInForce): RollChange => ({
   from,

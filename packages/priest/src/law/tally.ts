@@ -5,7 +5,7 @@ export type Tally =
   | { readonly kind: 'agreed'; readonly isUnanimous: boolean }
   /** A majority has this other digest. */
   | { readonly kind: 'differs'; readonly theirs: string }
-  /** The digests differ so much that no majority can agree, whatever the remaining members report. */
+  /** The reported checksums are so divided that none can reach a majority, whatever the remaining members report. */
   | { readonly kind: 'no majority' }
   /** Too few members have reported yet. */
   | { readonly kind: 'open' }

@@ -17,7 +17,8 @@ export interface LawFacts {
   /** The law has reproduced all answers that a majority is known to have shared. */
   readonly isChecked: boolean
   /**
-   * Another member gave different answers to the same decrees, and no majority is known for either. Ours may be wrong.
+   * Another member's law gave different answers to the same decrees, and no majority has sided with either yet. So ours
+   * may be the wrong one.
    */
   readonly isDisputed: boolean
   /**
@@ -30,7 +31,7 @@ export interface LawFacts {
    * might not be deterministic.
    */
   readonly mayHaveMigrated: boolean
-  /** The priest is a learner that waits for a seat. */
+  /** The priest is a learner that is waiting to become a voting member. */
   readonly wantsSeat: boolean
 }
 
@@ -47,30 +48,34 @@ export interface Verdict {
   /** The law's condition. Completes the sentence "The law is …". */
   readonly why: keyof typeof CASES
   /**
-   * Whether the reply to a write is held back until a majority is known to have given the same answers. Writes are also
-   * refused if `action` is `refuse`, but under `wait` they wait only for their own decree.
+   * Whether the reply to a write is delayed until a majority is known to have computed the same answers. Unlike reads,
+   * writes go ahead when `action` is `wait`. Both are rejected when it is `refuse`.
    */
   readonly holdsWrites: boolean
   /**
-   * Whether the law's state may be read. Watches, leases and key expiry check only this, and never hold their results
-   * back. They exist only in the built-in law, for which `action` is never `hold`.
+   * Whether the law's state may be read: `action` is `answer` or `hold`. Watches, leases and key expiry need no other
+   * check, since they exist only in the built-in law, whose replies are never held.
    */
   readonly mayRead: boolean
-  /** Whether the priest may count as ready. Replies that are held for just one round trip do not prevent that. */
+  /**
+   * Whether the priest may report that it is ready. It may even while each reply waits one round trip for the peers to
+   * confirm it.
+   */
   readonly isReady: boolean
   /**
-   * If false, a learner is not made a voting member, and a president hands over to a priest that may preside. If the
-   * law has halted, the president resigns immediately.
+   * Whether the law is sound enough for this priest to preside. If not, a president hands over to another priest, or
+   * resigns immediately if its law has halted. A learner needs this too, to become a voting member.
    */
   readonly mayPreside: boolean
   /**
-   * Whether the priest may not preside only because another member's answers differ. The core is told at the next tick,
-   * since most such disputes end immediately.
+   * Whether this is a voting member whose only problem is that another member's answers differ from its own. The
+   * protocol core is told only at the next tick, since most such disputes are settled at once.
    */
   readonly isDisputedSeat: boolean
   /**
-   * Whether a snapshot may be written. Otherwise several priests with edited code could agree on a snapshot that
-   * contradicts answers already given.
+   * Whether the law may save a snapshot. It may not while it is halted, or has yet to reproduce the answers that a
+   * majority gave earlier. Without this rule, priests with edited code could agree on a snapshot that contradicts those
+   * answers.
    */
   readonly maySave: boolean
   /** Whether an operator must intervene. The priest then does not even forward requests to the president. */
@@ -92,17 +97,17 @@ export function verdictOn(facts: LawFacts): Verdict {
   return {
     action,
     why,
-    // A rebuild alone is no reason to hold the replies to writes. Before the law reaches a new write, it must replay
-    // the decree at which it differed. If it differs there again, the action becomes `refuse`.
+    // Replies to writes need not be held just because the law is being rebuilt. The rebuild first replays the decree at
+    // which the law was wrong. If the law is wrong again, the action becomes `refuse` before any new write is applied.
     //
-    // `isDisputed` is not checked, since a rebuild begins by forgetting the disputed answers.
+    // `isDisputed` need not be checked, since a rebuild clears it.
     holdsWrites:
       action === 'hold' || (action === 'wait' && (!facts.isChecked || facts.isUnproven || facts.mayHaveMigrated)),
     mayRead,
     isReady,
-    // In a dispute, two priests' answers differ, and a third must break the tie. A disputed president should hand over,
-    // since it may be cut off from that third priest. A disputed learner may still become a voter, since its vote may
-    // break the tie.
+    // When two priests' answers differ (`disputed`), a third must break the tie. A disputed president hands over, since
+    // it may be unable to reach a third priest. A disputed learner (`wantsSeat`) may still become a voter, since its
+    // vote may break the tie.
     mayPreside: isReady || (mayRead && facts.wantsSeat),
     isDisputedSeat: why === 'disputed' && !facts.wantsSeat,
     maySave: facts.isChecked && facts.halt === null,

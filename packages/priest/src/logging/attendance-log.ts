@@ -10,8 +10,7 @@ const PAUSE_MS = 10_000
 
 interface Told {
   /**
-   * Whether the last log line called the peer absent. `isAbsent` is whether it really is, which last changed at
-   * `changedAt`.
+   * `isLoggedAbsent` is what the last log line said about the peer. `isAbsent` is its actual state, since `changedAt`.
    */
   isLoggedAbsent: boolean
   isAbsent: boolean
@@ -26,7 +25,10 @@ export class AttendanceLog {
   private readonly log: Log
   private readonly core: Pick<LegislatorCore, 'roll' | 'me' | 'presidentName' | 'isBehind' | 'wantsSeat'>
   private roll: LegislatorCore['roll']
-  /** When the wait for this roll's members began; null once its "roll call" line is logged. */
+  /**
+   * Since when we have waited for the members of a new roll to connect; null once the "roll call" line has listed who
+   * is present.
+   */
   private gatheringSince: number | null
   private readonly told = new Map<Name, Told>()
   private readonly times: Times

@@ -56,8 +56,8 @@ export class ObstacleLog {
 
   check(call: RollCall, now: number): void {
     const { presidentName, me } = this.core
-    // If this priest hears another president, that president must have a majority, however few peers this priest can
-    // reach.
+    // Few reachable peers do not count as a lost majority while another priest presides, since that president evidently
+    // has one.
     const lacksMajority = call.present < call.majority && (presidentName === null || presidentName === me.name)
     const lacksVote = call.absent.some(({ name }) => name === me.name)
     if (presidentName !== null && !lacksMajority && !lacksVote) return this.takesPart(now)
@@ -104,12 +104,12 @@ export class ObstacleLog {
   private noPresident({ majority, absent }: RollCall): Obstacle {
     const answers = [...this.asked].filter(([peer]) => !absent.some(({ name }) => name === peer))
     const roundTrips = answers.flatMap(([, { roundTripMs }]) => roundTripMs ?? []).sort((a, b) => a - b)
-    // The round trip needed to hear from a majority. That takes this priest and its `majority - 1` nearest peers, so
-    // the farthest of those decides.
+    // How long it takes to hear from a majority. With 5 priests, that is this priest and 2 peers, so it is the
+    // second-shortest round trip.
     const roundTripMs = roundTrips[majority - 2] ?? 0
     if (roundTripMs > this.times.roundTripMs) return tooFarAway(roundTripMs, this.times.roundTripMs)
-    // Skip a peer that names itself as president. Its answer reached us, so its heartbeats would too if it really
-    // presided. It is only a candidate.
+    // Find peers that hear a president whom we do not hear. Ignore a peer that names itself: if it really presided, its
+    // heartbeats would reach us, just as its answer did.
     const witnesses = answers.filter(([peer, { hears }]) => hears !== null && hears !== peer)
     const [witness, { hears } = { hears: null }] = witnesses[0] ?? []
     const text =

@@ -23,8 +23,8 @@ import type { Log } from './log.js'
 const CAUGHT_UP_PAUSE_MS = 3_000
 
 /**
- * Logs the core's notices. Under load, a returning priest reports "caught up" after each page of decrees, so only the
- * latest such notice is logged, every few seconds.
+ * Logs the notices (status events) of the protocol core. "Caught up" is rate-limited to one line every few seconds,
+ * since under load a lagging priest reports it after every batch of decrees.
  */
 export class NoticeLog {
   private readonly log: Log
@@ -84,14 +84,14 @@ export function logMember(log: Log, { parliament }: Founding, core: LegislatorCo
   log.info({ event: 'founded', parliament, roll: names }, `belongs to parliament ${parliament}`)
   const why = core.learnerReason
   if (why === null) return
-  // Warn only if a member has lost its vote, which is not so for a newcomer or a removed priest.
+  // Warn only if a member of the roll has lost its right to vote. For a new or a removed priest, not voting is normal.
   const level = names.includes(core.me.name) && !isNewLedger(why) ? 'warn' : 'info'
   log[level]({ event: 'learner', why }, `copies decrees and does not vote: ${whyText(why)}`)
 }
 
 /**
- * Warns if this priest's new ledger replaces a lost one that had a vote. That is so if the priest's name is on the
- * current roll. A new ledger knows only the first roll, so the warning waits until the priest has caught up.
+ * Warns if this priest has lost a ledger that could vote. The sign is that it has a new ledger although its name is
+ * already on the roll. The check waits until the priest has caught up, since only then does it know the current roll.
  */
 export class LostLedgerLog {
   private readonly log: Log
@@ -110,8 +110,8 @@ export class LostLedgerLog {
   check(knowsRoll: boolean): void {
     const { why, core } = this
     if (why === null) return
-    // Under load the priest may get its vote back before it has caught up. The loss can then no longer be seen, so
-    // `isSeatEmpty` keeps its last value.
+    // Update `isSeatEmpty` only while the priest is a learner. Once it votes again, its name is on the roll whether or
+    // not it lost a ledger. Under load, that can happen before it has caught up.
     if (core.learnerReason !== null) {
       this.isSeatEmpty = core.latestRoll.some(({ name }) => name === core.me.name)
       if (!knowsRoll) return
@@ -212,8 +212,8 @@ export class PresidentLog {
   tick(): void {
     const { presidingBallot: ballot, presides, nextBal } = this.core
     if (sameBallot(ballot, this.logged)) return
-    // A promise to a higher ballot means that a successor is campaigning, as when two candidates began at the same
-    // time.
+    // Losing the president is no cause for a warning if it resigned, or if we have promised a higher ballot, which
+    // means that a successor is campaigning.
     const expectsNext = sameBallot(this.resigned, this.logged) || compareBallots(nextBal, this.logged) > 0
     this.logged = ballot
     if (ballot === null && expectsNext) this.log.info({ event: 'hears none' }, 'waits for the next president')

@@ -53,8 +53,8 @@ interface Line {
 }
 
 /**
- * Logs the decrees that pass in this priest's own ballot, with their voters: individually while they are few, and as
- * summaries under load. A summary is updated per batch, and decodes no decree.
+ * Logs the decrees that pass while this priest presides, and who voted for them. Each decree gets its own line while
+ * traffic is light. Under load, one summary line covers many decrees, without decoding them.
  */
 export class PassedLog {
   private readonly log: Log
@@ -65,8 +65,7 @@ export class PassedLog {
   /** This priest's current ballot, or null. */
   private ballot: Ballot | null = null
   /**
-   * The commit index as last seen while `ballot` lasted. Decrees that pass after the ballot has ended may be another
-   * president's.
+   * The commit index, updated only during this priest's own ballot. Decrees that pass later may be another president's.
    */
   private passedTo = 0
   /** The pending lines, in the order of proposal. */
@@ -83,7 +82,7 @@ export class PassedLog {
     this.store = store
   }
 
-  /** A cheaper {@link stepped}, for a step that received a vote and has no effects to log. */
+  /** A fast path for {@link stepped}, used when the protocol core has only received a vote. */
   received(vote: Event): void {
     if (this.ballot === null) return
     this.uncounted.push(vote)
@@ -191,8 +190,8 @@ export class PassedLog {
     const count = to - from + 1
     const votes = roll.seats.map(({ name }, index) => [name, Math.min(count, line.votes[index]?.count ?? 0)] as const)
     const voted = votes.filter(([, given]) => given > 0).map(([name]) => name)
-    // Log nothing if this ballot got no majority of votes. The decrees then passed in a lower ballot, and this priest
-    // only learnt that from a peer.
+    // Skip decrees for which this ballot got no majority. They passed in an earlier ballot, and this priest merely
+    // learnt of that from a peer.
     if (count <= 0 || 2 * voted.length <= votes.length) return
     const notVoted = votes.filter(([, given]) => given === 0).map(([name]) => name)
     const ballot = ballotText(this.ballot)

@@ -21,8 +21,7 @@ import type { Log } from './log.js'
 const RUNS_MAX = 8
 
 /**
- * Decrees from earlier ballots that a new president has proposed again, as Paxos requires (rule B3), and that are not
- * logged yet.
+ * Decrees waiting to be logged: those from earlier ballots that a new president has proposed again, as Paxos requires.
  */
 interface TakenOver {
   /** The first {@link RUNS_MAX} ranges of these decrees. One extra entry signals that the list is cut off. */
@@ -31,8 +30,8 @@ interface TakenOver {
 }
 
 /**
- * Logs the election steps that the core's notices omit: promises, refusals, the quorum, and the decrees that the new
- * president must propose again (B3). Resent messages are not logged twice.
+ * Logs the details of an election: promises, refusals, the quorum, and the earlier decrees that the new president
+ * proposes again. A resent message is not logged twice.
  */
 export class ElectionLog {
   private readonly log: Log
@@ -62,7 +61,8 @@ export class ElectionLog {
     for (const record of effects.writes)
       if (record.type === 'Begun') this.hasQuorum(record.ballot, record.quorum, record.from)
     for (const run of effects.takenOver) this.takes(run)
-    // Proposing earlier ballots' decrees again can take many steps, so they are logged in one line at the end.
+    // A new president may take many steps to propose earlier ballots' decrees again. Log them all in one line, once it
+    // presides or its ballot ends.
     for (const notice of effects.notices) {
       if (notice.event === 'stood' || notice.event === 'resigned') this.isTrying = notice.event === 'stood'
       if (notice.event === 'presides') this.logTakenOver(notice.ballot)

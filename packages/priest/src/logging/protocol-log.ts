@@ -46,8 +46,8 @@ export class ProtocolLog {
   }
 
   /**
-   * Observes one step of the core. Most steps of passing a decree have nothing to log, and return early. That matters
-   * when writes come one at a time: each step then follows an idle wait, so CPU caches are cold and any code is slow.
+   * Observes one step of the protocol core. Steps with nothing to log, which are the majority, return early. This
+   * shortcut lowers the latency of one-at-a-time writes, where each step runs with cold CPU caches.
    */
   stepped(effects: Effects, event: Event, now: number): void {
     if (effects.now.length === 0 && effects.notices.length === 0 && this.debugLog === null) {

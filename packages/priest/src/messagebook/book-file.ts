@@ -26,12 +26,13 @@ const NEWLINE = 0x0a
 /** The free space is read again after this many bytes. */
 const ROOM_CHECK_BYTES = 1024 * 1024
 /**
- * A file this close to its size limit is not opened, or each start would hit the limit and `tear` off more of its end.
+ * A file is not opened if fewer than this many bytes remain below its size limit. Otherwise every restart would hit the
+ * limit at once, and each time `tear` would cut more off the file's end.
  */
 const START_BYTES = 16 * 1024
 /**
- * The first line of the new file, if the old one was moved or emptied while the priest ran. Readers do not know the
- * type `Continued`, and an unknown type makes them skip the checks that need every line.
+ * The first line of the new file, if the old one was moved or emptied while the priest ran. The type `Continued` is
+ * deliberately unknown to readers: on an unknown type, they skip the checks that need a complete trace.
  */
 const CONTINUED = Buffer.from('{"v":1,"type":"Continued"}\n')
 
@@ -93,7 +94,7 @@ function openToAppend(path: string): { readonly file: number; readonly ino: bigi
     const stats = fs.fstatSync(file, { bigint: true })
     const size = Number(stats.size)
     const isTorn = size > 0 && !endsWithLine(file, size)
-    // Skip the torn line's `seq`. The gap shows readers that lines may be missing here.
+    // If the last line is incomplete, skip one sequence number. The gap shows readers that lines may be missing here.
     const seq = lastSeq(file, size) + (isTorn ? 1 : 0)
     if (isTorn) write(file, Buffer.from('\n'))
     return { file, ino: stats.ino, seq }

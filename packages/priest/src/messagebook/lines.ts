@@ -16,8 +16,8 @@ export type RecordedMessage = Extract<
 >
 
 /**
- * The content of a `Success` line: the decrees that the receiver learns have passed, whichever message carried the
- * commit index.
+ * The content of a `Success` line in the message trace: the decrees that have newly passed. Several kinds of message
+ * can carry the commit index, and all are recorded in this form.
  */
 export interface PassedDecrees {
   readonly type: 'PassedDecrees'
@@ -85,8 +85,8 @@ export function fieldsOf(content: RecordedMessage | PassedDecrees, texts: Decree
 }
 
 /**
- * Returns a line's `type`. A refused heartbeat gets its own, because the format allows only two values for `of` in
- * `Refused`.
+ * Returns the `type` field of a line. A refused heartbeat is written as `RefusedBeat`, because the file format does not
+ * allow `Refused` with `of: "Beat"`.
  */
 function lineType(content: RecordedMessage | PassedDecrees): string {
   if (content.type === 'PassedDecrees') return 'Success'

@@ -37,8 +37,8 @@ import { DecreesBegun, PendingVotes } from './passed-decrees.js'
 const BOOK_FILE = 'messagebook.jsonl'
 
 /**
- * Disk space that a messagebook leaves free, in addition to space for the next snapshot. It exceeds the threshold at
- * which `health` warns, so that a messagebook alone never triggers that warning.
+ * Disk space that the message trace leaves free, on top of room for the next snapshot. This is more than the amount
+ * below which `health` warns, so the trace alone never causes that warning.
  */
 const BOOK_RESERVE_BYTES = 320 * 1024 * 1024
 
@@ -49,10 +49,11 @@ interface PriestOfBook {
 }
 
 /**
- * Returns a function that opens the priest's messagebook (its message trace) once the core has read the ledger. If the
- * file cannot be opened or written, the priest logs an error and continues without it.
- * @param isWanted false once the priest has stopped, when a newly started one may own the file
- * @returns a function that returns null if no messagebook is kept
+ * Returns a function that opens the priest's messagebook (its message trace). If the file cannot be opened or written,
+ * the priest logs an error and continues without it.
+ * @param isWanted returns false once the priest has stopped. The file is then not opened, since a restarted priest may
+ * be using it
+ * @returns the function; its result is null if no messagebook is kept
  */
 export function openMessagebook(
   { name, messagebook: form, messagebookLimitBytes, dir, openBookFile: open }: PriestOptions,
@@ -91,7 +92,9 @@ export interface MessagebookOptions {
   readonly form: BookForm
   readonly founding: Founding
   readonly durableState: DurableState
-  /** The ledger's start counter. A gap in these numbers shows that the priest ran without a messagebook in between. */
+  /**
+   * How many times the ledger has been started. If the trace skips a number, the priest ran without tracing in between.
+   */
   readonly start: number
   /** The machine's boot id; null if unreadable. After a reboot, the messagebook's last lines may be lost. */
   readonly boot: string | null
@@ -123,7 +126,7 @@ export class Messagebook {
   private readonly texts: DecreeTexts
   private readonly votes: PendingVotes
   private readonly begun = new DecreesBegun()
-  /** The quorum whose LastVotes the current ballot is based on. */
+  /** The priests whose promises (LastVote) gave the current ballot its majority. */
   private quorum: readonly Legislator[] = []
   /** The latest roll that `followRoll` has seen. */
   private roll: RollChange
@@ -147,9 +150,11 @@ export class Messagebook {
   }
 
   /**
-   * Records new rolls. Call it after a core step that may have changed the roll, before executing the step's effects. A
-   * change that keeps the names (a priest rejoins with a new ledger) gets no line, so that older releases can still
-   * read the file.
+   * Writes a line for each new roll. Call it after any protocol step that may have changed the roll, before executing
+   * that step's effects.
+   *
+   * No line is written if the names stay the same, as when a priest rejoins with a new ledger. That keeps the file
+   * readable by older releases.
    */
   followRoll(): void {
     for (const roll of this.options.core.rollsAfter(this.roll.from)) {
@@ -167,7 +172,8 @@ export class Messagebook {
     if (isRecorded(message) && !mayBeWrittenLater(message, nextBal)) this.isUrgent = true
     this.noteMessage(header, message)
     if (!('upTo' in message)) return
-    // The core rejects a heartbeat below the promised ballot entirely, including its commit index `upTo`.
+    // The protocol ignores a heartbeat from a ballot lower than the promised one, so do not record its commit index
+    // `upTo`.
     if (message.type === 'Beat' && compareBallots(message.ballot, nextBal) < 0) return
     const passed = this.votes.receivedPassedUpTo(message.ballot, message.upTo)
     if (message.type === 'Success' || (passed !== null && message.upTo > 0))
@@ -206,8 +212,9 @@ export class Messagebook {
   }
 
   /**
-   * Records a BeginBallot from the president to itself, although none is really sent. Every vote in the trace needs a
-   * BeginBallot line that names its quorum and decree. Used only when no BeginBallot to another priest provides that.
+   * Adds to the trace a BeginBallot from the president to itself, which is never really sent. Every vote in the trace
+   * needs a BeginBallot line that names its quorum and decree. This one covers the president's own vote when no
+   * BeginBallot goes to a peer.
    */
   private noteOwnBeginBallot({ ballot, from, decrees }: VoteRun): void {
     const message: BeginBallot = { type: 'BeginBallot', ballot, quorum: this.quorum, upTo: 0, from, decrees }
@@ -216,15 +223,15 @@ export class Messagebook {
     this.noteMessage(this.headerTo(this.options.core.me.name), message)
   }
 
-  /** Whether the pending lines must be written before any of this turn's output reaches the ledger or a socket. */
+  /** Whether the pending lines must be written before the priest next writes to its ledger or a socket. */
   get mustBeFirst(): boolean {
     return this.isUrgent
   }
 
   /**
-   * Called at the end of a loop iteration, after its other output has been sent. Flushes if a line contains decrees:
-   * those are slow to serialize, so an fsync in progress is a good time, and only the president may know them. Lines
-   * for votes are too short to be worth their own write(2), and wait for the next flush or tick.
+   * Called at the end of a loop iteration. Writes the pending lines if any of them contains decrees. Those are slow to
+   * serialize, which costs least now, during the fsync, and no other priest may have them yet. Short lines, such as
+   * votes, wait for a later flush to save a system call.
    */
   endTurn(): void {
     this.at = null
@@ -318,7 +325,10 @@ export class Messagebook {
 
 const namesOf = (seats: readonly Legislator[]): string => seats.map(({ name }) => name).join()
 
-/** Whether the outgoing messages (`now`) include a BeginBallot for the decrees of this vote by the president. */
+/**
+ * Whether the president is also asking its peers to vote for these decrees, that is, whether `now` (the outgoing
+ * messages) has a BeginBallot for them.
+ */
 const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']): boolean =>
   now.some(
     ({ message }) =>
@@ -329,9 +339,9 @@ const isAskedOfOthers = ({ ballot, from, decrees }: VoteRun, now: Effects['now']
   )
 
 /**
- * Whether the ledger may be written before this received message's line is. A crash in between leaves a vote whose
- * BeginBallot is missing from the trace. `audit --trace` tolerates that for votes in the last promised ballot, but no
- * other missing line.
+ * Whether this received message may be traced after the ledger write that it causes, instead of before. A crash in
+ * between would lose the line. `audit --trace` tolerates only one kind of missing line: the BeginBallot for a vote in
+ * the last promised ballot.
  */
 const mayBeWrittenLater = (message: RecordedMessage, promised: Ballot | null): boolean =>
   message.type === 'Voted' || (message.type === 'BeginBallot' && sameBallot(message.ballot, promised))

@@ -10,9 +10,9 @@ import {
 } from '@paxon/synod'
 
 /**
- * On the wire, a commit notice ("passed up to n") carries only the number n. Its messagebook line also lists the
- * decrees that it commits. {@link DecreesBegun} finds them for notices that a president sends, {@link PendingVotes} for
- * received notices and for the priest's own ledger.
+ * A commit notice ("passed up to n") carries only the number n, but its line in the message trace also lists the
+ * decrees that it commits. This file finds those decrees: {@link DecreesBegun} for notices that a president sends,
+ * {@link PendingVotes} for notices received and for commits in the priest's own ledger.
  */
 
 /** Limits on the decrees that a president keeps until it has told every peer that they passed. */
@@ -23,8 +23,8 @@ const BEGUN_BYTES_MAX = 64 * 1024 * 1024
 export class DecreesBegun {
   private ballot: Ballot | null = null
   /**
-   * The proposed decrees, by number. A new president may propose them out of order, as the peers' promises (LastVote)
-   * report them.
+   * The proposed decrees, sorted by number. They may arrive out of order: a new president proposes old decrees again as
+   * the peers report them.
    */
   private begun = new OrderedRuns<Run>()
   /** Decrees up to this number were dropped; a resent BeginBallot does not add them again. */
@@ -55,8 +55,8 @@ export class DecreesBegun {
 
   /**
    * Records that the commit index `upTo` was sent to a peer.
-   * @returns the decrees that this commits for that peer, as far as they are still kept; null if `upTo` was sent
-   * before. Peers with the same previous index get the same array.
+   * @returns the decrees between that peer's previous commit index and `upTo`, except any already dropped from memory;
+   * null if `upTo` was sent before. Peers with the same previous index share the array.
    */
   sentPassedUpTo(to: Name, ballot: Ballot, upTo: number): readonly Run[] | null {
     this.turnTo(ballot)
@@ -82,7 +82,9 @@ export class DecreesBegun {
     return runs
   }
 
-  /** Drops the lowest decrees until the limits hold or the first run is gone. */
+  /**
+   * Drops decrees from the front of the first run (range of decrees), until the limits are met or that run is empty.
+   */
   private makeRoom(): void {
     const [first] = this.begun.list
     if (first === undefined) return
@@ -148,7 +150,10 @@ interface NumberedDecree {
   readonly decree: Decree
 }
 
-/** The decrees that this priest has voted for or learnt, and does not yet hold as passed. */
+/**
+ * The decrees that this priest has voted for or learnt from a peer, until they have passed and are in its synced
+ * ledger.
+ */
 export class PendingVotes {
   private readonly votes = new OrderedRuns<PendingRun>()
   private heldTo = 0
@@ -229,8 +234,8 @@ export class PendingVotes {
 const decreeOf = ({ decree }: NumberedDecree): Decree => decree
 
 /**
- * Returns the consecutive decrees, starting at `passed[i]`, whose numbers `vote` covers. If they are the same objects
- * as in the vote, the vote's array is reused, since the messagebook caches the text of decrees by their array.
+ * Returns the consecutive decrees from `passed[i]` on, up to the end of the range `vote`. Reuses `vote`'s own array
+ * where possible, because the JSON text of decrees is cached per array.
  */
 function runOfVote(vote: Run, passed: readonly NumberedDecree[], i: number): Run {
   const from = passed[i]?.number ?? 0

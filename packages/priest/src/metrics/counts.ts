@@ -7,13 +7,16 @@ type RequestKind = Exclude<CitizenRequest['type'], 'hello'>
 
 /** Histogram buckets for fsync latency. A fast disk takes 0.2 ms; after 600 ms a priest counts as absent. */
 const SYNC_BOUNDS_MS = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1_000, 2_500]
-/** A tick later than this counts as a process pause, in ms. The first tick after idling may seem up to 100 ms late. */
+/**
+ * A tick that is more than this many ms late counts as a process pause. A lower threshold would give false alarms: the
+ * first tick after idling can seem 100 ms late.
+ */
 const STALL_MS = 150
 const STALL_BOUNDS_MS = [300, 600, 1_200, 2_500, 5_000, 10_000]
 
 /**
- * A priest's counters since its start, as plain numbers because hot paths update them. `Priest` owns them, because
- * `Member` is recreated when a snapshot arrives and counters must never decrease.
+ * A priest's counters since its start. They are plain numbers, since hot paths update them. They belong to `Priest`
+ * rather than `Member`, which is recreated when a snapshot arrives and would reset them.
  */
 export class Counts {
   /**
@@ -66,8 +69,9 @@ export class Counts {
   }
 
   /**
-   * Counts an applied decree, unless a rebuild of the law is repeating it. A retried write is not counted as a write
-   * again; it is recognised by `outcome.number`, which is the first attempt's decree.
+   * Counts an applied decree, unless it was counted before and the law is only replaying it. A client's retry of a
+   * write does not count as another write. For a retry, `outcome.number` is the first attempt's decree, and so differs
+   * from `number`.
    */
   applied(number: number, outcome: DecreeOutcome): void {
     if (number <= this.decree) return
@@ -76,7 +80,10 @@ export class Counts {
     if (outcome.kind === 'answered' && outcome.number === number) this.writes += 1
   }
 
-  /** @param ballot the current president's ballot. The first one after a start does not count as a change */
+  /**
+   * Counts process pauses and changes of president.
+   * @param ballot the current president's ballot. The first president after a start does not count as a change
+   */
   tick(lateMs: number, ballot: Ballot | null): void {
     if (lateMs > STALL_MS) this.stalls.add(lateMs)
     if (ballot === null || sameBallot(ballot, this.ballot)) return

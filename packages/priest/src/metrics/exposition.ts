@@ -29,8 +29,8 @@ export function counterBy(name: string, label: string, counts: Readonly<Record<s
 export type Series = readonly [labels: Readonly<Record<string, string>>, value: number]
 
 /**
- * Formats a metric with labels. Series must be unique, but label values that differ only in a lone surrogate become
- * equal in UTF-8. Of such series, only the first is kept.
+ * Formats a metric with labels. Prometheus forbids duplicate series, so only the first is kept. Duplicates can arise
+ * because escaping replaces every lone surrogate in a label with the same character.
  */
 export function labelled(name: string, type: 'counter' | 'gauge', series: readonly Series[], help: string): Metric {
   const samples = new Map<string, number>()

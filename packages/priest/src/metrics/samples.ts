@@ -3,9 +3,9 @@ import { type PriestSamples, SAMPLE_MS, SAMPLED_MS, type Sample, type View } fro
 import type { Counts } from './counts.js'
 
 const SAMPLES_MAX = SAMPLED_MS / SAMPLE_MS
-/** Maximum number of views kept. A view records a change of president or of absent priests. */
+/** How many entries of `views` are kept. One is added whenever the president or the set of absent priests changes. */
 const VIEWS_MAX = 512
-/** How often the absent seats are looked up, ms. */
+/** How often to check which priests are absent, ms. */
 const LOOK_MS = 250
 
 /** The priest's state that is sampled in addition to `Counts`. */
@@ -51,8 +51,8 @@ export class Samples {
     this.look(now)
     const { open } = this
     if (!this.hasCaughtUp) {
-      // Exclude the decrees applied while catching up after a start. They are old, and the console would show them as a
-      // burst of writes once the other priests have restarted and lost their samples.
+      // Do not count the decrees applied while catching up after a start. They passed long ago, and the console could
+      // otherwise show them as a burst of new writes.
       const { decrees, writes } = this.counts
       if (open !== null) open.before = { ...open.before, decrees, writes }
       this.hasCaughtUp = this.ballot !== null && !this.facts.isCatchingUp()

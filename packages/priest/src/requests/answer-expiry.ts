@@ -15,9 +15,9 @@ interface ExpiryOptions {
 }
 
 /**
- * Expires the answers that sessions cache for retries. A dead client never acknowledges its answers, so data in them
- * would stay in every snapshot and backup, even after its deletion. Every priest tracks the age of decrees by its own
- * clock, so a new president need not start over.
+ * Expires the answers that the law caches for clients' retries. A client normally acknowledges its answers, which frees
+ * them. Without expiry, a dead client's answers would stay in every snapshot and backup, even if the data in them was
+ * deleted. Followers track the answers' age too, so a new president need not start over.
  */
 export class AnswerExpiry {
   private readonly options: ExpiryOptions
@@ -40,7 +40,10 @@ export class AnswerExpiry {
     this.dueUpTo = old !== undefined && core.presides && executor.canForget(old) ? old : undefined
   }
 
-  /** Proposes a due `forget` decree. Called at the end of each turn, before petitions fill the pipeline. */
+  /**
+   * Proposes a `forget` decree, which drops old cached answers, if one is due. Called at the end of each loop
+   * iteration, before petitions fill the pipeline.
+   */
   proposeDue(): void {
     const { core, own } = this.options
     const upTo = this.dueUpTo

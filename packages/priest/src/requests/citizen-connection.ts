@@ -165,8 +165,8 @@ export class CitizenConnection implements Requester, Watcher {
       return
     }
     if (!this.hasSaidHello) throw new BadFrame('hello comes first')
-    // A `more` for all watches grants them more bytes to send (flow control). Record it here, or it would be lost while
-    // the priest is still opening its ledger.
+    // This message is flow control: it lets all of the citizen's watches send `room` more bytes. Count it here, since
+    // the handler ignores it while the priest is still opening its ledger.
     if (request.type === 'more' && request.id === ALL_WATCHES) this.window = (this.window ?? 0) + request.room
     // Watch messages get no single reply, so they do not count as open requests.
     if (request.type !== 'watch' && request.type !== 'more' && request.type !== 'unwatch') this.openRequests += 1

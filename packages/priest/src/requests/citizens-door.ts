@@ -48,8 +48,8 @@ import type { RequestTable } from './request-table.js'
 /** Maximum number of forwarding priests tracked. Beyond it, the oldest without open requests is evicted. */
 const PRIESTS_MAX = 64
 /**
- * `tick` scans all send buffers, since not all bytes in them come from counted replies. It scans this many connections
- * per ms on average.
+ * How many connections `tick` checks per ms, on average, for an overfull send buffer. The scan is needed because
+ * counting replies misses some of the buffered bytes.
  */
 const LOOKS_PER_MS = 10
 /** Maximum bytes of a reply that lists this priest's clients, and maximum number of queued requests for such a list. */
@@ -81,14 +81,17 @@ export interface DoorOptions {
   readonly times: Times
   readonly clock: Clock
   readonly carrier: RequestCarrier
-  /** The id of this priest's parliament. It is known before there is a member, but not before the ledger is open. */
+  /** The id of this priest's parliament; null until the ledger is open. It is available earlier than `member`. */
   readonly parliament: () => string | null
   /** Where citizens find each priest, `ws://host:port`. */
   readonly citizensUrls: () => ReadonlyMap<Name, string>
   readonly status: () => PriestStatus
   /** Null until this priest belongs to a parliament and its law has caught up with its ledger. */
   readonly member: () => Served | null
-  /** Describes the startup step in progress before there is a member; null if the priest has no parliament. */
+  /**
+   * Describes what the priest is doing at startup, for error messages; null once it takes part, or if it has no
+   * parliament.
+   */
   readonly openingText: () => string | null
   readonly counts: Pick<Counts, 'requested' | 'sentError'>
   readonly samples: () => PriestSamples
@@ -98,7 +101,7 @@ export interface DoorOptions {
   readonly oldSecret?: () => MainSecret | undefined
   readonly onForbidden: (refusal: Refusal) => void
   readonly onLoad: ClientsOptions['onLoad']
-  /** Schedules a turn, so that queued replies are flushed. */
+  /** Schedules an iteration of the priest's loop, which sends the queued replies. */
   readonly onReply: () => void
   /** The connection of a citizen was closed because of what it sent. */
   readonly onFault: (remote: string, reason: CloseReason) => void
@@ -135,11 +138,11 @@ export class CitizensDoor implements Door {
   private lookedAt = Number.NEGATIVE_INFINITY
   /** Upper bound on the bytes in all citizens' send buffers. `disconnectSlowest` makes it exact. */
   private unreadBytes = 0
-  /** The priest's status, cached for the current turn. */
+  /** The priest's status, cached until the next `flush`. */
   private status: PriestStatus | null = null
   /**
-   * Queued requests for client lists and samples. Listing thousands of clients takes several ms, so each turn serves
-   * one.
+   * Queued requests for the list of clients, or for activity samples. Only one is served per loop iteration, since
+   * listing thousands of clients takes several ms.
    */
   private readonly wantedLists: (readonly [CitizenConnection, StatusRequest])[] = []
 
@@ -159,8 +162,8 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Brings this priest's accounts up to date. Reports false until the priest takes part in a parliament: it knows no
-   * accounts then, but may have lost them with its disk.
+   * Brings this priest's accounts up to date, and tells `done` whether that succeeded. It fails while the priest is not
+   * part of a parliament yet: accounts may exist that it lost with its disk.
    */
   catchUp(done: (isCaughtUp: boolean) => void): void {
     const member = this.options.member()
@@ -204,8 +207,8 @@ export class CitizensDoor implements Door {
       const { rights } = citizen
       if (rights === null) continue
       const now = this.options.access.rightsOf(rights.name, rights.account?.version)
-      // The account's version is still valid. Taking a right away ends a version, so its rights can only have grown,
-      // and the connection can stay.
+      // The citizen's account version is still valid, so keep the connection. Its rights can only have grown, since
+      // removing a right invalidates the version.
       if (now?.account) citizen.rights = now
       else if (now !== rights) citizen.close(CLOSE.GOING, `the rights of ${rights.title} have changed`)
     }
@@ -245,9 +248,9 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Whether more than one citizen or forwarding priest is connected. If so, the priest's loop first collects all
-   * requests of an event loop iteration, so that they share one fsync. A single citizen's petitions arrive in one
-   * frame, so waiting would gain nothing.
+   * Whether more than one citizen or forwarding priest is connected. If so, the priest waits for the end of the event
+   * loop iteration, so that all their writes share one fsync. With one client there is nothing to wait for: its writes
+   * arrive together in one frame.
    */
   get isShared(): boolean {
     return this.citizens.size + this.priests.size > 1
@@ -261,7 +264,8 @@ export class CitizensDoor implements Door {
     const forwarded = decodeForwarded(bytes)
     if (forwarded.kind === 'replies') {
       const ours = this.options.member()?.requestTable
-      // Drop replies addressed to an earlier run (`life`) of this priest: their request ids have been reused.
+      // Accept only replies to this run of the priest (`life`). Request ids restart with each run, so an older reply
+      // could match the wrong request.
       if (ours?.life === forwarded.life) for (const reply of forwarded.replies) ours.forwardedReply(from.name, reply)
       return
     }
@@ -331,11 +335,11 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Sends the queued replies to the citizens. When a lock changes hands, the next holder is notified before the
-   * previous one is answered. So the next holder's write does not queue behind a new write of the previous one.
+   * Sends the queued replies, to the citizens in the order in which they first got one. So when a lock changes hands,
+   * the new holder hears first, and its write gets ahead of the old holder's next one.
    *
-   * Writing to thousands of sockets could delay heartbeats. So after `SENDING_MS_MAX` the rest waits for the next call,
-   * unless the replies take too much memory.
+   * Writing to thousands of sockets could delay heartbeats. So this stops after `SENDING_MS_MAX` and leaves the rest
+   * for the next call, unless they take too much memory.
    * @returns whether all replies were sent
    */
   flush(): boolean {
@@ -359,7 +363,7 @@ export class CitizensDoor implements Door {
     return answered.length === 0
   }
 
-  /** Hands this turn's replies to forwarded requests to the messenger. */
+  /** Sends the queued replies to the priests that forwarded requests. */
   flushForwarded(): void {
     for (const priest of this.priests.values()) priest.flush()
   }
@@ -441,7 +445,8 @@ export class CitizensDoor implements Door {
     }
     if (asked.type === 'status') {
       this.status ??= status()
-      // A status with prefixes can be large, so refuse a congested citizen before one turn's replies exhaust memory.
+      // A status that lists prefixes can be large. Refuse it to a citizen that is not reading its replies, since many
+      // such replies could exhaust memory.
       if ((this.status.store?.prefixes || asked.rights) && citizen.isCongested)
         return refuse(citizen, asked, errorReply(asked.id, repliesUnread(me)))
       const old = rights === null && asked.rights && this.options.oldSecret?.()
@@ -456,8 +461,8 @@ export class CitizensDoor implements Door {
     if (asked.type === 'more') return member?.store?.watches.more(citizen, asked)
     if (member === null) return refuse(citizen, asked, this.notReady(asked.id))
     const { requestTable: table, store } = member
-    // The check at the handshake may have come before this parliament was founded, so repeat it. A citizen of another
-    // parliament could use a session id that belongs to somebody else here.
+    // Check again that the citizen expects this parliament, which may not have existed at its handshake. Otherwise a
+    // citizen of another parliament could use a session id that belongs to somebody else here.
     const wrong = this.wrongParliament(citizen)
     if (wrong !== null) return citizen.reject(wrong)
     const refusal = rights && (table.refusalForOwner(rights.name) ?? this.check(citizen, rights, asked, store))
@@ -475,8 +480,9 @@ export class CitizensDoor implements Door {
   }
 
   /**
-   * Refuses a request that the account's rights do not allow. The right may only just have been granted, so the priest
-   * first catches up. If that fails or the rights have changed, it replies BEHIND, and the citizen retries.
+   * Refuses a request that the account's rights do not allow. The right may have just been granted, so the priest
+   * catches up first. The refusal stands only if that succeeds and the rights are unchanged. Otherwise the reply is
+   * BEHIND, and the citizen retries.
    */
   private refuseAccount(citizen: CitizenConnection, { id, type }: Request, refusal: ParliamentError): void {
     const { rights } = citizen
@@ -560,6 +566,8 @@ export class CitizensDoor implements Door {
 const notWatchable = (): ParliamentError =>
   new ParliamentError('BAD_REQUEST', 'only the key-value law can be watched: this parliament has another')
 
-/** Sends an error. A watch is not counted in `openRequests`, so it uses `push`, which does not decrement that. */
+/**
+ * Sends an error. `reply` decrements `openRequests`, in which watches are not counted, so a watch uses `push` instead.
+ */
 const refuse = (citizen: CitizenConnection, { type }: Pick<Request, 'type'>, error: CitizenReply): void =>
   type === 'watch' ? citizen.push(error) : citizen.reply(error)

@@ -23,7 +23,10 @@ export interface RecordKeeper {
   left(record: ClientRecord): void
 }
 
-/** Leading bytes of a request that are kept, to extract its key on demand. Parsing every request would be too slow. */
+/**
+ * How many leading bytes of a client's last request are kept. Its key is parsed from them only when needed, since
+ * parsing every request would be too slow.
+ */
 const HEAD_BYTES = 160
 const KEY_CHARS_MAX = 128
 const KEY_FIELDS = ['key', 'prefix', 'from', 'lock', 'held', ...STEP_NAMES]
@@ -33,7 +36,8 @@ const KEY_FIELD = new RegExp(`"(?:${KEY_FIELDS.join('|')})"\\s*:\\s*"((?:[^"\\\\
 const LEASE_BODY_BYTES = 48
 const REFUSAL_START = utf8('{"refused":')
 /**
- * Clients test for a majority with an empty read, to which the law gives this reply. It is not counted as a refusal.
+ * The law's reply to an empty read. It looks like a refusal but is not counted as one, since clients send empty reads
+ * just to check their connection.
  */
 const ANSWER_TO_CHECK = utf8(JSON.stringify({ refused: BAD_KEY }))
 
@@ -62,18 +66,24 @@ export class ClientRecord {
   lastAt: number
   private since: number
   /**
-   * When the client last used each main secret; null while it is connected. The key `undefined` stands for a secret
-   * from the rights file.
+   * When the client last used each of the parliament's main secrets; null while the client is connected. Use of a
+   * secret from the rights file is stored under `undefined`.
    */
   private lastMains: Map<MainSecret | undefined, number> | null = null
   private counts = { ...NO_COUNTS, connects: 1 }
-  /** `counts` at the start of the previous period and of the current one. */
+  /**
+   * Copies of `counts` from the start of the previous statistics period (`beforeRecent`) and of the current one
+   * (`beforePeriod`).
+   */
   private beforeRecent = NO_COUNTS
   private beforePeriod = NO_COUNTS
   /** Body of the last request with a key in the frame being read. */
   private lastOfFrame: Uint8Array | null = null
   private head: Uint8Array | null = null
-  /** The last request's key, or the number of bytes of that request stored in `head`. */
+  /**
+   * The key of the last request. A number means that the key is not parsed yet, and is the count of bytes in `head` to
+   * parse.
+   */
   private last: string | number | null = null
   /** Ids of the client's unanswered requests to create a lease. */
   private leaseRequests: Set<number> | null = null
@@ -96,7 +106,8 @@ export class ClientRecord {
   }
 
   /**
-   * Counts a citizen's request. Status requests are ignored, or an open console would be the busiest client.
+   * Counts a citizen's request. Status requests are ignored, since otherwise the web console would appear as the
+   * busiest client.
    * @param hasKeys whether the law is the key-value law; other laws' bodies are opaque
    */
   requested(request: Request, now: number, hasKeys: boolean): void {
@@ -154,8 +165,8 @@ export class ClientRecord {
   }
 
   /**
-   * Counts a successful write. @param wasHeld the HTTP API retried it after rate-limit refusals that the caller never
-   * saw
+   * Counts a successful write.
+   * @param wasHeld true if the write hit a rate limit first, and the HTTP API retried it without telling the caller
    */
   passed(bytes: number, wasHeld = false): void {
     this.counts.passed += 1

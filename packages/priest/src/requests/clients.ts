@@ -20,7 +20,10 @@ const PERIOD_MS = 30_000
 /** How many records of disconnected clients are kept, and for how long. */
 export const LEFT_CLIENTS_MAX = 1_000
 const LEFT_KEPT_MS = 24 * 3_600_000
-/** A disconnected process with at least this load keeps its own record instead of being merged. */
+/**
+ * A disconnected process that caused at least this much load keeps its own record, instead of being merged with other
+ * runs of its program.
+ */
 const OWN_RECORD_LOAD = 1_000
 /** Maximum number of leases attributed to clients. */
 export const KNOWN_LEASES_MAX = 200_000
@@ -128,8 +131,9 @@ export class Clients implements RecordKeeper {
   }
 
   /**
-   * @param team if given, only the clients of this account or rights entry are listed. They may see each other's
-   * leases, since they share them
+   * Lists this priest's clients, busiest first.
+   * @param team if given, lists only the clients of this account or rights entry. Their leases are shown too, since
+   * these clients share them anyway
    */
   list({ most, leases: wanted, only }: ClientsQuestion, team?: string): PriestClients {
     const now = this.options.clock.now()
@@ -197,8 +201,8 @@ export class Clients implements RecordKeeper {
   }
 
   /**
-   * Whether the lease may exist and belong to this client. A lease's id is the number of the decree that created it, so
-   * one above `store.applied` cannot be checked yet.
+   * Whether the lease may exist and belong to this client. A lease's id is the number of the decree that created it. If
+   * that decree is not applied here yet, we cannot tell, and assume yes.
    */
   private mayKeep({ entry }: ClientRecord, lease: number, store: StoreFacts | null): boolean {
     return store === null || lease > store.applied || store.law.hasLease(lease, entry)

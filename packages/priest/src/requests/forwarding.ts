@@ -47,7 +47,10 @@ export const lifeOf = (hex: string): Life => hex as Life
 const DIGITS = 13
 const COUNT = 16 ** DIGITS
 
-/** Returns a generator of numbers that no other priest uses, since it counts up from the random bits of `life`. */
+/**
+ * Returns a generator of numbers that are unique across priests in practice: it counts up from a random start, taken
+ * from `life`.
+ */
 export function uniqueNumbers(life: Life): () => number {
   let last = Number.parseInt(life.slice(-DIGITS), 16)
   return () => {
@@ -136,7 +139,8 @@ function requestsIn(frame: Uint8Array): RequestMessage[] {
 }
 
 /**
- * Returns the forwarding priest's statement that it has promised no higher ballot (its vouch); null if it gave none.
+ * Returns the vouch attached to a forwarded read, or null. In a vouch, a follower states that it has promised no ballot
+ * above the president's. This can save the president a heartbeat round.
  */
 export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
   const ballot = asked.type === 'inquiry' && asked.vouch !== undefined ? parseBallot(asked.vouch) : null
@@ -149,8 +153,8 @@ export function vouchOf(by: Identity, asked: RequestMessage): Vouch | null {
  */
 const IDS_KEPT = 32_768
 /**
- * While the connection to a forwarding priest is busy with replies, its reads wait once this many bytes are unsent.
- * Answers to all of that priest's clients queue behind these bytes.
+ * Reads from a forwarding priest wait while more than this many bytes to it are unsent. All its clients share that
+ * connection, so a backlog delays them all. Applies only while many replies are being sent.
  */
 const LINK_UNREAD_BYTES_MAX = 256 * 1024
 
@@ -186,8 +190,8 @@ export class ForwardingPriest implements Requester {
   }
 
   /**
-   * How many bytes may be unsent before this priest's reads must wait. The lower limit applies only after many recent
-   * replies: the buffer also holds decrees, which alone must not block reads.
+   * This priest's reads wait while more than this many bytes to it are unsent. The lower limit applies only after many
+   * recent replies. Otherwise a backlog of decrees, which share the buffer, would block the reads.
    */
   get unreadBytesMax(): number {
     return this.recentBytes > LINK_UNREAD_BYTES_MAX ? LINK_UNREAD_BYTES_MAX : READS_BYTES_MAX
@@ -198,10 +202,10 @@ export class ForwardingPriest implements Requester {
   }
 
   /**
-   * Whether a forwarded request arrives for the first time. Messages may be duplicated (the paper, section 3.1). If the
-   * first copy was refused and the citizen was told that the write did not happen, the second must not be proposed. An
-   * id too old to be remembered counts as a duplicate.
-   * @param id unique per forwarded request, counted from 1 in each `Life`
+   * Whether a forwarded request arrives for the first time. The network may duplicate messages (the paper, section
+   * 3.1), and a duplicate must not be proposed: the citizen may already have been told that its write did not happen.
+   * An id too old to be remembered counts as a duplicate.
+   * @param id unique per forwarded request, counted from 1 in each run of the sender
    */
   isFirstArrival(id: number): boolean {
     const place = id % IDS_KEPT
@@ -222,8 +226,8 @@ export class ForwardingPriest implements Requester {
   flush(): void {
     if (this.replies.length === 0) return
     if (!this.gone) {
-      // Keep the replies while our connection to that priest is down. Its requests arrive on a separate connection that
-      // may still be up, so it may still await them.
+      // If our connection to that priest is down, keep the replies for later. It may still be waiting for them, since
+      // it sends over a separate connection and may not have noticed.
       if (!this.carrier.isConnected(this.name) && !this.isCongested) return
       for (const replies of splitIntoFrames(this.replies))
         this.carrier.forward(this.name, encodeForwardedReplies(this.life, replies))

@@ -14,8 +14,8 @@ interface Held {
 }
 
 /**
- * Holds back the replies of a priest that may run the wrong law code, until a majority has confirmed the state that
- * produced them. Their requests count as in flight.
+ * Delays the replies of a priest that may be running outdated law code. A reply is sent once a majority confirms that
+ * their laws gave the same answers up to that decree. Until then its request counts as in flight.
  */
 export class HeldReplies {
   private readonly options: RequestOptions

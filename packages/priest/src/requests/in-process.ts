@@ -25,8 +25,9 @@ export function reachableHere(
   const later = (ms: number, call: () => void, bytes = 0) => {
     if (ms > 0) return clock.after(ms, call)
     let isCancelled = false
-    // The citizen runs on the priest's thread, and could block it. So once this event loop iteration has used up its
-    // time, large frames wait for the next. They count as unread meanwhile, as on a slow network.
+    // An in-process citizen handles frames on the priest's thread, and could block it. So once this event loop
+    // iteration has used up its time budget, large frames wait for the next one. Meanwhile they count as unread, as on
+    // a slow network.
     const run = () => {
       if (bytes > LARGE_FRAME_BYTES && !hasTime()) endOfTurn(run)
       else if (!isCancelled) call()

@@ -10,9 +10,10 @@ const LIMITED_MS = 1_000
 type Refusal = Extract<CitizenReply, { type: 'error' }>
 
 /**
- * Keeps rate-limited accounts from filling the queue of writes that a follower forwards. Only the president enforces
- * rate limits, so every retry of a refused write passes through that queue. Such accounts get only part of it. When
- * that part is full, the follower itself repeats the president's last refusal, which clients of all releases retry.
+ * Keeps accounts that exceed their rate limit from filling a follower's queue of writes to forward. Only the president
+ * enforces rate limits, so all their retries pass through that queue. They may use only part of it. Beyond that, the
+ * follower refuses them itself, with a copy of the president's last refusal, which clients of all releases know to
+ * retry.
  */
 export class LimitedForwards {
   private readonly options: Pick<RequestOptions, 'clock' | 'limits'>

@@ -75,7 +75,7 @@ export class RequestQueue extends FairQueue<PendingRequest> {
 export class OpenRequests {
   /** In the order of `QUEUES`. */
   readonly queues = Object.values(QUEUES).map((row) => new RequestQueue(row))
-  /** Requests that were given to the core or forwarded. */
+  /** The requests in flight (given to the protocol core, or forwarded), by their id. */
   readonly byTag = new NumberMap<PendingRequest>()
   /** The requests in `byTag` that were proposed here, by decree number. */
   readonly byNumber = new NumberMap<PendingRequest>()
@@ -139,8 +139,8 @@ export class OpenRequests {
   }
 
   /**
-   * Marks a request as in flight (given to the core or forwarded) and returns its tag. A retry may reuse an earlier
-   * attempt's tag.
+   * Marks a request as in flight, and returns its tag: the id under which the protocol core or the president will
+   * report on it. A retry may reuse an earlier attempt's tag.
    */
   tag(request: PendingRequest, now: number, tag: Tag = this.nextTag++): Tag {
     // A request that already has a reply must not be proposed or forwarded: its citizen may have been told that nothing
@@ -200,9 +200,9 @@ export class OpenRequests {
   }
 
   /**
-   * Adjusts the reply to a read that `detach` converted to plain JSON because our feature level was too low for raw
-   * values. Only a value written raw can be too large for JSON. So TOO_LARGE means that the level has since risen, and
-   * it becomes BEHIND, which the citizen retries.
+   * Turns the error TOO_LARGE into BEHIND for a read that this priest converted to plain JSON. It did so because its
+   * feature level did not allow raw values yet. But only a raw value can be too large for JSON, so the level must have
+   * risen since. After BEHIND, the citizen retries.
    */
   private toDetached({ message: asked }: PendingRequest, reply: CitizenReply): CitizenReply {
     if (asked.type !== 'inquiry' || reply.type !== 'error' || reply.code !== 'TOO_LARGE') return reply

@@ -10,9 +10,9 @@ const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
   asked.type === 'petition' ? JSON.stringify([owner, asked.session, asked.seq]) : null
 
 /**
- * Decrees that this priest has proposed and whose petitions timed out before they passed. The citizen's retry waits for
- * the existing decree. A second decree would only queue behind the first on the slow link or disk, and yield the same
- * answer.
+ * Remembers decrees that are still in flight although their petitions have timed out. When the citizen retries, the
+ * retry waits for the existing decree. Proposing a second one would only add load to the slow link or disk, and give
+ * the same answer.
  */
 export class OverdueDecrees {
   private readonly byPetition = new Map<string, OverdueDecree>()
@@ -42,8 +42,8 @@ export class OverdueDecrees {
   }
 
   /**
-   * Forgets all decrees. Must be called whenever their numbers may go to other decrees, or a retry would get another
-   * decree's answer.
+   * Forgets all decrees. Call it whenever a remembered number may be reused for a different decree. Otherwise a retry
+   * could get that decree's answer.
    */
   clear(): void {
     this.byPetition.clear()

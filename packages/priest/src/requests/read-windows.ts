@@ -20,9 +20,9 @@ interface ReadWindow {
 }
 
 /**
- * Limits each citizen's forwarded reads in flight, by the expected size of their answers. Once requested, answers
- * cannot be throttled, and they delay all other citizens' answers on the connection from the president. Each answer's
- * size is estimated from the previous one.
+ * Limits how many reads of one citizen a follower has forwarded at a time. Once requested, answers cannot be throttled,
+ * and large ones delay everybody else's on the connection from the president. The limit is in bytes, and each answer is
+ * assumed to be as large as the previous one.
  */
 export class ReadWindows {
   private readonly windows = new WeakMap<Requester, ReadWindow>()
@@ -59,8 +59,8 @@ export class ReadWindows {
   }
 
   /**
-   * Whether a late read was delayed by this limit: it spent most of its time queued here, while its citizen was still
-   * receiving earlier answers.
+   * Whether a read timed out because of its citizen's limit on forwarded reads. That is assumed if it spent at least
+   * half its time queued here, while the citizen was still receiving earlier answers.
    */
   hasHeldBack({ requester, deadline, sentAt, tag, message: asked }: PendingRequest): boolean {
     if (tag !== null && deadline - sentAt > asked.left / 2) return false

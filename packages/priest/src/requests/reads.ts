@@ -32,12 +32,12 @@ const FLEET_WATCHERS_MIN = 256
 
 /**
  * Handles the requests that are answered from the law without a decree.
- * - Linearizable inquiries go to the president's core. It calls `confirmed` once heartbeat answers, or the forwarding
- *   follower's own statement, show that it still presides. They are answered when the law has applied that read index.
- * - Any priest answers inquiries of level `local` and `at-least`, the latter once its law has caught up.
- * - An inquiry into an earlier state is answered by the priest that keeps a copy of that state.
- * - A mirror (a client-side copy) checks that it is up to date with an empty inquiry. The priest that serves its watch
- *   answers, after sending all changes up to the president's read index.
+ * - Linearizable inquiries: the president first checks that it still presides, and gets a read index. It answers once
+ *   its law has applied that index.
+ * - Inquiries of level `local` and `at-least`: any priest answers, for `at-least` once its law has caught up.
+ * - Inquiries into an earlier state: the priest that keeps a copy of that state answers.
+ * - Empty inquiries, with which a mirror (a client-side copy) checks that it is current: the priest that serves its
+ *   watch answers, after sending all changes up to the read index.
  *
  * scheduler.ts describes the queues and the order of service.
  */
@@ -89,7 +89,8 @@ export class Reads {
   }
 
   /**
-   * Whether this is the empty read with which a citizen that has watches here checks that it has received all changes.
+   * Whether this is a mirror's freshness check. A mirror is a client-side copy that is fed by watches. It sends an
+   * empty read to check that it has received all changes.
    */
   isOfMirror({ message: asked, requester }: PendingRequest): boolean {
     if (asked.type !== 'inquiry' || asked.level !== 'linearizable' || asked.copy !== undefined) return false
@@ -127,7 +128,7 @@ export class Reads {
     loop.schedule()
   }
 
-  /** Answers the reads that need no president. Called at the end of each turn. */
+  /** Answers the reads that need no president. Called at the end of each loop iteration. */
   answerOwn(): void {
     const { clock, law } = this.options
     if (this.postponed.length + this.local.length === 0) return
@@ -165,8 +166,8 @@ export class Reads {
     )
     for (const request of requests) {
       const { effect, vouch } = request
-      // `vouch` is the forwarding follower's statement that it has promised no higher ballot. It can confirm a plain
-      // read, but a lease renewal (`effect`) needs a heartbeat round.
+      // A plain read can be confirmed by `vouch`, the forwarding follower's statement that it has promised no higher
+      // ballot. A lease renewal (`effect`) always needs a heartbeat round.
       if (effect === null && vouch !== null) {
         vouched.push({ tag: this.open.tag(request, now), vouch })
         continue
@@ -196,8 +197,8 @@ export class Reads {
   }
 
   /**
-   * Removes from a renewal the leases that its account may not renew. The forwarding priest checks that too, but cannot
-   * while its law is being rebuilt.
+   * Strips from a renewal request any leases that the caller's account may not renew. The forwarding priest normally
+   * does this, but cannot while its law is being rebuilt.
    */
   private narrowRenewal(request: PendingRequest): void {
     const { law, store } = this.options
@@ -244,7 +245,8 @@ export class Reads {
       return open.answer(request, law.number, encodeRollAnswer(options.roll()))
     }
     if (this.isOfMirror(request)) {
-      // The watch has not been sent all changes yet, and the answer would overtake them. Restart the inquiry.
+      // The citizen's watch is still owed some changes, and this answer would wrongly tell it that it is up to date.
+      // Queue the inquiry again.
       if (options.watches?.standingOf(request.requester) === 'owed') return this.gather(request)
       const paceMs = options.watches?.pace(request.requester) ?? null
       if (paceMs !== null) return open.answer(request, law.number, encodeMirrorPace(paceMs))
@@ -293,8 +295,9 @@ export class Reads {
   }
 
   /**
-   * Fails the read if its citizen has seen a decree above `number`. Nothing answered before this read can have a higher
-   * number, so the parliament must have been rolled back.
+   * Detects that the parliament was restored from an older copy, and fails the read if so. `number` is at least the
+   * newest decree that any citizen can have seen before this read. So a citizen that has seen a higher one knows
+   * decrees that were lost.
    */
   private failIfWentBack(request: PendingRequest, number: number): boolean {
     const { message: asked } = request
@@ -304,8 +307,8 @@ export class Reads {
   }
 
   /**
-   * Fails the request if its account version (`stamp`) was revoked. The priest that checked its rights may not have
-   * known.
+   * Fails the request if the caller's account version (`stamp`) has been revoked. The priest that accepted the request
+   * may not have known of the revocation yet.
    */
   private failIfStale(request: PendingRequest): boolean {
     if (request.stamp === undefined || this.options.law.accounts.admits(request.stamp)) return false

@@ -97,7 +97,8 @@ export class RequestTable {
   }
 
   /**
-   * Converts a body whose string values follow its JSON as raw bytes into plain JSON, for older feature levels.
+   * Converts a request body to plain JSON, if it carries string values as raw bytes. Used while the feature level does
+   * not allow raw values yet.
    * @returns an error if the result is too large
    */
   private detach(request: PendingRequest): ParliamentError | null {
@@ -160,13 +161,14 @@ export class RequestTable {
   }
 
   /**
-   * Queues a request, but does not wake the loop. The core or the president may just have refused this request, and
-   * would immediately refuse it again.
+   * Queues a request without waking the loop. The request may have just been refused, and an immediate retry would only
+   * be refused again.
    */
   private enqueue(request: PendingRequest): void {
     const { message: asked } = request
     const state = earlierStateOf(asked)
-    // The request reads an old state that only one other priest keeps, and that priest cannot be asked from here.
+    // The request reads an old state, such as the next page of a list. Only one other priest keeps that state, and we
+    // cannot forward to it, so fail.
     if (state !== undefined) this.open.fail(request, stateGone(state))
     else if (isLocalInquiry(asked)) this.reads.local.push(request)
     else if (becomesDecree(asked)) this.writes.push(request)
@@ -174,8 +176,8 @@ export class RequestTable {
   }
 
   /**
-   * Passes as many queued requests as fit to the core, or forwards them to the president. Called at the end of each
-   * turn.
+   * Hands as many queued requests as fit to the protocol core, or forwards them to the president. Called at the end of
+   * each loop iteration.
    */
   dispatch(): void {
     const { reads, writes, open } = this
@@ -199,7 +201,8 @@ export class RequestTable {
     const [before, { presidentName }] = [this.president, this.options.core]
     if (presidentName === null || presidentName === before) return
     this.president = presidentName
-    // Skip the later pages of lists: they go to the priest that keeps the list's state, whoever presides.
+    // Keep waiting for reads of a list's later pages. The old president still holds the state that the list began in,
+    // so it can still answer them.
     for (const request of this.open.byTag.values())
       if (before !== null && request.forwardedTo === before && earlierStateOf(request.message) === undefined)
         this.giveUp(request, `${presidentName} has replaced the president ${before}`)
@@ -231,7 +234,10 @@ export class RequestTable {
     for (const { first, all } of byOwner.values()) this.sendTo(president, all, first)
   }
 
-  /** Forwards reads of later list pages to the priest that keeps the list's state, whoever presides. */
+  /**
+   * Forwards reads of a list's later pages. Each goes to the priest that served the first page and kept a copy of that
+   * state, even if it no longer presides.
+   */
   private forwardPages(): void {
     const { reads } = this
     const { clock, carrier } = this.options
@@ -245,8 +251,9 @@ export class RequestTable {
   }
 
   /**
-   * Whether the requests in flight have reached `room` times their limit. `room` is at most `1 + RESERVED_PART`, and
-   * even then the count must stay within OPEN_REQUESTS_MAX, above which the receiver refuses.
+   * Whether the limit on requests in flight is reached.
+   * @param room scales the limit, by at most `1 + RESERVED_PART`. Even the scaled count stays within OPEN_REQUESTS_MAX,
+   * beyond which the receiver would refuse requests
    */
   private hasForwardedAll(room: number): boolean {
     const { byTag, underWayBytes } = this.open
@@ -263,7 +270,8 @@ export class RequestTable {
     const marginMs = Math.min(this.options.times.replyMarginMs, left / 10)
     const asked = { ...request.message, id, left: Math.max(0, Math.floor(left - marginMs)) }
     if (asked.type !== 'inquiry') return asked
-    // Always overwrite `client` and `vouch`, so that a citizen cannot forge them.
+    // Only a priest may set the fields `client` and `vouch`. Always overwrite them, in case the citizen has forged
+    // them.
     asked.client = becomesDecree(asked) ? undefined : this.open.windows.enter(request)
     const isPlainRead = asked.level === 'linearizable' && asked.copy === undefined && request.effect === null
     const ballot = isPlainRead ? this.options.core.vouchedBallot : null
@@ -294,8 +302,8 @@ export class RequestTable {
   }
 
   /**
-   * Handles a request that the core has given up. An unproposed one is requeued for the next president; a proposed one
-   * fails, but may still pass.
+   * Handles a request that the protocol core has given up. If it was not proposed yet, it is queued for the next
+   * president. Otherwise it fails with an unknown outcome, since its decree may still pass.
    */
   failed(tag: Tag, why: 'unproposed' | 'abandoned'): void {
     const request = this.open.untag(this.open.byTag.get(tag))
@@ -399,9 +407,9 @@ export class RequestTable {
   }
 
   /**
-   * Returns the error for a timed-out inquiry whose citizen has seen a decree beyond those known here to have passed;
-   * otherwise null. The president holds such an inquiry until its deadline, so it times out at the forwarding priest.
-   * The usual NO_MAJORITY would be wrong: a president is heard, and without a majority it would have resigned.
+   * Returns a specific error if a timed-out inquiry asked for a later decree than any known to have passed; otherwise
+   * null. The president waits for that decree until the deadline, so the inquiry just times out. The usual timeout
+   * error, NO_MAJORITY, would mislead, since a president is present.
    */
   private aheadOfParliament({ message: asked }: PendingRequest): ParliamentError | null {
     const { core, me } = this.options

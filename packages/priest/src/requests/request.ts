@@ -50,14 +50,17 @@ export interface PendingRequest {
   forwardedTo: Name | null
   /** Whether the reply has been sent. */
   done: boolean
-  /** Whether an earlier deadline check found the request open; see {@link releaseFrame}. */
+  /**
+   * Whether the request was already open at the previous deadline check. {@link releaseFrame} copies only the bodies of
+   * such long-waiting requests.
+   */
   wasOpenAtLastCheck: boolean
   /** The decree that the law must have applied before it answers this inquiry. */
   atLeast: number
   effect: ReadEffect | null
   /**
-   * The forwarding priest's statement that it has promised no higher ballot. `message.vouch` is not trusted, since a
-   * citizen can set it.
+   * The forwarding priest's statement that it has promised no higher ballot, which can save a read its heartbeat round.
+   * Use this, not `message.vouch`, which a citizen could forge.
    */
   readonly vouch: Vouch | null
   /**
@@ -102,10 +105,11 @@ export const pendingRequest = (
 })
 
 /**
- * Identifies a request's client, for fair scheduling. For forwarded requests, the client is:
- * - for a petition, its session;
- * - for an inquiry, the number that the follower gave the citizen's connection, negated;
- * - otherwise, and for inquiries from releases before 0.8, the follower itself.
+ * Identifies a request's client, for fair scheduling. A directly connected citizen is its own client. A forwarded
+ * request is identified by:
+ * - its session, if it is a petition;
+ * - the follower's number for the citizen, if it is an inquiry (negated, to differ from session ids);
+ * - otherwise the follower itself, as also for inquiries from releases before 0.8.
  */
 function clientOf(requester: Requester, asked: RequestMessage): Client {
   if (!requester.isPriest) return requester
@@ -204,8 +208,8 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
   let frame: T[] = []
   let bodyBytes = 0
   for (const message of messages) {
-    // These messages get their own frame: a status's prefixes, or a law's commands, can take a third of the maximum
-    // header size.
+    // Give a message with a potentially large header its own frame. A list of prefixes or commands can take a third of
+    // the maximum header size.
     if (
       'change' in message ||
       ('status' in message && (message.status.store?.prefixes || message.status.rights || message.status.ownLaw))
@@ -226,8 +230,8 @@ export function splitIntoFrames<T extends CitizenRequest | CitizenReply>(message
 }
 
 /*
- * Errors of single requests. Their outcome says whether the decree may still pass: `none` unless the code or the
- * constructor says otherwise. Errors for load are in request-limits.ts.
+ * The errors for single requests follow; those for overload are in request-limits.ts. An error's `outcome` says whether
+ * the decree may still pass. It is `none` (it will not), unless the error code or an argument says otherwise.
  */
 
 export const outcomeUnknown = (message: string): ParliamentError => new ParliamentError('OUTCOME_UNKNOWN', message)
@@ -248,12 +252,15 @@ export function bodyTooLarge({ message: asked, owner, stamp }: PendingRequest): 
 }
 
 /**
- * Maximum answer size. The messenger's buffer for a peer silently drops any excess. It must therefore hold one such
- * answer, the peer's unread replies (REPLIES_BYTES_MAX) and the decrees in flight together.
+ * Maximum size of one answer. The send buffer for a peer silently drops what does not fit. So that buffer must have
+ * room for one such answer, plus the unread replies (REPLIES_BYTES_MAX), plus the decrees in flight.
  */
 export const ANSWER_BYTES_MAX = 2 * 1024 * 1024
 
-/** @param decree the one that the request became, or for an inquiry the last one that the law has applied */
+/**
+ * Returns the error for an answer that is too large to send.
+ * @param decree the request's decree; for an inquiry, the last applied decree
+ */
 export function answerTooLarge({ type }: RequestMessage, decree: number, bytes: number): ParliamentError {
   const what = `the law's answer has ${bytes} bytes; at most ${ANSWER_BYTES_MAX} can be sent`
   if (type === 'inquiry') return new ParliamentError('TOO_LARGE', what)
@@ -295,7 +302,7 @@ export const stateGone = ({ by, decree }: EarlierState): ParliamentError =>
     `${by} does not keep the state as of decree ${decree} any more, or cannot be reached: begin with the first page again, or go on in the present state from after your last key`,
   )
 
-/** The error for a citizen that has seen a decree which, as a majority has confirmed, has not passed here. */
+/** The error for a citizen that has seen a decree which this parliament no longer has, as a majority has confirmed. */
 export function parliamentWentBack(at: number, seen: number): ParliamentError {
   const what = `this parliament has gone back to decree ${at}, and you have seen decree ${seen}`
   const why = 'all its ledgers were restored from older copies, and what passed since is lost'

@@ -2,18 +2,21 @@ import type { Client } from '../scheduler.js'
 import { becomesDecree, type PendingRequest } from './request.js'
 
 /**
- * Bytes of writes that a client may have in flight while others read. If even the fastest recent write took longer than
- * WINDOW_MS, the limit grows in proportion.
+ * How many bytes of writes a client may have in flight while other clients read. This holds for write latencies up to
+ * WINDOW_MS; at twice that latency, the limit doubles.
  */
 const WRITE_WINDOW_BYTES = 128 * 1024
 const WINDOW_MS = 8
-/** Fixed cost of a write, in bytes: a 4 kB write takes five times as long as a tiny one. */
+/**
+ * Bytes added to each write's size to account for its fixed cost. With this value a 4 kB write counts about five times
+ * as much as a tiny one, which matches their durations.
+ */
 const WRITE_BYTES = 768
 /** For this many ms after a read, more reads are expected. */
 const READER_MS = 1_000
 /**
- * The lowest write latency is taken from the last two periods of this length only, since the latency to a majority can
- * increase.
+ * The lowest write latency is measured over the last two periods of this length. Older values are dropped, since the
+ * network may have become slower.
  */
 const PERIOD_MS = 2_000
 

@@ -27,8 +27,8 @@ export const GATHER_MS = 4
 const STEP_BYTES_MAX = 1024 * 1024
 
 /**
- * Request types that are still proposed on full disks; they are small and rare. A roll change may add disks with space,
- * and an account change may stop the service that fills them.
+ * Small, rare request types that are still proposed when the disks are nearly full. Two of them can cure the problem: a
+ * roll change (`want`) can add disks, and an account change can stop the service that fills them.
  */
 const NEEDED_ON_FULL_DISKS: ReadonlySet<RequestMessage['type']> = new Set(['inquiry', 'want', 'accounts'])
 
@@ -54,8 +54,8 @@ export class Writes {
   private readonly reads: Reads
   private readonly limits: AccountLimits
   /**
-   * Generates ids for decrees without a session (session openings and inquiries). Two priests thus never propose
-   * identical decrees, and a passed decree matches only one request.
+   * Generates unique ids for decrees that have no session (session openings and inquiries). Without an id, two priests
+   * could propose identical decrees, and each would take the one that passed for its own.
    */
   private readonly nextUnique: () => number
   /**
@@ -88,8 +88,8 @@ export class Writes {
 
   push(request: PendingRequest): void {
     const earlier = this.overdue.takeFor(request)
-    // Only a president lets the retry wait for the earlier attempt's decree. A former president forwards it, since a
-    // hung disk may keep its own law from applying that decree.
+    // If an earlier attempt's decree is still in flight, wait for it instead of proposing another. Do so only while
+    // presiding: a former president may have a hung disk, and might never apply that decree.
     if (earlier !== null && this.options.core.presides)
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
     if (this.options.core.presides && this.refusedByAccount(request)) return
@@ -108,11 +108,12 @@ export class Writes {
   propose(): void {
     const { queue, open } = this
     const { core, loop, clock, time, law, store, ownLaw, me } = this.options
-    // Only the president refuses petitions because disks are full. Every priest stores every decree, so it does not
-    // matter which one the citizen asked.
+    // When disks are full, the president does the refusing, not the priest that the citizen asked. Every priest must
+    // store every decree, so asking another priest would not help.
     if (core.refusesForDiskSpace) {
       for (const request of queue) if (!NEEDED_ON_FULL_DISKS.has(request.message.type)) open.fail(request, diskFull(me))
-      // The remaining requests need no `store.prepare`, which could not propose on full disks anyway.
+      // Do not wait for `store.prepare`. The requests that remain do not need its decree, and it could not be proposed
+      // on full disks.
       this.needsPreparing = false
     }
     if (this.needsPreparing && store?.prepare(this.hasTtl) === false) return
@@ -122,7 +123,8 @@ export class Writes {
     const now = clock.now()
     const parliamentTime = time.now()
     const mustWait = (request: PendingRequest) => open.writeWindows.isFullFor(request, now)
-    // A petition that the core refuses during this loop is enqueued again and waits for the next turn.
+    // If the protocol core refuses a petition during this loop, the petition is queued again and waits for the next
+    // call.
     while (left > 0) {
       const taken: { request: PendingRequest; tag: Tag }[] = []
       const [before, until] = [left, queue.bytes - Math.min(core.petitionRoomBytes, STEP_BYTES_MAX)]
@@ -144,8 +146,8 @@ export class Writes {
   }
 
   /**
-   * Charges a request to its account's rate limits, and returns whether it was refused. This happens once: on arrival,
-   * or on proposal if this priest did not preside then.
+   * Charges a request to its account's rate limits, and returns whether it was refused. A request is charged only once:
+   * on arrival if this priest presides, otherwise when it is proposed.
    */
   private refusedByAccount(request: PendingRequest): boolean {
     if (request.stamp === undefined || request.isCharged) return false
@@ -175,9 +177,9 @@ export class Writes {
   }
 
   /**
-   * Whether to delay proposing, so that petitions arriving during a batch share the next one (group commit). They wait
-   * until the previous batch has passed and is synced here, but at most `GATHER_MS`. So with a distant majority or a
-   * slow disk, several batches are in flight.
+   * Whether to delay new petitions, so that more of them share one batch (group commit). They wait until the previous
+   * batch has passed and is synced here. The wait ends after `GATHER_MS` regardless, so that batches overlap if the
+   * network or disk is slow.
    */
   private waitsForBatch(): boolean {
     const now = this.options.clock.now()
@@ -189,9 +191,9 @@ export class Writes {
   }
 
   /**
-   * Under load, refuses a petition whose deadline is nearer than twice the last write's latency: its citizen might not
-   * learn the outcome in time. A petition that still has half of its original time is never refused, since a retry
-   * would hardly have more.
+   * Under load, refuses a petition that would probably time out: its remaining time is less than twice the latency of
+   * the last write. A petition with half of its original time left is never refused, since a retry would do little
+   * better.
    */
   refusedAsLate(request: PendingRequest, now: number): boolean {
     if (!becomesDecree(request.message) || !this.waitedForOthers(request)) return false

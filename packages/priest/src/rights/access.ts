@@ -11,7 +11,10 @@ import { type CheckedSecrets, checkSecretsFor, type Secrets } from './secrets.js
  * time.
  */
 export class Access {
-  /** The authorization rule for request bodies of a `defineLaw` law. The built-in store has its own. */
+  /**
+   * Decides which request bodies a restricted client may send, if the law was made with `defineLaw`. The built-in store
+   * has its own rule.
+   */
   readonly bodyRule: BodyRule | undefined
   /** Digest of the rights entries and their secrets; null if the priest has no secret. */
   rightsDigest: string | null
@@ -49,8 +52,8 @@ export class Access {
   }
 
   /**
-   * Returns the accepted main secret that equals `secret`. Returns undefined unless a rotation is in progress, that is,
-   * several main secrets are accepted.
+   * While the main secret is being rotated, returns the accepted secret that equals `secret`. Returns undefined if
+   * there is no rotation, that is, only one main secret is accepted.
    */
   beingReplaced(secret: string | undefined): AcceptedSecret | undefined {
     return secret !== undefined && this.mainSecrets.length > 1 ? this.keyring?.mainOf(secret) : undefined

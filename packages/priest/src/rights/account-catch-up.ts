@@ -15,9 +15,12 @@ export interface AccountCatchUpOptions {
   readonly patienceMs: number
 }
 
-/** Minimum interval between reads in ms, since anybody can trigger one with a wrong secret. */
+/**
+ * Minimum interval between catch-up reads, ms. Without it, anybody could flood the president by presenting wrong
+ * secrets.
+ */
 export const CATCH_UP_PAUSE_MS = 50
-/** Maximum number of waiters per read. Further ones are answered as if the read had failed. */
+/** How many callers may wait for one catch-up read. Any more are answered as if the read had failed. */
 const WAITERS_MAX = 4_096
 
 type Waiter = (isCaughtUp: boolean) => void
@@ -30,8 +33,8 @@ interface Round {
 }
 
 /**
- * Brings this priest's accounts up to date before it refuses a secret or a request. Otherwise a lagging priest could
- * refuse what an account change has just allowed, although that change was already acknowledged.
+ * Brings this priest's accounts up to date before it refuses a secret or a request. Otherwise a client could create an
+ * account, connect to a lagging priest, and be told that its secret is wrong.
  */
 export class AccountCatchUp {
   private readonly options: AccountCatchUpOptions
@@ -52,12 +55,13 @@ export class AccountCatchUp {
   }
 
   /**
-   * @param done called with true if the accounts are up to date as far as this priest can tell, so that a refusal is
-   * final
+   * Catches up with the president, then calls `done`.
+   * @param done gets true if the accounts are now current, as far as this priest can tell. Only then is a refusal final
    */
   catchUp(done: Waiter): void {
     const { law, hearsPresident, isBehind } = this.options
-    // Below `ACCOUNTS_LEVEL` there are no accounts, unless this priest has missed the decree that raised the level.
+    // There are no accounts below feature level `ACCOUNTS_LEVEL`, so nothing to catch up on. A priest that is behind
+    // cannot rely on that, since the level may have risen.
     if (law.level < ACCOUNTS_LEVEL && !isBehind()) return done(true)
     if (!hearsPresident() || this.next.length >= WAITERS_MAX) return done(this.seemsWithoutAccounts)
     this.next.push(done)
@@ -78,8 +82,8 @@ export class AccountCatchUp {
   }
 
   /**
-   * Whether the parliament appears to have no accounts. Catching up then cannot make a secret valid, so a wrong one is
-   * reported as wrong even during an outage.
+   * Whether the parliament appears never to have had an account. An unknown secret is then simply wrong, and can be
+   * reported so even if catching up fails.
    */
   private get seemsWithoutAccounts(): boolean {
     const { law, isBehind } = this.options

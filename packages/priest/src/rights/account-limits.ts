@@ -44,7 +44,7 @@ class Bucket {
 class Use {
   readonly writes = new Bucket()
   readonly bytes = new Bucket()
-  /** The releases that were exempted from the limit, keyed by the lock or lease that they release. */
+  /** Requests to release a lock or lease that were let through despite the rate limit, keyed by that lock or lease. */
   readonly releases = new Map<string, LimitedRequest>()
   spareSessionAt = Number.NEGATIVE_INFINITY
 }
@@ -65,8 +65,8 @@ export class AccountLimits {
   charge(request: LimitedRequest): ParliamentError | null {
     const { stamp, message } = request
     const accounts = this.options.accounts()
-    // `stamp` is the account version that the client authenticated with. A new president may not know it yet, and lets
-    // the request through: the law checks it when applying the decree.
+    // `stamp` is the account version that the client authenticated with. If it is newer than any we know, as can happen
+    // to a new president, let the request through. The law checks it when applying the decree.
     if (stamp === undefined || stamp > accounts.lastVersion) return null
     const account = accounts.withVersion(stamp)
     if (account === undefined) return staleStamp()
@@ -100,13 +100,14 @@ export class AccountLimits {
     }
     const freed = type === 'petition' && body !== undefined ? this.options.freedBy(body, name) : null
     if (freed === null) return false
-    // Drop the answered releases. Stopping at the first open one suffices, since replies come roughly in decree order.
+    // Forget the release requests that have been answered. They are answered roughly in order, so stop at the first
+    // open one.
     for (const [key, earlier] of use.releases) {
       if (!earlier.done) break
       use.releases.delete(key)
     }
-    // Exempt only one request per lock or lease. Until the law has applied the release, each duplicate would also look
-    // like a real release, and bypass the limit.
+    // Let only one release request per lock or lease bypass the rate limit. Otherwise a client could send any number of
+    // copies before the law has applied the first.
     if (use.releases.get(freed)?.done === false) return false
     use.releases.set(freed, request)
     return true

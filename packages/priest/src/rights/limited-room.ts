@@ -15,8 +15,8 @@ interface Holding<Write> {
 }
 
 /**
- * Bounds the writes that are queued because of account rate limits, so that other clients still find space. On
- * overflow, the account that occupies the most loses its newest write. A single write always fits.
+ * Limits how much of a queue the writes of rate-limited accounts may take, so that other clients still find space. On
+ * overflow, the account that takes the most has its newest write evicted. A single write always fits.
  */
 export class LimitedRoom<Write> {
   private readonly byAccount = new Map<string, Holding<Write>>()

@@ -4,8 +4,8 @@ import { type CharterFile, type CharterUse, type LoadedCharter, programOf } from
 import type { ClientRecord } from '../requests/client-record.js'
 import type { Access } from './access.js'
 
-// Reports a priest's loaded secrets and certificates, and the clients that depend on them, to a holder of the main
-// secret.
+// Tells a caller with the main secret which secrets and certificates this priest has loaded, and which clients use
+// them.
 
 /** Facts known only to the code that reads a priest's configuration files. */
 export interface CharterSource {
@@ -58,16 +58,23 @@ export function programsOn(main: MainSecret, records: readonly ClientRecord[], a
 }
 
 /**
- * Whether a connection counts as a user of its secret. The command `parliament charter` does not, since it only tries
- * out every secret. Nor does a connection before its handshake, which could be that command's.
+ * Whether a connection counts as using its secret. Those of the command `parliament charter` do not, since it merely
+ * tests every secret. Connections that have not sent a handshake yet might be that command's, so they do not count
+ * either.
  */
 const isUser = ({ isIntroduced, name }: ClientRecord): boolean => isIntroduced && name !== 'parliament charter'
 
-/** Identifies a client process. Without a pid, only the port distinguishes two library clients on one machine. */
+/**
+ * Returns a key that identifies a client process. If the pid is unknown, the address is used, whose port tells two
+ * clients on one machine apart.
+ */
 const processOf = (who: ClientRecord | CharterUse): string =>
   `${programOf(who)}\n${who.entry}\n${who.isConnected && who.via === 'socket' ? (who.pid ?? who.address) : ''}`
 
-/** Returns each program's last use of each secret. Uses that a rotation would cut off come first. */
+/**
+ * Returns each program's last use of each secret. The uses that would break if the other main secrets were retired come
+ * first.
+ */
 function usesIn(records: readonly ClientRecord[], asked: MainSecret | undefined, now: number): CharterUse[] {
   const latest = new Map<string, CharterUse>()
   for (const record of records.filter(isUser)) {

@@ -26,16 +26,16 @@ interface Rotation {
 }
 
 /**
- * Records which clients have used each account's older secret during a rotation, and for how long this priest has
- * observed that. A list of connected clients would miss jobs that connect only occasionally. The records do not survive
- * a restart.
+ * While an account's secret is being rotated, records which clients still use the old secret, and since when this
+ * priest has been watching. Disconnected clients are included, so that jobs which connect only occasionally are not
+ * missed. The records do not survive a restart.
  */
 export class OlderSecrets {
   private readonly clock: Clock
   private byAccount: ReadonlyMap<string, Rotation> = new Map()
   /**
-   * When each peer was last connected. Each priest records only its own clients, so a peer that has gone may have seen
-   * uses that nobody else knows of.
+   * When each peer was last connected. Each priest sees only its own clients, so an absent peer means that some uses of
+   * an old secret may be unknown.
    */
   private readonly peers = new Map<Name, number>()
 
@@ -97,8 +97,8 @@ export class OlderSecrets {
   }
 
   /**
-   * Returns the rotation whose older secret this connection uses. A connection left over from the previous rotation may
-   * close only after the next has begun; comparing versions excludes it.
+   * Returns the account's current secret rotation, if this connection uses the secret being replaced. The version check
+   * excludes a connection that is left over from the previous rotation.
    */
   private rotationOf({ entry, secret }: User): Rotation | undefined {
     if (entry === null || !secret?.isOlder || secret.version === undefined) return undefined

@@ -1,7 +1,7 @@
 import type { AccountRights, Subject } from '@paxon/law'
 import { showInvisible } from '@paxon/wire'
 
-/** Why a request is refused, worded to follow the name of the rights entry; null if it is allowed. */
+/** Why a request is refused, as a phrase such as "may not write the key …"; null if it is allowed. */
 export type Objection = string | null
 
 /** Limits on the key and prefixes quoted in a refusal, so that a thousand refusals fit into one frame header. */

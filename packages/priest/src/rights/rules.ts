@@ -23,9 +23,8 @@ import {
 import type { Objection, Rights } from './rights.js'
 
 /*
- * The requests that this file authorizes. A new request type does not compile until `objectionTo` handles it. The law's
- * tables define what each operation reads and writes, and the law decides which sessions and leases a rights entry may
- * use.
+ * The requests that this file authorizes. The compiler forces `objectionTo` to handle every type. The law defines which
+ * keys each operation reads and writes, and itself checks who may use a session or lease.
  */
 
 export type Request = Exclude<CitizenRequest, { type: 'hello' }>
@@ -49,8 +48,8 @@ export const toDefinedLawBody: BodyRule = (type, body, rights) => {
 
 export const toKeyValueBody: BodyRule = (type, body, rights) => {
   if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
-  // Later pages of a list are checked here too. They read a retained copy of the whole store, so they could ask for any
-  // key.
+  // This also checks requests for a list's later pages. They are answered from a copy of the whole store, so without a
+  // check they could read any key.
   return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
 }
 
@@ -81,12 +80,11 @@ export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBo
 }
 
 /**
- * Returns the error for a forbidden request. Older citizens cannot parse the code FORBIDDEN, so they get another:
- * - Reads get REFUSED_BY_LAW. An older watch with `after` first reads the key `-`, and any other final error would end
- *   that watch.
- * - Writes get BAD_REQUEST. REFUSED_BY_LAW would claim that nothing was written, but an earlier attempt may have
+ * Returns the error for a forbidden request. Older citizens do not know the code FORBIDDEN, so they get a substitute:
+ * - Reads get REFUSED_BY_LAW. An older citizen starts a watch with `after` by reading the key `-`, and any other final
+ *   error there would end the watch.
+ * - Writes get BAD_REQUEST. REFUSED_BY_LAW would promise that nothing was written, yet an earlier attempt may have
  *   passed.
- *
  * @param version the citizen's protocol version
  */
 export function forbidden({ type }: Request, { title }: Rights, objection: string, version: number): ParliamentError {
@@ -138,7 +136,11 @@ const onlyShared = (what: string): string => `may not ${what}: that needs the ma
 export const isEmptyQuestion = (body: Uint8Array): boolean =>
   body.length === EMPTY_QUESTION.length && body.every((byte, at) => byte === EMPTY_QUESTION[at])
 
-/** @param read the body as parsed by the law's own parser. Another parser might resolve duplicate fields differently */
+/**
+ * Checks every key, lock or lease that a request body accesses against `rights`.
+ * @param read the body, parsed by the law's own parser. Another parser could read duplicate fields differently, and so
+ * check the wrong key
+ */
 function toBody<T extends object>(read: T | Reason, rowOf: (read: T) => Row<T>, rights: Rights): Objection {
   if (typeof read === 'string') return `may only send what the key-value law can read: ${read}`
   for (const access of rowOf(read).accesses(read)) {

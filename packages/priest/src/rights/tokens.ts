@@ -11,7 +11,10 @@ export class Tokens {
   private readonly access: Access
   /** Keyed by the token's hash, so that lookup timing does not reveal how close a guess was. */
   private readonly byHash = new Map<string, Bearer>()
-  /** Hashes of tokens derived from an accepted secret whose file has different line endings than the priest's. */
+  /**
+   * Hashes of the tokens that a client would get if its secret file had the other line endings (CRLF or LF). Used to
+   * recognize that mistake.
+   */
   private readonly ofOtherLineEnds = new Set<string>()
   /** One callback per connection of a rights entry, which closes it if the entry's prefixes have changed. */
   private readonly checks = new Set<() => void>()
@@ -57,8 +60,8 @@ export class Tokens {
   private hold(secret: AcceptedSecret, end: () => void): () => void {
     const { name, version } = secret
     const release = secret.hold(end)
-    // Only an entry of the rights file needs a check for changed prefixes. When an account loses a prefix, its old
-    // secrets are revoked, which already calls `end`.
+    // The rest of this method ends the connection if its prefixes change, which only an entry of the rights file needs.
+    // For an account, losing a prefix revokes the secret, and that already calls `end`.
     if (name === null || version !== undefined) return release
     const rights = this.access.rightsOf(name)
     const check = () => this.access.rightsOf(name) === rights || end()

@@ -40,9 +40,9 @@ interface Backup {
 }
 
 /**
- * Serves agreed snapshots to citizens as backups, in chunks. All priests have the same bytes, so a disconnected citizen
- * can resume at another priest. A snapshot is pinned while it is being read. It stays pinned after the last chunk or a
- * disconnect, for retries, until another backup needs the slot.
+ * Sends snapshots to citizens as backups, in chunks. It uses only snapshots that a majority shares byte for byte, so a
+ * disconnected citizen can resume at another priest. A snapshot is protected from deletion during the download. For
+ * retries, it stays protected afterwards, until a timeout or another backup needs the slot.
  */
 export class BackupSender {
   private readonly options: BackupSenderOptions
@@ -55,15 +55,15 @@ export class BackupSender {
   send(citizen: Requester, { id, decree, offset }: Extract<CitizenRequest, { type: 'saved' }>): void {
     const { me, ledger, facts, whyNotSaved, isPauseAtRisk } = this.options
     const { parliament, ...others } = facts()
-    // A backup's first request (`offset` is null) also accepts a later snapshot, since the priest may have skipped the
-    // requested one to save that.
+    // A backup's first request (`offset` is null) may be served from a later snapshot, since the priest may have
+    // skipped the requested one.
     const info = ledger.snapshots.all.find(
       ({ number, agreed }) => agreed && (number === decree || (offset === null && number > decree)),
     )
     // On this error the citizen retries after a pause, or tries another priest.
     if (info === undefined) return citizen.reply(errorReply(id, whyNotSaved(decree) ?? notSaved(me, decree)))
-    // `pauseLaw`, also in older releases, sends this request and takes any answer to mean that the pause is safe. So
-    // refuse until a majority has stored the pause.
+    // A client's `pauseLaw` sends this same request, and takes any answer to mean that the priests may now be
+    // restarted. So refuse until a majority has a snapshot of the paused law. Older clients rely on this too.
     if (offset === null && isPauseAtRisk()) return citizen.reply(errorReply(id, pauseAtRisk(me)))
     if (citizen.isCongested) return citizen.reply(errorReply(id, repliesUnread(me)))
     const { number, digest, bytes } = info
@@ -107,7 +107,8 @@ export class BackupSender {
     const release = this.options.ledger.snapshots.hold(number)
     const backup: Backup = { citizen, number, release, heardAt: 0, reads: 0, isComplete: false }
     this.backups.add(backup)
-    // Release the idle backup only after the new hold, since both may pin the same snapshot.
+    // End the idle backup only now that the new one has pinned its snapshot. If both use the same snapshot, it could
+    // otherwise be deleted in between.
     if (isFull && idle !== undefined) this.end(idle)
     return backup
   }

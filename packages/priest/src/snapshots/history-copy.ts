@@ -9,9 +9,9 @@ export const HISTORY_BYTES = 64 * 1024 * 1024
 export const REPLAY_MS_MAX = 10_000
 
 /**
- * A new priest does not replay old decrees if they exceed both limits, and the state also exceeds `bytes`. Small keys
- * replay at about 8 MiB/s, so it would time out and have to fetch a second large snapshot. The same bytes in few
- * decrees hold few keys, and replay much faster.
+ * A new priest skips replaying old decrees if they exceed both of these limits, and the snapshot also exceeds `bytes`.
+ * At about 8 MiB/s, the replay would time out and force a second large download. The count matters because a few large
+ * decrees replay much faster than many small ones.
  */
 export const FUTILE_REPLAY = { bytes: 128 * 1024 * 1024, decrees: 8_000 }
 
@@ -32,7 +32,7 @@ export interface CopyFacts {
   readonly isCut: boolean
   /** The snapshot lists of the connected peers. */
   readonly lists: readonly Held[]
-  /** Whether to keep waiting for the lists of further voting peers. */
+  /** Whether there is still time to wait for more voting peers to send their snapshot lists. */
   readonly mayWait: boolean
   /** Bytes of history that this priest is to retain. */
   readonly historyBytes: number
@@ -44,30 +44,30 @@ type Stage =
   | { readonly name: 'idle' }
   | { readonly name: 'copying'; replaysSince: number | null }
   /**
-   * Replaying the history was abandoned. Fetch a snapshot at or after decree `to`, which was the peers' newest snapshot
-   * then.
+   * The priest has stopped trying to replay the history. It fetches a snapshot at or after decree `to`, the peers'
+   * newest snapshot at that time.
    */
   | { readonly name: 'given up'; readonly to: number; readonly why: string }
 
 /**
- * Returns the snapshot to fetch for a priest that does not copy history. It needs one, the newest, only if a peer has
- * truncated decree `next`, the first that it lacks.
+ * Decides whether an ordinary lagging priest needs a snapshot. It does if a peer has already deleted decree `next`, the
+ * first one that it lacks. It then fetches the newest.
  */
 export const usualNeed = (next: number, lists: readonly Held[]): Need | null =>
   lists.some(({ keptFrom }) => keptFrom > next) ? { to: next } : null
 
 /**
- * Chooses the snapshot from which a new priest (one whose ledger has never voted) starts. It prefers an older one,
- * since replaying the later decrees gives it the peers' history. This object outlives the reopening of the ledger that
- * follows each received snapshot. docs/internals/WATCHES.md has the rules.
+ * Chooses the snapshot from which a new priest starts. An older one is preferred: by replaying the decrees after it,
+ * the priest gets the same change history as its peers. This object is kept when the ledger is reopened after a
+ * download. See docs/internals/WATCHES.md.
  */
 export class HistoryCopy {
   readonly birth: Birth
   private stage: Stage
 
   /**
-   * @param noSeat the priest is to stay a learner. Nobody waits for its vote, so it need not hurry to finish replaying
-   * after a restart
+   * @param noSeat whether the priest will stay a learner. Nobody then waits for its vote, so after a restart its replay
+   * has no time limit
    */
   constructor(birth: Birth, noSeat: boolean) {
     this.birth = birth
@@ -108,8 +108,8 @@ export class HistoryCopy {
   }
 
   /**
-   * Returns the newest snapshot that is followed by at least `historyBytes` of decrees, or else the oldest usable one.
-   * Null means to continue from the current position.
+   * Chooses the snapshot to start from: the newest one with at least `historyBytes` of decrees after it, or else the
+   * oldest usable one. Returns null if the priest should just continue from its current decree.
    */
   startFor({ next, lists, isCut, historyBytes }: CopyFacts): number | null {
     const canGoOn = lists.some((list) => list.keptFrom <= next && startsIn(list).some(({ number }) => number >= next))
@@ -122,7 +122,10 @@ export class HistoryCopy {
     return (enough ?? (canGoOn ? undefined : starts[0]))?.number ?? null
   }
 
-  /** Logs the shortened history if the received snapshot was fetched after copying was abandoned. */
+  /**
+   * Called when a snapshot has arrived. If this priest gave up replaying old decrees, warns that its history is shorter
+   * than its peers'.
+   */
   received(number: number, log: Log): void {
     if (this.stage.name !== 'given up') return
     const [historyFrom, { why }] = [number + 1, this.stage]

@@ -4,9 +4,9 @@ import type { KeyValueLaw } from '@paxon/law'
 export type CopiedStore = Pick<KeyValueLaw, 'replacedBytes' | 'use'>
 
 /**
- * Serializes a copy-on-write view of the state into snapshot chunks, on demand. The view keeps alive every value that
- * later decrees replace, which can double the heap. If values are replaced faster than the disk accepts chunks, chunks
- * are serialized early and buffered off-heap, so that the view can be freed.
+ * Serializes a copy-on-write view of the state into snapshot chunks, normally only as fast as the disk takes them.
+ * Meanwhile the view keeps every overwritten value alive, which could double the heap. So under heavy writes, chunks
+ * are serialized early and buffered outside the heap, to free the view sooner.
  */
 export class SnapshotPieces {
   /** Null once all chunks are serialized, which frees the view. */
@@ -40,9 +40,9 @@ export class SnapshotPieces {
   }
 
   /**
-   * Keeps the replaced values that the view holds on to within `roomBytes`, by serializing chunks early. That starts
-   * when they reach half of `roomBytes` and is complete when they reach all of it, which spreads the work over many
-   * decrees.
+   * Serializes chunks early, so that the overwritten values which this snapshot keeps alive stay within `roomBytes`.
+   * The work is spread out: it starts when those values fill half of `roomBytes`, is half done at three quarters, and
+   * is complete when they fill it.
    */
   keepWithin(roomBytes: number): void {
     if (this.store === null) return

@@ -83,9 +83,9 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Starts fetching a snapshot, unless a transfer is running or none is needed. It picks the one with the most bytes
-   * already received, then the preferred, then the newest. If it always took the newest, a large download might start
-   * over with each new snapshot, and never finish.
+   * Starts fetching a snapshot, unless a transfer is running or none is needed. A partly downloaded snapshot comes
+   * first, then the preferred one, then the newest. Always taking the newest could restart a large download with every
+   * new snapshot, so that it never finishes.
    */
   begin(): void {
     const neededTo = this.options.neededTo()
@@ -167,8 +167,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Polls peers for their snapshot lists while none offers a needed snapshot. Peers send lists only on connecting or on
-   * a change, and a full queue drops them.
+   * While no peer offers the snapshot that we need, keeps asking the peers for their snapshot lists. A list may have
+   * been dropped by a full send queue, and peers resend it only when it changes or they reconnect.
    */
   private askForListsLater(): void {
     const { clock, send, neededTo } = this.options

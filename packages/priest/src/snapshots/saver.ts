@@ -34,19 +34,18 @@ export interface SnapshotSaverOptions {
  */
 const REST = 3
 /**
- * If writing a chunk waits longer than this many ms, the disk is slow and ledger writes would suffer, so the wait
- * lengthens the pause after the chunk. Shorter waits do not, since the priest serves others meanwhile.
+ * A disk write of more than this many ms means that the disk is slow. Its duration then lengthens the pause after the
+ * chunk, to leave the disk free for the ledger. Faster writes are ignored, since the priest serves clients during them.
  */
 const SLOW_MS = 10
 /**
- * After a slow chunk that took t ms, the saver pauses if the priest had other work in the last `WORK_COUNTS * t` ms. So
- * even a client that writes only now and then gets most of a slow disk.
+ * On a slow disk, the saver pauses between chunks if the priest had other work recently: within this many times the
+ * last chunk's duration. So even a client that writes only now and then gets most of the disk's time.
  */
 const WORK_COUNTS = 16
 /**
- * The saver stops pausing between chunks once the ledger has grown by this much, or while chunks are buffered in
- * memory. The ledger cannot be truncated until the snapshot is done, and under heavy writes it grows ten times as fast
- * as a pausing saver writes.
+ * Once the ledger has grown by this much during a save, the saver stops pausing between chunks. The ledger cannot be
+ * truncated until the snapshot is done, and heavy writes can grow it ten times as fast as a pausing saver writes.
  */
 const LEDGER_LEAD_BYTES = 32 * 1024 * 1024
 
@@ -80,8 +79,9 @@ export class SnapshotSaver {
   /**
    * Starts or queues a snapshot at decree `number`.
    * @param draw captures the current state; called immediately
-   * @param copied the built-in law, if that is what `draw` copies
-   * @param mayWrite while it returns false, the state stays in memory for a later `begin`
+   * @param copied the built-in store, whose memory use is tracked; null for other laws
+   * @param mayWrite while it returns false, nothing is written, and the captured state waits for a later call of
+   * `begin`
    */
   save(
     number: number,
@@ -110,7 +110,7 @@ export class SnapshotSaver {
     this.hadWork = true
   }
 
-  /** Called after each decree. @param roomBytes how much heap the states being saved may retain */
+  /** Limits the memory that unfinished snapshots keep alive to `roomBytes`. Called after each decree. */
   keepWithin(roomBytes: number): void {
     this.current?.pieces.keepWithin(roomBytes)
     this.next?.pieces.keepWithin(roomBytes)

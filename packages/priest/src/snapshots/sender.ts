@@ -17,7 +17,10 @@ export interface SnapshotSenderOptions {
 
 /** A peer that is fetching a snapshot. */
 interface Taker {
-  /** The peer needs only decrees after this one: at first the snapshot's number, then its catch-up position. */
+  /**
+   * The decrees after this one are kept for the peer. It starts at the snapshot's decree, and advances as the peer
+   * catches up.
+   */
   after: number
   /** Unpins the snapshot and the decrees after it. */
   release: () => void
@@ -30,8 +33,8 @@ interface Taker {
 }
 
 /**
- * After this many ms without a request, a peer is assumed to have caught up or died. It must cover the peer's reopening
- * of its ledger and restoring of its law, which can be slow.
+ * After this many ms without a request, a peer is assumed to have caught up or died. The timeout is long because a peer
+ * is silent while it loads the snapshot that it has received.
  */
 const SILENT_MS = 60_000
 
@@ -66,9 +69,9 @@ export class SnapshotSender {
   }
 
   /**
-   * Called when a peer asks for the decrees after `after`. Since the peer fetched a snapshot, all later decrees were
-   * kept for it. Those up to `after` are now released, or the ledger would grow for ever if the peer stayed slightly
-   * behind.
+   * Called when a peer asks for the decrees after `after`. If it fetched a snapshot from us, we have kept all later
+   * decrees for it. Those up to `after` are now released. Otherwise a peer that stays slightly behind would keep our
+   * ledger from ever being truncated.
    */
   pageWanted(from: Name, after: number): void {
     const taker = this.takers.get(from)

@@ -28,8 +28,8 @@ export interface ListedSnapshot extends SnapshotInfo {
 }
 
 /**
- * Returns the snapshots of a peer that another priest can start from: those agreed by a majority, whose following
- * decrees the peer still has. A snapshot kept for a download may have outlived those decrees.
+ * Returns the peer's snapshots that another priest can start from: a majority has agreed on them, and the peer still
+ * has the decrees that follow. An old snapshot that is kept only for a download may fail the second test.
  */
 export const startsIn = ({ keptFrom, snapshots }: Held): ListedSnapshot[] =>
   snapshots.filter(({ agreed, number }) => agreed && number + 1 >= keptFrom)
@@ -48,7 +48,10 @@ export interface Piece extends SnapshotId {
 
 export type SnapshotPart = Held | PieceWanted | Piece
 
-/** Maximum chunk size. It is smaller than a catch-up page of decrees, so that votes are not delayed. */
+/**
+ * Maximum size of a snapshot chunk. It is kept below that of a batch of missed decrees, so that votes on the same
+ * connection are not delayed.
+ */
 export const PIECE_BYTES_MAX = 512 * 1024
 
 /**

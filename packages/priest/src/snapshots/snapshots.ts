@@ -30,8 +30,8 @@ export const SNAPSHOT_INTERVALS: SnapshotIntervals = { decrees: 100_000, bytes: 
 export const RECENT_BYTES = 64 * 1024 * 1024
 
 /**
- * A snapshot is normally due once the ledger has grown by the last snapshot's size. The built-in store may save
- * earlier, at this fraction of that size.
+ * A snapshot is normally due when the ledger has grown by the size of the last snapshot. For the built-in store, this
+ * fraction of that growth can be enough.
  */
 const EARLY_SHARE = 1 / 2
 
@@ -77,8 +77,8 @@ export interface SnapshotsOptions {
   /** Minimum bytes of old decrees to retain. */
   readonly history: number | 'all'
   /**
-   * Chooses an older snapshot for a new priest, so that it gets the history too. Null for a user-defined law, which may
-   * be unable to replay old decrees.
+   * Makes a new priest start from an older snapshot, so that it also gets the change history. Null for a user-defined
+   * law, which may be unable to replay old decrees.
    */
   readonly copy: HistoryCopy | null
   /** Null until the priest takes part in a parliament. */
@@ -92,8 +92,8 @@ export interface SnapshotsOptions {
 }
 
 /**
- * When this priest's disk is too full for a snapshot, it waits this many ms for a peer to save one. Then it assumes
- * that their disks are full too. The time that a slow disk needs to write the last snapshot is added.
+ * If this priest's disk is too full for a snapshot, it waits this many ms for a peer to save one, before reporting that
+ * all disks are full. The wait is extended for a large snapshot, at `SLOW_BYTES_PER_MS`.
  */
 const OTHERS_SAVE_MS = 30_000
 const SLOW_BYTES_PER_MS = 1_000
@@ -127,7 +127,7 @@ export class Snapshots {
   private since = { decrees: 0, bytes: 0 }
   private countedTo = 0
   /**
-   * The number of the last `save` decree that came on schedule. A `save` that came earlier than due was probably
+   * The decree number of the last routine snapshot, one that was taken when due. Any other snapshot was probably
    * requested for a backup.
    */
   private lastRoutine = 0
@@ -139,7 +139,10 @@ export class Snapshots {
   private historyBytes = 0
   /** {@link RECENT_BYTES}, or less while disk space is low. */
   private recentBytes = RECENT_BYTES
-  /** The ledger's first decree when disk space became low; `logged` once the loss of history has been logged. */
+  /**
+   * Set while disk space is low: the ledger's first decree when that began, or `logged` once the loss of history has
+   * been logged.
+   */
   private shortage: { readonly keptFrom: number } | 'logged' | null = null
 
   constructor(options: SnapshotsOptions) {
@@ -201,9 +204,11 @@ export class Snapshots {
   }
 
   /**
-   * Whether the president should propose a snapshot. Normally the ledger must have grown by the last snapshot's size,
-   * or snapshots would cost more disk work than the decrees. The built-in store saves earlier, since it saves several
-   * times faster than it replays, but only once all voting priests have finished the last snapshot.
+   * Whether the president should propose a snapshot. Normally the ledger must first grow by the size of the last
+   * snapshot, so that snapshots cost no more disk writes than the decrees do.
+   *
+   * The built-in store may save earlier, once all voters have finished the last snapshot. That pays because it saves
+   * several times faster than it replays.
    */
   get isDue(): boolean {
     if (!this.mayBeDue || this.saver.isSaving) return false
@@ -211,8 +216,8 @@ export class Snapshots {
     const { bytes } = this.since
     const last = ledger.snapshots.all.at(-1)
     if (last === undefined || bytes >= last.bytes) return true
-    // The retained history must begin at a snapshot. If it fits between two regular snapshots, do not save early: it
-    // would then span a third.
+    // Do not save early if one regular snapshot interval would hold the whole retained history. The history must begin
+    // at a snapshot, so with shorter intervals it would need one more.
     if (bytes < this.historyBytes && this.historyBytes <= last.bytes) return false
     return memory !== null && this.agreement.isListedByAll(last, member()?.core.roll ?? [])
   }
@@ -250,8 +255,8 @@ export class Snapshots {
     if (outcome.kind === 'save') {
       const mayWrite = () => (this.options.member()?.lawKeeper.verdict ?? atStart()).maySave
       this.saver.save(number, () => executor.snapshotInPieces(), memory, mayWrite)
-      // Abandon an unfinished routine snapshot, so that a backup need not wait for it. Not for user-defined laws, which
-      // may need the snapshot at a specific decree.
+      // If this snapshot was requested, probably for a backup, abandon an unfinished routine one so that the backup
+      // need not wait. A user-defined law is exempt, since it may need the snapshot of one specific decree.
       if (memory !== null && number !== this.lastRoutine) this.saver.skip(this.lastRoutine)
     }
     if (memory !== null && this.saver.isSaving)
@@ -293,9 +298,9 @@ export class Snapshots {
   }
 
   /**
-   * Discards the snapshots that no majority has confirmed, because the law has diverged.
-   * @param mayBeEdited the law's code may have been edited since an earlier run. That run's snapshots may then be
-   * right, so they stay until a majority judges them
+   * Called when this priest's law has diverged. Discards the snapshots that no majority has confirmed.
+   * @param mayBeEdited true if the cause may be newly edited code. Snapshots from before this start may then be
+   * correct, and are kept for a majority to judge
    */
   lawWasWrong(mayBeEdited = false): void {
     this.saver.abandon()
@@ -346,7 +351,8 @@ export class Snapshots {
     const from = ownLaw?.startsAgainFrom ?? null
     if (from !== null && this.options.ledger.snapshots.all.some(({ agreed, number }) => agreed && number >= from))
       return this.options.onReceived()
-    // Retry, since a peer's list may have arrived before we could connect to that peer, and is not sent again.
+    // Try again to start a download. A peer's snapshot list may have arrived before we could send to that peer, and it
+    // will not be repeated.
     if (ownLaw?.boundaryToCross || this.copy !== null) this.receiver.begin()
     this.followAbsences(now)
     this.saver.begin()
@@ -373,17 +379,18 @@ export class Snapshots {
       )
     }
     const fitting = Math.max(0, ledger.bytesAfter(0) - lacking)
-    // First release the old decrees that are kept for peers that are catching up, which may free enough.
+    // If space is short, first stop keeping old decrees for lagging peers. Shorten the history only if there were none
+    // to give up.
     const mustShorten = lacking > 0 && !ledger.snapshots.giveUpHeldDecrees()
-    // The history can begin only at a snapshot, so a small reduction may free nothing. Reduce it to a quarter on each
-    // call until enough is freed.
+    // The history can only be cut at a snapshot, so a small reduction may free nothing. So cut it to a quarter on each
+    // call, until there is enough space.
     const fitted = (kept: number, wished: number) => Math.min(mustShorten ? Math.floor(kept / 4) : wished, fitting)
     this.keepHistory(fitted(this.historyBytes, history))
     this.recentBytes = fitted(this.recentBytes, RECENT_BYTES)
     this.shortage = fitting < history ? (this.shortage ?? { keptFrom }) : null
     if (lacking <= 0) return
-    // Truncate explicitly: old segment files are normally deleted when a new one is started, which no write triggers on
-    // a full disk.
+    // Delete old segment files now. That normally happens when a new segment starts, but on a full disk no writes
+    // arrive to start one.
     this.cut()
     ledger.cutNow(freeBytes)
   }
@@ -423,8 +430,8 @@ export class Snapshots {
   }
 
   /**
-   * Tells the peers how many voting priests are absent. A new peer that is replaying old decrees should then hurry to
-   * vote. It cannot detect absences itself, since its roll is outdated.
+   * Tells the peers when the number of absent voters changes. A new priest that is replaying old decrees needs this: if
+   * a voter is absent, it skips the replay to vote sooner. It cannot tell by itself, since its roll is outdated.
    */
   private followAbsences(now: number): void {
     const { member, times, copy } = this.options
@@ -459,16 +466,16 @@ export class Snapshots {
     for (const info of ledger.snapshots.all) {
       const { number, agreed } = info
       if (agreed || this.agreeing.has(number)) continue
-      // The snapshot taken when a user-defined law's code was changed is already recorded as agreed. Do not count
-      // again, since the priests that shared it may be absent.
+      // The snapshot taken at the law's last code change is already known to be agreed. Do not recount the priests that
+      // share it, since some may now be absent.
       const isOfBoundary = info.digest === known.ownLaw?.known.boundary?.snapshot
       const judgement = isOfBoundary ? 'agreed' : this.agreement.judge(info, known.core.roll)
       if (judgement === 'agreed') {
-        // Mark the snapshot as agreed only once the ledger durably records its decrees as passed. Otherwise, after a
-        // crash, the ledger would seem to be behind its snapshot, and drop all earlier decrees.
+        // Wait until the ledger has durably recorded that the snapshot's decrees have passed. Otherwise, after a crash,
+        // the ledger would seem to be behind its snapshot, and would drop all earlier decrees.
         //
-        // Exception: a halted law that needs this snapshot cannot wait. If all laws are halted, there is no president
-        // to announce what has passed.
+        // Do not wait if the law has halted and needs this snapshot. All priests may be in that state, and then no
+        // president can announce what has passed.
         if (number > ledger.heldTo && !(isOfBoundary && known.ownLaw?.boundaryToCross)) continue
         this.agreeing.add(number)
         this.disputed.delete(number)
@@ -489,8 +496,8 @@ export class Snapshots {
   }
 
   /**
-   * Truncates the ledger, retaining the recent decrees and the history. It also retains at least a snapshot's worth of
-   * bytes, since sending that few decrees is cheaper than sending a snapshot.
+   * Truncates the ledger, keeping the recent decrees and the configured history. It always keeps at least as many bytes
+   * as a snapshot has: a peer that lags by less is cheaper to catch up with decrees.
    */
   private cut(): void {
     const { ledger, member, history } = this.options

@@ -23,8 +23,8 @@ export interface CatchUpOptions {
 const REPLY_BYTES = 64
 
 /**
- * Brings lagging watches up to date, paced by the scheduler. Only one stretch (range of decrees) of the history is in
- * memory at a time, however many watches lag. It serves every watch whose position lies within it.
+ * Brings lagging watches up to date, paced by the scheduler. To bound memory, it loads one range of decrees (a
+ * `Stretch`) at a time, and serves all watches that need that range from it.
  */
 export class CatchUp {
   /** Since when a history read has been waiting for the disk; null if none is. */
@@ -40,12 +40,15 @@ export class CatchUp {
   private readonly forState = new FairQueue<Watch>(({ watcher }) => watcher)
   /** Watches to be served from the range of decrees now in memory. The next range is read once this queue is empty. */
   private readonly forStretch = new FairQueue<Watch>(({ watcher }) => watcher)
-  /** Per citizen, the number of lagging watches that may be mirrors (client-side copies). */
+  /**
+   * For each citizen, how many of its lagging watches are of kind `mirror` or `lock`. Until that is 0, the citizen must
+   * not be told that it is up to date.
+   */
   private readonly owed = new WeakMap<object, number>()
   private shared: { readonly stretch: Stretch; readonly bodies: SharedBody[] } | null = null
   private reading: object | null = null
   private readings = 0
-  /** For each citizen, the value of `readings` when `nextPlace` last chose it as the longest-waiting one. */
+  /** When each citizen last had its turn in `nextPlace`, as a value of the counter `readings`. */
   private readonly lastReadings = new WeakMap<Watcher, number>()
 
   constructor(options: CatchUpOptions) {
@@ -124,10 +127,10 @@ export class CatchUp {
   }
 
   /**
-   * Returns the decree after which to read the history next. Successive calls take turns among three watches:
-   * - the least behind, which finishes soon;
-   * - the furthest behind, which the others join as it reaches their positions;
-   * - one of the longest-waiting citizen, which must not starve.
+   * Chooses where to read the history next, and returns that decree number. The choice rotates among three watches:
+   * - the one least behind, which will finish soon;
+   * - the one furthest behind, which picks up the others as it advances;
+   * - one whose citizen has waited longest, so that nobody starves.
    */
   private nextPlace(readers: readonly Watch[]): number {
     const which = this.readings++ % 3

@@ -44,8 +44,8 @@ const DECREE_BYTES = 100
 
 const NO_CHANGES: readonly Change[] = []
 /**
- * While there are no watches, the cached last decree is dropped if it is larger than this, since it keeps its whole
- * network frame in memory.
+ * While there are no watches, the last applied decree is not cached if it is larger than this. Caching it would keep
+ * its whole network frame in memory.
  */
 const UNWATCHED_BYTES_MAX = 64 * 1024
 
@@ -61,13 +61,13 @@ export class ChangeHistory {
   private changes = NO_CHANGES
   private operation: Operation | null = null
   /**
-   * Cache of the most recent decrees. The ledger returns a decree only once it is durably recorded as passed, so under
-   * steady writes a watch could never catch up from the ledger alone.
+   * The most recent decrees, cached for lagging watches. They cannot be read from the ledger until it has synced that
+   * they passed. So without this cache, a watch could never quite catch up under steady writes.
    */
   private tail: { after: number; bytes: number; readonly decrees: Decree[] } | null = null
   /**
-   * The last applied decree. The cache `tail` starts with it, since a watch falls behind when it cannot be sent that
-   * decree's changes.
+   * The last applied decree. A watch that falls behind needs this decree first, so it becomes the first entry of the
+   * cache `tail`.
    */
   private lastDecree: Decree | null = null
   private to = 0
@@ -90,7 +90,8 @@ export class ChangeHistory {
       ? { snapshots: ledger.snapshots, onUnreadable: (error) => faults.unreadable(error) }
       : null
     law.onChanges = (_, changes, operation = null) => {
-      // Accumulate, since a subclass may execute several operations per decree, and not only those in the decree.
+      // Append rather than replace: a subclass of the store may run several operations for one decree, including some
+      // of its own.
       this.changes = this.changes.length === 0 ? changes : [...this.changes, ...changes]
       this.operation = isBuiltIn ? operation : null
     }
@@ -157,7 +158,10 @@ export class ChangeHistory {
     }
   }
 
-  /** Called before the law is reset. Drops any changes from a decree that was never recorded. */
+  /**
+   * Called before the law is reset. Clears the cached decrees, and the changes of a decree whose application did not
+   * finish.
+   */
   rewind(): void {
     this.changes = NO_CHANGES
     this.tail = this.lastDecree = null

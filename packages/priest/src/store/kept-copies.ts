@@ -9,15 +9,15 @@ export const COPIES_MAX = 64
 interface Copy {
   readonly law: KeyValueLaw
   /**
-   * Whether the copy includes locks, for a list of locks. Other copies have only keys, and cost nothing when locks
-   * change.
+   * Whether the copy includes the locks, which only a list of locks needs. A copy without them uses no extra memory
+   * when locks change.
    */
   readonly hasLocks: boolean
   /** The timestamp of the copied state. A list of locks uses it to compute how long each lock has been held. */
   readonly time: number
   /**
-   * {@link KeptCopies.replacedBytes} when the copy was made. The copy can keep alive at most the bytes replaced since
-   * then.
+   * The total of overwritten bytes ({@link KeptCopies.replacedBytes}) when the copy was made. Its growth since then
+   * bounds the memory that the copy keeps alive.
    */
   readonly replacedBefore: number
   usedAt: number
@@ -72,15 +72,16 @@ export class KeptCopies {
   }
 
   /**
-   * Queries the copy at decree `number`. @returns null if it is gone or cannot answer; of queries about locks, only
-   * lists are supported
+   * Answers a query from the copy at decree `number`.
+   * @returns null if the copy is gone, or the query is about a single lock or a renewal, or lists locks that the copy
+   * lacks
    */
   ask(question: Uint8Array, number: number, room?: number): Uint8Array | null {
     this.dropOld()
     const copy = this.byNumber.get(number)
     if (copy === undefined || !canAnswer(copy, question)) return null
     copy.usedAt = this.clock.now()
-    // The feature level may have risen since the copy was made.
+    // Convert the query to plain JSON if the copy predates the feature level that allows raw values.
     const answer = copy.law.queryWithin(room, copy.law.takesAttached ? question : asPlainJson(question), copy.time)
     // An empty query only keeps the copy alive, for a client that is still processing its first page.
     if (!isEmptyQuestion(question)) copy.isReadOn = hasMore(answer)

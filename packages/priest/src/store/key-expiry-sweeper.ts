@@ -11,18 +11,18 @@ export interface SweeperOptions {
   readonly own: OwnDecrees
 }
 
-/** Minimum interval between sweeps (the decrees that delete expired keys) while keys are due, in ms. */
+/** Minimum interval between sweeps (the decrees that delete expired keys) while some key has expired, in ms. */
 export const SWEEP_DUE_MS = 50
 /**
- * Bounds on the interval between sweeps (the decrees that delete expired keys) while no key is due, in ms. Sweeps are
- * needed even then, since only they advance the clock by which keys expire. An election loses the time since the last
- * one.
+ * Shortest and longest interval between sweeps while no key has expired, in ms. A sweep is a decree that deletes
+ * expired keys and advances the expiry clock. Even idle sweeps matter: after an election, that clock resumes from the
+ * last sweep, so the time since then is lost.
  */
 export const SWEEP_IDLE_MS = 1_000
 const SWEEP_IDLE_MS_MAX = 60_000
 /**
- * Within those bounds, the interval between sweeps is this fraction of the time until the next key expires. So an
- * election delays that key's expiry by at most this fraction.
+ * The idle interval between sweeps (key-expiry decrees), as a fraction of the time until the next key expires. An
+ * election loses up to one interval, so it extends that key's life by at most this fraction.
  */
 const IDLE_SHARE = 1 / 200
 /**
@@ -50,9 +50,9 @@ export class Sweeper implements Proposer {
   }
 
   /**
-   * Returns whether this president may propose a write with a TTL. It may once its own first sweep (the decree that
-   * advances the expiry clock) is applied; until then, this proposes that sweep. Otherwise an earlier president's
-   * sweeps could pass after the write, and count time from before the write against the key's TTL.
+   * Returns whether this president may propose writes with a TTL. It must first get a sweep of its own applied, which
+   * this method proposes. (A sweep is the decree that advances the expiry clock.) Without that, an earlier president's
+   * sweep could still pass after the write, and expire the key too early.
    */
   prepare(): boolean {
     const { keeper, own, time } = this.options
@@ -71,8 +71,8 @@ export class Sweeper implements Proposer {
   }
 
   /**
-   * Before a write with a TTL, proposes a sweep (which advances the expiry clock) if the last one is old. Otherwise an
-   * election would extend the key's life by the age of that last sweep.
+   * Before a write with a TTL, brings the expiry clock up to date with a sweep decree, unless the last one is recent.
+   * Otherwise, after an election, the key would live too long by the age of that last sweep.
    */
   sweepBeforeWrite(): void {
     const { keeper, time } = this.options
@@ -89,8 +89,8 @@ export class Sweeper implements Proposer {
     if (keys.expiringCount === 0 || !this.prepare() || this.ballot === null) return
     const now = this.options.time.now()
     const { length: underWay } = this.underWay
-    // If expired keys are left over, sweep again without a pause. Do so only if no sweep is in flight, since each one
-    // delays the writes behind it.
+    // If the last sweep left expired keys behind, propose the next without a pause. But wait until none is in flight,
+    // since every sweep delays the writes behind it.
     const goesOn = underWay === 0 && keys.overdueMs() > 0
     const pauseMs = goesOn ? 0 : this.pauseMs(keys.dueInMs(now))
     if (underWay < SWEEPS_MAX && now - this.proposedAt >= pauseMs) this.propose(this.ballot)

@@ -16,8 +16,8 @@ export interface LeaseKeeperOptions {
 }
 
 /**
- * A side effect that the president performs for a linearizable inquiry, namely a lease renewal. Such an inquiry is not
- * urgent, so its confirmation may wait for the next regular heartbeat.
+ * A lease renewal, which the president performs as a side effect of a linearizable read. Such a read is not urgent, so
+ * it may wait for the next regular heartbeat round.
  */
 export interface ReadEffect {
   /** Bytes charged against the request limits in addition to the body. */
@@ -32,15 +32,18 @@ export interface ReadEffect {
   carryOut(): boolean
 }
 
-/** Bytes charged per lease in a renewal. The parsed list lives on the heap, where space is scarcer than for bodies. */
+/**
+ * Bytes that each lease in a renewal counts toward the request limits. The parsed list lives on the JS heap, which is
+ * scarcer than the buffers that hold request bodies.
+ */
 const RENEWED_BYTES = 64
 
 /** At most this many ms count between two readings of the lease clock. Anything longer is taken for a process pause. */
 const STEP_MS_MAX = 200
 
 /**
- * A lease decree in flight, and the leases that it ends: either `expire`, or `presides`, which records the president's
- * ballot and ends none.
+ * A lease decree in flight. For an `expire` decree, `leases` lists those that it ends. For `presides`, which only
+ * records the president's ballot, it is empty.
  */
 interface UnderWay {
   readonly number: number
@@ -69,7 +72,7 @@ export class LeaseKeeper implements Proposer {
   private underWay: UnderWay | null = null
   /** Lease deadlines, on the {@link RunningTime} clock. */
   private leases = new LeaseTimes()
-  /** The last lease that was added to `leases`. */
+  /** The highest lease id that has been added to `leases`. */
   private knownTo = 0
   /** No lease ends before this time. */
   private nextEndAt = Number.POSITIVE_INFINITY
@@ -86,7 +89,7 @@ export class LeaseKeeper implements Proposer {
     return typeof read === 'object' && 'renew' in read ? this.renewalOf(read.renew, level, asker) : null
   }
 
-  /** A separate method, so that the closures' variables are not allocated for other queries. */
+  /** Kept separate from `renewalBy`, so that ordinary queries do not pay for allocating these closures' context. */
   private renewalOf(leases: readonly number[], level: Level, asker: string | null): ReadEffect {
     return {
       bytes: RENEWED_BYTES * leases.length,
@@ -100,8 +103,8 @@ export class LeaseKeeper implements Proposer {
   mayRenew(leases: readonly number[]): boolean {
     this.followBallot()
     const { keeper } = this.options
-    // A renewal of leases that have all ended need not wait. A lease's id is the number of the decree that creates it.
-    // So an unknown id above the last applied decree has not ended: that lease may still begin.
+    // If all these leases have ended, there is nothing to wait for. A lease's id is the number of the decree that
+    // creates it, so an id above the last applied decree is a future lease, not an ended one.
     const hasEnded = (lease: number) => lease <= keeper.number && !this.law.hasLease(lease)
     if (keeper.verdict.mayRead && leases.every(hasEnded)) return true
     if (!this.isNamed) return false
@@ -117,7 +120,8 @@ export class LeaseKeeper implements Proposer {
   renew(leases: readonly number[], asker: string | null = null): boolean {
     if (!this.mayRenew(leases)) return false
     const now = this.time.now()
-    // A lease that `addNew` has not seen yet is skipped; it gets its full TTL when added.
+    // A brand-new lease may not be tracked yet, and is skipped. That is harmless, since `addNew` will give it a full
+    // TTL.
     for (const lease of leases) if (asker === null || this.law.hasLease(lease, asker)) this.leases.renew(lease, now)
     return true
   }
@@ -129,7 +133,8 @@ export class LeaseKeeper implements Proposer {
   advance(): void {
     const { law } = this
     const { keeper, own } = this.options
-    // Start over after the law is rebuilt: the diverged state may have lacked a lease that the rebuilt one has.
+    // While the law cannot be read, as during a rebuild, forget all deadlines. The rebuilt state may have leases that
+    // we never saw.
     if (!keeper.verdict.mayRead) return this.forgetLeases()
     this.followBallot()
     if (this.ballot === null) return
@@ -147,9 +152,8 @@ export class LeaseKeeper implements Proposer {
   }
 
   /**
-   * Records the number of the decree that {@link advance} is proposing. The core may call this again later, when it
-   * proposes the same decree in a higher ballot. That call is ignored: the decree still names the old ballot, so
-   * nothing waits for it.
+   * Records the number of the decree that {@link advance} is proposing. A later call is ignored. It means that the same
+   * decree is being proposed again in a higher ballot, but its content names the old ballot, so nothing waits for it.
    */
   proposed(number: number): void {
     if (this.proposing !== null) this.underWay = { number, leases: this.proposing }
@@ -161,8 +165,8 @@ export class LeaseKeeper implements Proposer {
     this.underWay = null
     if (this.isNamed || compareBallots(this.options.keeper.namedBallot, this.ballot) > 0) return true
     this.isNamed = true
-    // Restart all TTLs. After a roll change, the new members may have had another president, which renewed leases until
-    // they promised our ballot.
+    // Restart all TTLs. After a roll change, another president may have been renewing leases until just now, when the
+    // new members promised our ballot.
     this.leases.renewAll(this.time.now())
     return true
   }
@@ -213,8 +217,8 @@ const notRenewedAt = (level: Level): ParliamentError =>
   new ParliamentError('BAD_REQUEST', `leases are renewed by a linearizable inquiry, and this one has level ${level}`)
 
 /**
- * A clock, in ms, that excludes process pauses and clock jumps: each reading advances it by at most `STEP_MS_MAX`.
- * Otherwise a president that was frozen would end leases whose renewals it has not read yet.
+ * A clock, in ms, that skips process pauses and clock jumps: it advances by at most `STEP_MS_MAX` between two readings.
+ * Otherwise a president that wakes from a freeze would expire leases before reading their waiting renewals.
  */
 class RunningTime {
   private readonly clock: Clock

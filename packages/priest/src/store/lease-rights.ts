@@ -3,9 +3,9 @@ import type { Rights } from '../rights/rights.js'
 import { type BodyRule, toKeyValueBody } from '../rights/rules.js'
 
 /*
- * A client may lose the right to a prefix while one of its leases still holds locks or keys there. Such a lease must
- * not be renewed. The priest that the client is connected to checks this, because only it knows the rights file entry
- * that applies. For an account, the president checks too.
+ * A client can lose the right to a prefix while its lease still holds locks or keys there. That lease must not be
+ * renewed. The client's own priest enforces this, since only it knows the rights file that applies. Accounts are
+ * replicated, so for them the president checks too.
  */
 
 type OwnLeases = Pick<KeyValueLaw, 'hasLease' | 'isLeaseWithin'>
@@ -19,8 +19,9 @@ const NO_LEASE = 1
 const RELEASE_BYTES_MAX = 1_100
 
 /**
- * Removes from a renewal the leases that hold something which the client may not write. The answer reports them as
- * ended, which clients of all releases understand. Refusing the request would affect the other leases too.
+ * Removes from a renewal request any lease that holds something the client may not write. The answer then reports that
+ * lease as ended, which clients of all releases understand. Refusing the whole request would also hurt its other
+ * leases.
  * @returns null if the query is unchanged
  */
 export function withoutForbiddenLeases(
@@ -52,8 +53,8 @@ export const bodyRuleOf =
   }
 
 /**
- * Whether a body may end a lease or release a lock. Releases are exempt from rate limits, so the size is capped to
- * prevent smuggling other data.
+ * Whether a request body looks like it ends a lease or releases a lock. Such requests bypass rate limits, so a large
+ * body does not qualify: it could smuggle in other data.
  */
 export function mayBeRelease(body: Uint8Array): boolean {
   const name = body.length <= RELEASE_BYTES_MAX ? nameOfOperation(body) : null

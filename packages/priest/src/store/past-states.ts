@@ -34,9 +34,9 @@ interface Scan {
 }
 
 /**
- * Serves `past` watches, which read the store as of an earlier decree. `CatchUp` first sends the changes since a
- * snapshot, and this class then sends that snapshot's keys. The citizen combines the two, so the priest never builds an
- * earlier state. One chunk is read at a time, paced by the scheduler; between chunks a watch holds only an offset.
+ * Serves `past` watches, which read the store as of an earlier decree. The priest never builds that state. It sends the
+ * changes since an older snapshot (done by `CatchUp`), then the snapshot's keys (done here), and the citizen combines
+ * them. The snapshot is read one chunk at a time, paced by the scheduler.
  */
 export class PastStates {
   /** Since when a chunk read has been waiting for the disk; null if none is. */
@@ -49,7 +49,7 @@ export class PastStates {
   /** The watches in `due` that had flow-control credit when last checked. */
   private readonly queue = new FairQueue<Watch>(({ watcher }) => watcher)
   private lastRead: { readonly number: number; readonly offset: number; readonly bytes: Uint8Array } | null = null
-  /** The chunk being sent. `busySince` excludes the wait for the disk. */
+  /** The snapshot chunk being sent. `busySince` is when work on it began, or resumed after a disk read. */
   private piece: { busySince: number; bytes: number } | 'failed' | null = null
 
   constructor(options: PastStatesOptions) {
@@ -71,11 +71,11 @@ export class PastStates {
   }
 
   /**
-   * Chooses the snapshot from which to reconstruct the state as of `watch.upTo`: the newest one from which this priest
-   * has all changes up to that decree.
+   * Chooses the snapshot from which the state as of `watch.upTo` is reconstructed: the newest one at or before that
+   * decree, provided that this priest has all changes after it.
    * @param from the first decree whose changes this priest has
    * @returns `base`: the snapshot's decree, 0 for the empty store, or null if none fits. `oldest`: the decree after the
-   * oldest usable base
+   * oldest usable snapshot
    */
   begin(watch: Watch, from: number): { readonly base: number | null; readonly oldest: number | null } {
     const agreed = this.options.snapshots.all.filter(({ agreed }) => agreed)
@@ -122,7 +122,8 @@ export class PastStates {
         (error: Error) => this.failed(watch, scan, error),
       )
       .then((isTemporary) => {
-        // Charge at least a full scheduler round per chunk, so that clients also share the disk fairly.
+        // Charge every chunk at least a client's whole credit for one round. Clients then take turns at the disk, even
+        // if a chunk yields few keys.
         if (!isTemporary)
           scheduler.charge(watch.watcher, Math.max(ROUND_BYTES, piece.bytes), clock.now() - piece.busySince)
         if (this.piece !== piece) return

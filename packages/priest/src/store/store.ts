@@ -109,8 +109,8 @@ export class Store {
   }
 
   /**
-   * Whether the body contains `"ttlMs"`. Other writes, such as plain increments, are spared the extra decree of
-   * `sweepBeforeWrite`. A field name with JSON escapes is missed, which can only make the key expire later.
+   * Whether the body contains the text `"ttlMs"`. Only such writes need the extra decree of `sweepBeforeWrite`. The
+   * search misses a field name written with JSON escapes, but at worst that key expires late.
    */
   namesTtl(body: Uint8Array): boolean {
     return Buffer.from(body.buffer, body.byteOffset, jsonPartOf(body).length).includes('"ttlMs"')
@@ -129,12 +129,14 @@ export class Store {
 
   applied(number: number): void {
     this.watches.applied(number)
-    // Renewals may have waited for this decree, and so may writes with a TTL.
+    // Wake the loop if this decree unblocks lease renewals, or writes with a TTL.
     if (this.leases?.applied(number)) this.options.loop.schedule()
     if (this.sweeper?.applied(number)) this.options.loop.schedule()
   }
 
-  /** Called at the end of each turn, before the requests are dispatched. */
+  /**
+   * Proposes the decrees that expire leases and keys. Called in each loop iteration, before requests are dispatched.
+   */
   proposeDue(): void {
     this.leases?.advance()
     this.sweeper?.advance()

@@ -130,8 +130,8 @@ export class TopicIndex<T> {
   }
 
   /**
-   * Notifies a lock's waiter of its own grant only. Notifying every waiter of each grant would be quadratic in the
-   * queue's length.
+   * Tells a waiter that it has been granted the lock. Other waiters are not told: that would make serving a queue of n
+   * waiters cost n² events.
    */
   private tellGrants({ lock, holders }: LockChange, number: number, give: (member: T, body: SharedBody) => void): void {
     for (const holder of holders) {

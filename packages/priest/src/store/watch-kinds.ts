@@ -6,7 +6,7 @@ import { nameIn } from './topics.js'
 
 /** The connection of a citizen that watches. */
 export interface Watcher {
-  /** Queues a reply, to be sent with the others of this turn. */
+  /** Queues a reply, to be sent at the end of this loop iteration. */
   push(reply: CitizenReply): void
   /** Bytes of replies still buffered for sending. */
   readonly unreadBytes: number
@@ -49,8 +49,8 @@ export interface Watch {
   /** The last decree of a `history` or `past` watch; 0 for the unbounded kinds. */
   readonly upTo: number
   /**
-   * The decree up to which all changes have been sent; null if the watch needs the full state. Meaningful only while
-   * the watch is behind; afterwards it gets each change as it is applied.
+   * The decree up to which all changes have been sent; null if the watch needs the full state. Not updated while the
+   * watch is up to date.
    */
   after: number | null
   /** Flow-control credit in bytes of events; used only if the watch {@link wantsEachChange}. */
@@ -89,7 +89,8 @@ export const isReading = ({ kind }: Watch): boolean => kind === 'history' || kin
 const WATCH_BYTES = 280
 
 /**
- * Estimates a watch's memory. A lock waiter's name counts twice, since the index keeps another string that contains it.
+ * Estimates a watch's memory. If it waits for a lock, the lock's name counts twice, since the topic index stores a
+ * second copy.
  */
 export const bytesOf = ({ topic }: Watch): number => WATCH_BYTES + ('lease' in topic ? 2 : 1) * memoryOf(nameIn(topic))
 

@@ -68,13 +68,16 @@ const BODY_BYTES = 200
 export const FAR_BYTES = 4 * 1024 * 1024
 /** Maximum number of citizens that started far behind and are still catching up. */
 export const FAR_CITIZENS_MAX = 2_048
-/** If a history read stalls for this many ms, mirrors get the state instead and other watches fail. */
+/**
+ * If reading old changes from disk stalls for this many ms, the priest gives up. Watches that can use the current state
+ * instead get that; the others fail.
+ */
 export const STUCK_MS = 2_000
 /** Interval in ms between `seen` messages, which tell citizens the decree up to which their watches are complete. */
 export const SEEN_MS = 5_000
 /**
- * The interval between `seen` messages under heavy writes, in ms. It is shorter because the position that a citizen was
- * last told would soon be far behind.
+ * Under heavy writes, citizens are told this often (ms) up to which decree their watches are complete. At the normal
+ * interval, a watch that reconnects would resume from too far behind.
  */
 const SEEN_MS_MIN = 1_000
 /**
@@ -105,22 +108,22 @@ export class Watches {
   private count = 0
   private watchBytes = 0
   /**
-   * Memory used by this turn's events. `lastBodies` holds the last body of each encoding, so that a shared body is
-   * counted once.
+   * Memory used by the watch events of this loop iteration. Many events share one body, so `lastBodies` remembers the
+   * latest (one per encoding) to count it only once.
    */
   private readonly turn = { eventBytes: 0, lastBodies: [NO_BYTES, NO_BYTES] }
   /** Watches waiting for the law to reach their `beginsAt`. */
   private readonly waiting = new Set<Watch>()
   private readonly far = new Set<Watcher>()
   /**
-   * For each citizen, its new watches that have not been told their position. They are told just before the citizen's
-   * next up-to-date check is answered.
+   * For each citizen, the new watches that have not yet been told which decree they have reached. `pace` tells them,
+   * when the citizen next checks that it is up to date.
    */
   private readonly checking = new WeakMap<object, Set<Watch>>()
   private seenAt = 0
   /**
-   * The decree named in the last `seen` message. `paced` holds the citizens whose up-to-date checks were answered since
-   * then.
+   * `seenDecree` is the decree in the last `seen` message, the periodic progress report to watchers. `paced` holds the
+   * citizens that have checked their progress themselves since then.
    */
   private seenDecree = 0
   private readonly paced = new Set<object>()
@@ -168,8 +171,9 @@ export class Watches {
   }
 
   /**
-   * Returns whether a citizen's watches are up to date. `owed`: one that may be a mirror (client-side copy) still lacks
-   * changes. `served`: it has watches, but no such one.
+   * Returns whether a citizen's watches are up to date:
+   * - `owed`: a `mirror` or `lock` watch still lacks changes.
+   * - `served`: none of those does. Other kinds of watch may lag.
    */
   standingOf(citizen: object): 'no watcher' | 'served' | 'owed' {
     const byCitizen: ReadonlyMap<object, unknown> = this.byWatcher
@@ -346,10 +350,10 @@ export class Watches {
   }
 
   /**
-   * Called when the verdict on whether the law may answer has changed.
-   * - If the law is being rebuilt, events sent since the last agreed snapshot may have been wrong. Watches past that
-   *   snapshot get the full state afterwards.
-   * - If the law will not answer again, all watches fail, and citizens must use another priest.
+   * Called when the law becomes readable or unreadable.
+   * - If the law is being rebuilt, the events sent since the last majority-agreed snapshot may have been wrong. Watches
+   *   that got that far will be sent the full state after the rebuild.
+   * - If the law will not recover, all watches fail, and citizens must use another priest.
    */
   verdictChanged(): void {
     this.copies.clear()
@@ -376,13 +380,13 @@ export class Watches {
       for (const watch of this.pasts?.giveUp() ?? []) this.endForDisk(watch)
     if (now - this.seenAt < SEEN_MS_MIN) return
     if (now - this.seenAt < SEEN_MS && history.bytesAfter(this.seenDecree) <= FAR_BYTES) return
-    // `seen` tells citizens that they have missed no change. Send it only while this priest is not behind and hears a
-    // president, which would have resigned without a majority.
+    // A `seen` message tells citizens that they have missed no change. That claim needs a priest that is caught up and
+    // hears a president, which shows that a majority is in contact.
     if (!keeper.verdict.mayRead || core.presidentName === null || core.isBehind) return
     this.seenAt = now
     const behind = this.reviewBehind()
-    // Citizens in `paced` have just been told that they are up to date. They can do without `seen` only if no decree
-    // has passed since the last one.
+    // The citizens in `paced` have checked their progress themselves, so they need no `seen` message. But if decrees
+    // have passed meanwhile, what they learnt may be outdated, so tell everybody.
     if (keeper.number !== this.seenDecree) this.paced.clear()
     for (const [watcher, own] of this.byWatcher) {
       const ids = behind.get(watcher)
@@ -394,9 +398,9 @@ export class Watches {
   }
 
   /**
-   * Whether to send a citizen `seen` (the decree up to which its watches are complete). It can be skipped if the
-   * citizen has just checked that itself, and has only mirrors (client-side copies): other watches pass each `seen` to
-   * the application. A citizen before 0.6 does not say which kind it has.
+   * Whether a citizen needs a `seen` message (the decree up to which its watches are complete). It does not if it has
+   * just checked that itself, unless it has a watch that reports every `seen` to the application. Citizens before 0.6
+   * do not say whether they have one, so they are skipped only under load.
    */
   private needsSeen(watcher: Watcher, own: ReadonlyMap<number, Watch>): boolean {
     if (!this.paced.has(watcher)) return true
@@ -421,8 +425,8 @@ export class Watches {
   }
 
   /**
-   * Reports progress to lagging watches, which might otherwise hear nothing if few changes match them. @returns their
-   * ids, by citizen
+   * Reports progress to lagging watches, which might otherwise hear nothing if few changes match them.
+   * @returns the ids of the lagging watches, by citizen
    */
   private reviewBehind(): Map<Watcher, number[]> {
     const behind = new Map<Watcher, number[]>()
@@ -499,8 +503,8 @@ export class Watches {
   }
 
   /**
-   * Ends a `history` or `past` watch that cannot continue at this priest. The signal is a `state` message without a
-   * body, which is unambiguous since these kinds never get a real state.
+   * Ends a `history` or `past` watch that this priest cannot serve any further. It signals this with an empty `state`
+   * message, which these kinds of watch never get otherwise.
    */
   private breakOff({ watcher, id, lacks }: Watch): number {
     const why = {
@@ -526,8 +530,8 @@ export class Watches {
       this.unwatch(watch.watcher, id)
       return 0
     }
-    // Limit the first page, since the citizen's lease renewals queue behind it. The citizen chooses the size of later
-    // pages.
+    // Keep the first page of the state small, since replies to the citizen's lease renewals queue behind it. The
+    // citizen chooses the size of later pages.
     const room = Math.max(WINDOW_BYTES / 8, watch.watcher.window ?? Infinity)
     const body = 'prefix' in topic && answer.bytes.length > room ? this.law.queryWithin(room, question) : answer.bytes
     const isSplit = hasMore(body) && !hasMore(answer.bytes)
