@@ -6,15 +6,15 @@ import { JSON_BYTES_MAX } from '../src/limits.js'
 
 describe('bad input', () => {
   let island: HttpIsland
-  let applied: number
   beforeAll(async () => {
     island = await HttpIsland.start()
-    applied = (await island.call('put', { key: 'k', value: '<script>alert(1)</script>' })).decree
+    await island.call('put', { key: 'k', value: '<script>alert(1)</script>' })
   })
+  // Count petitions and not decrees, because a stall of this process causes an election, which passes a decree too.
   afterAll(async () => {
-    const { decree } = await island.call('get', { key: 'k' })
+    const petitions = await island.metric('paxon_requests_total{kind="petition"}')
     await island.stop()
-    expect(decree).toBe(applied)
+    expect(petitions).toBe(1)
   })
 
   test.each<[string, unknown, RegExp]>([

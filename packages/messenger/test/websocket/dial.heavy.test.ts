@@ -4,6 +4,7 @@ import { createServer } from 'node:http'
 import net, { type AddressInfo, createServer as createTcpServer, type Server as TcpServer } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import WebSocket, { WebSocketServer } from 'ws'
+import { eventually } from '../../../../testing/eventually.js'
 import { Authority } from '../../../../testing/messenger/authority.js'
 import { dial, inTime, openPort, reach } from '../../../../testing/messenger/port.js'
 import { WebSocketNetwork } from '../../src/index.js'
@@ -79,9 +80,9 @@ describe('a dial', () => {
   })
 
   test('of a client fails with the one before it where a host does not answer, without waiting as long again', async () => {
-    let accepted = 0
+    const callers: (number | undefined)[] = []
     const server = createTcpServer((socket) => {
-      accepted += 1
+      callers.push(socket.remotePort)
       socket.on('error', () => {})
     })
     const url = await addressOf(server)
@@ -89,7 +90,12 @@ describe('a dial', () => {
     const dials = Array.from({ length: 100 }, () => dial(network, url, { door: 'citizen', timeoutMs: 100 }))
     const toAnother = reach(network, `ws://127.0.0.1:${other.listener.port}`, { door: 'citizen' })
     for (const outcome of await Promise.all(dials)) expect(outcome).toMatchObject({ kind: 'unreachable' })
-    expect(accepted).toBe(DIALS_AT_ONCE)
+    // A server accepts in order, so it has counted all dials once it has accepted a later connection.
+    const last = net.connect(Number(new URL(url).port), '127.0.0.1')
+    await once(last, 'connect')
+    await eventually('the last connection', () => callers.at(-1) === last.localPort)
+    last.destroy()
+    expect(callers).toHaveLength(DIALS_AT_ONCE + 1)
     ;(await toAnother).connection.terminate()
     await other.close()
   })
