@@ -30,10 +30,12 @@ export type Lack = Exclude<NoStretch, 'later'>
  * | kind | what it sends | when it is behind |
  * |---|---|---|
  * | `changes` | every key change, as the client grants credit | catches up from the history |
- * | `mirror` | the current keys; also any watch of a citizen before 0.6 | catches up from the history, or gets the state if cheaper |
+ * | `mirror` | the current keys | catches up from the history, or gets the state if that is cheaper |
  * | `lock` | the holders of a lock | gets the state, since locks have no history |
- * | `history` | the changes up to a decree with their causes, as credit is granted | is always behind, and ends at `upTo` |
- * | `past` | the changes from a snapshot up to a decree, then that snapshot's keys | is always behind, and ends at `upTo` |
+ * | `history` | the changes up to a decree with their causes, against credit | is always behind; ends at `upTo` |
+ * | `past` | the changes from a snapshot up to a decree, then that snapshot's keys | is always behind; ends at `upTo` |
+ *
+ * Any key watch of a citizen before 0.6 is a `mirror`.
  */
 export type Kind = 'changes' | 'mirror' | 'lock' | 'history' | 'past'
 
