@@ -101,7 +101,13 @@ export class CommandRunner {
       return await this.#run.outcome()
     } finally {
       guard.tell({ ids: [], graceMs, deadline: null })
+      const wasEnded = this.#run?.isEnding
       this.#run = null
+      // The guard may have sent its SIGTERM first. If that killed a parent, only the guard still knows the children.
+      if (wasEnded) {
+        this.#guard = null
+        await guard.finish()
+      }
       stdin?.close()
       for (const signal of TERMINAL_SIGNALS) process.off(signal, this.signal)
     }
@@ -178,6 +184,10 @@ class CommandRun {
     this.#options = options
     this.#tree = new ProcessTree([pid])
     this.#tellGuard()
+  }
+
+  get isEnding(): boolean {
+    return this.#ending !== null
   }
 
   async outcome(): Promise<Outcome> {

@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { Deadline } from './deadline.js'
 
@@ -18,6 +19,8 @@ export interface Order {
 export const machineMs = (): number => Number(process.hrtime.bigint() / 1_000_000n)
 
 const PROGRAM = fileURLToPath(new URL('./guard-process.js', import.meta.url))
+/** Windows has no SIGSTOP or SIGCONT. */
+const CAN_BE_SUSPENDED = process.platform !== 'win32'
 
 /**
  * A watchdog process that stops the command if this process is killed or paused. It is not a child of the command,
@@ -40,7 +43,21 @@ export class Guard {
 
   tell(order: Order): void {
     this.#order = order
-    this.#process.stdin?.write(`${JSON.stringify(order)}\n`)
+    const { stdin } = this.#process
+    stdin?.write(`${JSON.stringify(order)}\n`)
+    // If the pipe is full, the guard has stopped reading. On resuming it would not see this order, and could end a
+    // healthy command at an outdated deadline. Killing it starts a new guard, which gets this order.
+    if (CAN_BE_SUSPENDED && stdin?.writableLength) this.#process.kill('SIGKILL')
+  }
+
+  /** Lets the guard finish stopping a command if it has begun to, and waits until it has exited. */
+  async finish(): Promise<void> {
+    this.#isDismissed = true
+    const child = this.#process
+    if (!this.isThere || child.exitCode !== null || child.signalCode !== null) return
+    child.stdin?.end()
+    if (CAN_BE_SUSPENDED) child.kill('SIGCONT')
+    await once(child, 'exit')
   }
 
   /** Kills the guard and waits for it, so that no zombie remains in a container whose PID 1 does not reap. */

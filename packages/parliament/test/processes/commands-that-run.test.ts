@@ -1,3 +1,4 @@
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
@@ -5,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Citizen } from '@paxon/citizen'
 import { eventually, soon } from '../../../../testing/eventually.js'
 import type { Process } from '../../../../testing/processes/process.js'
+import { machineMs } from '../../src/running/guard.js'
 import { type ProcessRow, tableOfProc, tableOfPs } from '../../src/running/process-table.js'
 import { ProcessTree } from '../../src/running/process-tree.js'
 import { kill, type StartOptions, Terminal } from './terminal.js'
@@ -55,6 +57,12 @@ async function jobOf(running: Process, word = 'job'): Promise<number> {
   return pid
 }
 
+const guardOf = (holder: Process, not?: number) =>
+  eventually('a guard', () => {
+    const children = tableOfProc().filter(({ pid, parent }) => parent === holder.pid && pid !== not)
+    return children.find(({ pid }) => readFileSync(`/proc/${pid}/comm`, 'utf8').includes('guard'))?.pid ?? null
+  })
+
 /** Which of these processes run at the moment when the next one gets the lock. */
 async function besideNextHolder(name: string, pids: readonly number[]): Promise<number[]> {
   return await soon(
@@ -93,14 +101,9 @@ describe('nothing that a command has started runs beside the next holder', () =>
   test('when the command line is killed, also if its guard was killed before', async () => {
     const holder = hold('killed', EVERYWHERE, ['--ttl', '3s'])
     const pids = await jobsEverywhere(holder)
-    const guard = (not?: number) =>
-      eventually('a guard', () => {
-        const children = tableOfProc().filter(({ pid, parent }) => parent === holder.pid && pid !== not)
-        return children.find(({ pid }) => readFileSync(`/proc/${pid}/comm`, 'utf8').includes('guard'))?.pid ?? null
-      })
-    const first = await guard()
+    const first = await guardOf(holder)
     kill(first)
-    const second = await guard(first)
+    const second = await guardOf(holder, first)
     holder.kill('SIGKILL')
     expect(await besideNextHolder('killed', pids)).toEqual([])
     await allEnd(second)
@@ -126,6 +129,22 @@ describe('nothing that a command has started runs beside the next holder', () =>
     const pids = await jobsEverywhere(holder)
     holder.kill('SIGSTOP')
     await allEnd(...pids).finally(() => holder.kill('SIGCONT'))
+    expect((await end(holder)).code).toBe(3)
+  })
+
+  test.each([
+    ['running', () => {}],
+    ['stopped', (guard: number) => process.kill(guard, 'SIGSTOP')],
+  ])('when the command line resumes after the SIGTERM, and only its %s guard knows a job', async (state, treat) => {
+    const name = `resumed-${state}`
+    const holder = hold(name, 'echo "script $$"; setsid sh job.sh; echo done', ['--ttl', '6s'])
+    const [script, job, guard] = [await jobOf(holder, 'script'), await jobOf(holder), await guardOf(holder)]
+    holder.kill('SIGSTOP')
+    await holder.line('job got TERM')
+    await allEnd(script)
+    treat(guard)
+    holder.kill('SIGCONT')
+    expect(await besideNextHolder(name, [job])).toEqual([])
     expect((await end(holder)).code).toBe(3)
   })
 
@@ -187,6 +206,27 @@ test('a command outlives its TTL, also if a renewal is answered late', async () 
   await sleep(3_200)
   process.kill(priest, 'SIGCONT')
   expect(await end(holder)).toMatchObject({ code: 0, stderr: '' })
+})
+
+test('a stopped guard is replaced before it can resume with outdated orders', async () => {
+  const holder = hold('backlog', 'sh job.sh', ['--ttl', '3s'])
+  const [job, first] = [await jobOf(holder), await guardOf(holder)]
+  process.kill(first, 'SIGSTOP')
+  jobs.push(first)
+  await eventually('the end of the stopped guard', () => !runs(first), 30_000)
+  await guardOf(holder, first)
+  finish(job)
+  expect(await end(holder)).toMatchObject({ code: 0, stdout: `job ${job}\n` })
+}, 60_000)
+
+test('the guard shortens the grace period to meet its deadline', async () => {
+  const running = terminal.start([], { shell: 'exec sh job.sh' })
+  const job = await jobOf(running)
+  const guard = spawn(process.execPath, [resolve('dist/guard-process.js')], { stdio: ['pipe', 'ignore', 'inherit'] })
+  const deadline = { endAt: machineMs(), killAt: machineMs() + 1_000 }
+  guard.stdin.write(`${JSON.stringify({ ids: [job], graceMs: 60_000, deadline })}\n`)
+  await allEnd(job).finally(() => guard.kill('SIGKILL'))
+  expect(running.child.signalCode ?? (await once(running.child, 'exit'))[1]).toBe('SIGKILL')
 })
 
 test('what a command that ends by itself leaves in the background goes on without the lock', async () => {
