@@ -47,7 +47,7 @@ export class Guard {
     stdin?.write(`${JSON.stringify(order)}\n`)
     // If the pipe is full, the guard has stopped reading. On resuming it would not see this order, and could end a
     // healthy command at an outdated deadline. Killing it starts a new guard, which gets this order.
-    if (CAN_BE_SUSPENDED && stdin?.writableLength) this.#process.kill('SIGKILL')
+    if (CAN_BE_SUSPENDED && order.deadline !== null && stdin?.writableLength) this.#process.kill('SIGKILL')
   }
 
   /** Lets the guard finish stopping a command if it has begun to, and waits until it has exited. */
