@@ -105,7 +105,13 @@ export class PageHistory {
     const isNews = happening.text !== (this.said.get(subject) ?? usual)
     this.said.set(subject, happening.text)
     const isInitial = this.looks === 1 && subject !== 'sight'
-    if (isNews) this.keep({ ...happening, subject, text: asSentence(happening.text), isInitial })
+    if (!isNews) return
+    const text = asSentence(happening.text)
+    const last = this.happenings.find((one) => one.subject === subject)
+    // A reason that becomes known later, as in "Gamma is absent: ended.", completes the last event.
+    if (last !== undefined && text.startsWith(`${last.text.slice(0, -1)}:`))
+      this.happenings = this.happenings.map((one) => (one === last ? { ...one, text } : one))
+    else this.keep({ ...happening, subject, text, isInitial })
   }
 
   /**
