@@ -12,6 +12,9 @@ const MINUTE = 60_000
 /** What is at every address. A number is the status with which a proxy answers. */
 type Far = 'up' | 'dead' | 'frozen' | 'other origin' | number
 
+const answer = (status: number, challenge?: string) =>
+  ({ status, headers: new Headers(challenge ? { 'www-authenticate': challenge } : {}) }) as Response
+
 /** A browser and what it reaches, on a clock that the test moves. */
 class FakeBrowser implements Page {
   far: Far = 'up'
@@ -22,6 +25,9 @@ class FakeBrowser implements Page {
   readonly knocks: string[] = []
   sockets = 0
   passwordDialogs = 0
+  url = 'https://page.example/'
+  /** What a proxy answers in place of `far` to a request without credentials. */
+  login: ((url: string) => Response | undefined) | null = null
   readonly clock = new ManualClock()
   private onViolation: (event: Violation) => void = () => {}
   private readonly network: BrowserNetwork
@@ -48,17 +54,19 @@ class FakeBrowser implements Page {
     this.onViolation = listener
   }
 
-  fetch(url: string, { signal, credentials }: RequestInit & { signal: AbortSignal }): Promise<{ status: number }> {
+  fetch(url: string, { signal, credentials }: RequestInit & { signal: AbortSignal }): Promise<Response> {
     const { far, obstacle, clock } = this
     this.knocks.push(url)
     if (far === 401 && credentials !== 'omit') this.passwordDialogs += 1
+    const login = credentials === 'omit' ? this.login?.(url) : undefined
+    if (login !== undefined) return Promise.resolve(login)
     return new Promise((resolve, reject) => {
       signal.addEventListener('abort', reject)
       if (obstacle === 'policy')
         clock.after(0, () => this.onViolation({ blockedURI: url, effectiveDirective: 'connect-src' }))
       if (obstacle === 'policy' || obstacle === 'extension' || far === 'dead') reject(new TypeError('Failed to fetch'))
       else if (far !== 'frozen' && obstacle === null)
-        clock.after(this.knockMs, () => resolve({ status: typeof far === 'number' ? far : 0 }))
+        clock.after(this.knockMs, () => resolve(answer(typeof far === 'number' ? far : 0)))
     })
   }
 
@@ -69,7 +77,7 @@ class FakeBrowser implements Page {
 
   async pass(ms: number): Promise<void> {
     for (let left = ms; left > 0; left -= STEP_MS) {
-      for (let turn = 0; turn < 8; turn++) await null
+      for (let turn = 0; turn < 16; turn++) await null
       this.clock.advance(STEP_MS)
     }
   }
@@ -143,7 +151,11 @@ test('no dial waits longer than before for a frozen priest', async () => {
   await browser.outage('dead', MINUTE, FIVE)
   await browser.outage('frozen', 10_000, FIVE)
   browser.far = 'frozen'
-  for (let dial = 0; dial < 200; dial++) expect(await browser.dial()).toContain(`no answer in ${DIAL_MS} ms`)
+  for (let dial = 0; dial < 200; dial++) {
+    const begin = browser.clock.now()
+    expect(await browser.dial()).not.toBe('open')
+    expect(browser.clock.now() - begin).toBeLessThanOrEqual(DIAL_MS + STEP_MS)
+  }
 })
 
 test('dials share a knock, and one that takes longer than a dial serves the next', async () => {
@@ -219,4 +231,40 @@ test('a proxy that asks for a password opens no dialog, and its 401 counts as an
   const sockets = browser.sockets
   await browser.dial()
   expect([browser.passwordDialogs, browser.sockets - sockets]).toEqual([0, 1])
+})
+
+describe("behind a proxy of the page's own origin", () => {
+  const PAGE = 'http://127.0.0.1:4701/app'
+  beforeEach(() => {
+    browser.url = `${PAGE}?code=once#top`
+  })
+
+  test.each([
+    ['a cookie', answer(401)],
+    ['a token', answer(401, 'Bearer realm="site"')],
+    ['a login at another address', answer(0)],
+    ['the password with which the page was loaded', answer(401, 'Basic realm="site"')],
+  ])('that demands %s, an outage costs few sockets', async (_, refusal) => {
+    browser.login = () => refusal
+    await browser.outage(502, MINUTE)
+    expect(browser.sockets).toBeLessThanOrEqual(15)
+    expect(await browser.search(MINUTE)).toBeLessThan(1_000)
+  })
+
+  test.each([
+    ['no password', 'Basic realm="operators"', answer(200)],
+    ['no password', 'negotiate', answer(200)],
+    ['another password', 'Basic realm="operators"', answer(401, 'Basic realm="site"')],
+  ])('a page with %s gets no dialog for %s', async (_, challenge, atPage) => {
+    browser.login = (url) => (url === PAGE ? atPage : answer(401, challenge))
+    await browser.outage(401, 2_000)
+    expect([browser.passwordDialogs, browser.knocks]).toEqual([0, expect.arrayContaining([PAGE])])
+  })
+
+  test.each([200, 502])('that demands nothing, a knock with the status %d is one request', async (status) => {
+    await browser.outage(status, 100)
+    browser.far = status
+    await browser.dial()
+    expect(browser.knocks).toHaveLength(1)
+  })
 })

@@ -1,9 +1,9 @@
 import { type Clock, systemClock } from '../clocks.js'
+import { type ProbingPage, probe } from './probe.js'
 
 /** The features of a web page or worker that `Knocks` uses. */
-export interface Page {
+export interface Page extends ProbingPage {
   readonly isFirefox: boolean
-  fetch(url: string, init: { readonly signal: AbortSignal }): Promise<{ readonly status: number }>
   addEventListener(type: 'securitypolicyviolation', listener: (event: Violation) => void): void
 }
 
@@ -133,14 +133,11 @@ export class Knocks {
     return failed && !this.barred.has(new URL(knockUrl(url)).origin) ? failed : undefined
   }
 
-  /** Sends the probe. Its response body is not read, so it needs no CORS and works with priests of every release. */
   private async request(url: string): Promise<Failed['outcome']> {
     const late = new AbortController()
     const cancel = this.clock.after(KNOCK_MS, () => late.abort())
-    // With credentials, a proxy's 401 would open a password dialog, which in Firefox stops all timers of the page.
-    const init = { method: 'HEAD', mode: 'no-cors', cache: 'no-store', credentials: 'omit', signal: late.signal }
     try {
-      const { status } = await this.page.fetch(knockUrl(url), init)
+      const status = await probe(this.page, knockUrl(url), late.signal)
       // A 5xx status is a proxy answering for a dead priest. The status is visible only for same-origin requests.
       return status >= 500 ? 'refused' : 'answered'
     } catch {
@@ -158,6 +155,7 @@ let shared: Knocks | null = null
 /** The part of a browser's global object that is read here. */
 interface Globals extends Pick<Page, 'addEventListener'> {
   readonly crossOriginIsolated?: boolean
+  readonly location?: { readonly href: string }
   readonly navigator: { readonly userAgent: string }
   readonly fetch: Page['fetch']
 }
@@ -176,7 +174,7 @@ export function knocksOfThisPage(global: object = globalThis): Knocks | null {
   if (shared === null && /^function fetch\(\) \{\s*\[native code\]/.test(String(page.fetch))) {
     const [fetch, addEventListener] = [page.fetch.bind(page), page.addEventListener.bind(page)]
     const isFirefox = page.navigator.userAgent.includes('Firefox/')
-    shared = new Knocks({ isFirefox, fetch, addEventListener }, systemClock)
+    shared = new Knocks({ isFirefox, url: page.location?.href, fetch, addEventListener }, systemClock)
   }
   return shared
 }
