@@ -337,8 +337,8 @@ test('refusals without a tight quota may be those of an election, which no progr
 test('the reason for an absence completes its event, and only another reason makes a new one', () => {
   const history = new PageHistory()
   const gammaIs = (trouble: LivePriest['trouble']) => WELL.with(2, silent('gamma', { trouble }))
-  for (const [at, priests] of [WELL, wholeParliament(DEAD), gammaIs('frozen'), gammaIs('ended')].entries())
-    history.add(at, priests)
+  const election = wholeParliament(answering(LEADERLESS, ['gamma']))
+  for (const [at, priests] of [WELL, election, gammaIs('frozen'), gammaIs('ended')].entries()) history.add(at, priests)
   expect(history.happenings.filter(({ kind }) => kind === 'absence')).toMatchObject([
     { at: 3, text: 'Gamma is absent: ended.' },
     { at: 1, text: 'Gamma is absent: frozen.' },

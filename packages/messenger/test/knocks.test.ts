@@ -25,6 +25,7 @@ class FakeBrowser implements Page {
   readonly knocks: string[] = []
   sockets = 0
   passwordDialogs = 0
+  origin = 'https://page.example'
   url = 'https://page.example/'
   /** What a proxy answers in place of `far` to a request without credentials. */
   login: ((url: string) => Response | undefined) | null = null
@@ -54,11 +55,15 @@ class FakeBrowser implements Page {
     this.onViolation = listener
   }
 
-  fetch(url: string, { signal, credentials }: RequestInit & { signal: AbortSignal }): Promise<Response> {
+  fetch(url: string, init: RequestInit & { signal: AbortSignal }): Promise<Response> {
+    const { signal, credentials, mode, redirect } = init
     const { far, obstacle, clock } = this
     this.knocks.push(url)
     if (far === 401 && credentials !== 'omit') this.passwordDialogs += 1
     const login = credentials === 'omit' ? this.login?.(url) : undefined
+    // A status of 0 stands for a redirect to another origin, whose answer a page may not read.
+    if (login?.status === 0 ? redirect !== 'manual' : !url.startsWith(this.origin) && mode !== 'no-cors')
+      return Promise.reject(new TypeError('Failed to fetch'))
     if (login !== undefined) return Promise.resolve(login)
     return new Promise((resolve, reject) => {
       signal.addEventListener('abort', reject)
@@ -206,12 +211,18 @@ test.each([
   expect(browser.sockets).toBeLessThanOrEqual(most)
 })
 
-test('a page knocks only with the fetch of its browser, since a wrapper may throw or log the user out', () => {
-  const builtIn = Object.assign(() => {}, { toString: () => 'function fetch() {\n    [native code]\n}' })
-  const knocksWith = (fetch: unknown) =>
-    knocksOfThisPage({ crossOriginIsolated: false, navigator: { userAgent: '' }, addEventListener() {}, fetch })
+test('a page knocks only with the fetch of its browser, since a wrapper may throw or log the user out', async () => {
+  const builtIn = Object.assign(
+    jest.fn(async (_: string) => answer(401, 'Basic')),
+    { toString: () => 'function fetch() {\n    [native code]\n}' },
+  )
+  const origin = 'http://127.0.0.1:4701'
+  const page = { origin, location: { href: `${origin}/app` }, navigator: { userAgent: '' }, addEventListener() {} }
+  const knocksWith = (fetch: unknown) => knocksOfThisPage({ ...page, crossOriginIsolated: false, fetch })
   for (const wrapper of [undefined, () => {}, builtIn.bind(null)]) expect(knocksWith(wrapper)).toBeNull()
-  expect(knocksWith(builtIn)).toBeInstanceOf(Knocks)
+  knocksWith(builtIn)?.socketFailed(ALPHA)
+  await knocksWith(builtIn)?.knock(ALPHA)
+  expect(builtIn.mock.calls.map(([url]) => url.slice(origin.length))).toEqual(['/live', '/app', '/live'])
 })
 
 test('a failure names --allow-origin only where that can be the cause', async () => {
@@ -236,6 +247,7 @@ test('a proxy that asks for a password opens no dialog, and its 401 counts as an
 describe("behind a proxy of the page's own origin", () => {
   const PAGE = 'http://127.0.0.1:4701/app'
   beforeEach(() => {
+    browser.origin = new URL(PAGE).origin
     browser.url = `${PAGE}?code=once#top`
   })
 
@@ -259,6 +271,16 @@ describe("behind a proxy of the page's own origin", () => {
     browser.login = (url) => (url === PAGE ? atPage : answer(401, challenge))
     await browser.outage(401, 2_000)
     expect([browser.passwordDialogs, browser.knocks]).toEqual([0, expect.arrayContaining([PAGE])])
+  })
+
+  test.each(['about:srcdoc', 'blob:http://127.0.0.1:4701/id'])('%s logs in, and is never requested', async (url) => {
+    browser.url = url
+    browser.login = () => answer(401)
+    await browser.outage(502, MINUTE)
+    expect(browser.sockets).toBeLessThanOrEqual(15)
+    browser.login = () => answer(401, 'Basic realm="operators"')
+    await browser.outage(401, 2_000)
+    expect([browser.passwordDialogs, ...new Set(browser.knocks)]).toEqual([0, 'http://127.0.0.1:4701/live'])
   })
 
   test.each([200, 502])('that demands nothing, a knock with the status %d is one request', async (status) => {

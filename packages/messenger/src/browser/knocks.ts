@@ -155,6 +155,7 @@ let shared: Knocks | null = null
 /** The part of a browser's global object that is read here. */
 interface Globals extends Pick<Page, 'addEventListener'> {
   readonly crossOriginIsolated?: boolean
+  readonly origin?: string
   readonly location?: { readonly href: string }
   readonly navigator: { readonly userAgent: string }
   readonly fetch: Page['fetch']
@@ -174,7 +175,10 @@ export function knocksOfThisPage(global: object = globalThis): Knocks | null {
   if (shared === null && /^function fetch\(\) \{\s*\[native code\]/.test(String(page.fetch))) {
     const [fetch, addEventListener] = [page.fetch.bind(page), page.addEventListener.bind(page)]
     const isFirefox = page.navigator.userAgent.includes('Firefox/')
-    shared = new Knocks({ isFirefox, url: page.location?.href, fetch, addEventListener }, systemClock)
+    shared = new Knocks(
+      { isFirefox, origin: page.origin, url: page.location?.href, fetch, addEventListener },
+      systemClock,
+    )
   }
   return shared
 }

@@ -1,6 +1,7 @@
 /** The features of a web page or worker that a probe uses. */
 export interface ProbingPage {
-  /** The address from which the page was loaded. */
+  readonly origin: string | undefined
+  /** The address from which the page was loaded. For a frame or a worker it can be `about:` or `blob:`. */
   readonly url: string | undefined
   fetch(url: string, init: { readonly signal: AbortSignal }): Promise<Answer>
 }
@@ -18,23 +19,23 @@ const PROMPTING = /\b(?:basic|digest|ntlm|negotiate)\b/i
  *
  * With credentials, a proxy's 401 can open a password dialog, which in Firefox stops all timers of the page. Without
  * them, a proxy that demands a login does not show whether the priest is back. So the request is first sent without
- * credentials, and repeated with them only if the refusal shows that they will open no dialog.
+ * credentials, and repeated with them only if the refusal asks for no password, or for that of the page itself.
  */
 export async function probe(page: ProbingPage, url: string, signal: AbortSignal): Promise<number> {
   const head = (target: string, more: object = { redirect: 'manual' }) => {
     const init = { method: 'HEAD', cache: 'no-store', credentials: 'omit', signal, ...more }
     return page.fetch(target, init)
   }
-  const own = page.url === undefined ? null : new URL(page.url)
   // The browser hides the status and headers of another origin. `no-cors` works with priests of every release.
-  if (own?.origin !== new URL(url).origin) return (await head(url, { mode: 'no-cors' })).status
+  if (page.origin !== new URL(url).origin) return (await head(url, { mode: 'no-cors' })).status
 
   const anonymous = await head(url)
   if (anonymous.status === 200 || anonymous.status >= 500) return anonymous.status
   const challenge = challengeOf(anonymous)
   if (PROMPTING.test(challenge)) {
     // The browser already has the password if it needed the same one to load the page.
-    const ofPage = await head(own.origin + own.pathname).then(challengeOf, () => '')
+    const own = page.url?.startsWith(`${page.origin}/`) && page.url.replace(/[?#].*/, '')
+    const ofPage = own && (await head(own).then(challengeOf, () => ''))
     if (ofPage !== challenge) return anonymous.status
   }
   return (await head(url, { redirect: 'manual', credentials: 'same-origin' })).status
