@@ -153,6 +153,9 @@ export class Cluster {
   /**
    * Lets the parliament live until all that was written so far is older than the history of each priest, as it is after
    * months. All priests must run. It leaves no keys, and takes about 130 MiB of writes with the default `--history`.
+   *
+   * Do not call it within a minute after a priest has sent a backup or a snapshot. That priest keeps all later decrees
+   * for so long, and a fast machine has used up its rounds by then.
    */
   async age() {
     const [{ passed } = { passed: 0 }] = await this.settled()

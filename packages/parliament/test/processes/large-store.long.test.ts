@@ -59,8 +59,8 @@ test(`priests of ${FIRST_OF_THIS_LEVEL.release} and of this build save the same 
   try {
     await cluster.start('--history', '1MiB')
     await writeEveryKind(cluster, cluster.citizen())
-    await expectSameSnapshots()
     await cluster.age()
+    await expectSameSnapshots()
     await replaceDisk('beta')
     await expectSameSnapshots()
     await cluster.stopPriest('alpha')
