@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { EventEmitter } from 'node:events'
 import { Writable } from 'node:stream'
 import { Guard } from '../src/running/guard.js'
@@ -11,7 +11,8 @@ const ORDER = { ids: [7], graceMs: 150, deadline: { endAt: 520, killAt: 670 } }
 function guardWithFullPipe() {
   const stdin = new Writable({ write() {} })
   const child = Object.assign(new EventEmitter(), { pid: 1, exitCode: null, signalCode: null, stdin, kill: jest.fn() })
-  jest.mocked(spawn).mockReset().mockReturnValue(child)
+  jest.mocked(spawn).mockClear()
+  jest.mocked(spawn).mockReturnValue(child as unknown as ChildProcess)
   return { guard: new Guard(), child }
 }
 
