@@ -66,7 +66,8 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
     scheduler.after(chance.between(0, WRITE_EVERY_MS), () => write(writer, `g${i}`))
   await pass(WARM_UP_MS)
 
-  const round = () => Math.max(...legislators.map(({ status }) => Number(status?.ballot?.[0] ?? 0)))
+  // Count by the promises, because `status.ballot` is null at every priest during an election.
+  const round = () => Math.max(...legislators.map(({ status }) => Number(status?.promised?.[0] ?? 0)))
   const starts = () => legislators.reduce((sum, host) => sum + host.starts, 0)
   const before = { round: round(), starts: starts(), bytes: links.bytesBetweenPriests }
   monitor.countsDigests = true

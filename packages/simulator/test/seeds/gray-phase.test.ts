@@ -2,6 +2,7 @@ import { Messenger } from '@paxon/messenger'
 import { DIGESTS } from '@paxon/priest'
 import { NOTHING_IN_TRANSIT } from '@paxon/synod'
 import { DiskPace } from '../../../synod/src/disk-pace.js'
+import { LastingFaults } from '../../src/faults/faults.js'
 import type { GrayPlan } from '../../src/faults/plan.js'
 import { drawPlan, simulate } from '../../src/index.js'
 import { PriestHost } from '../../src/world/hosts.js'
@@ -71,6 +72,20 @@ test('a candidate waits for the vote of a slow disk that has promised, on a decr
 test('a write that passes in time counts, although it has waited for a slow disk since before the faults', async () => {
   const plan = { alpha: 1, gray: { faults: ['isolated'], strikesPresident: false } }
   expect(await simulate({ seed: 731_000_329 })).toMatchObject({ why: null, plan })
+})
+
+test('earlier ballots do not count if the phase begins while no priest follows a president', async () => {
+  // Every round is reported as nine higher, as if that many elections had come before the phase.
+  const raised = (ballot?: [number, string]) => ballot && [ballot[0] + 9, ballot[1]]
+  const begin = jest.spyOn(LastingFaults.prototype, 'begin')
+  const statusOf = Object.getOwnPropertyDescriptor(PriestHost.prototype, 'status')?.get
+  jest.spyOn(PriestHost.prototype, 'status', 'get').mockImplementation(function (this: PriestHost) {
+    const status = statusOf?.call(this)
+    const hasBegun = begin.mock.calls.length > 0
+    return status && { ...status, promised: raised(status.promised), ballot: hasBegun ? raised(status.ballot) : null }
+  })
+  expect((await runWith({})).why).toBeNull()
+  expect(begin).toHaveBeenCalled()
 })
 
 test('nine priests may all send each other their digests', async () => {
