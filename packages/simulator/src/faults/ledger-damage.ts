@@ -122,7 +122,9 @@ export interface Damage {
  * @returns null if the ledger has no page
  */
 export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance): Damage | null {
-  const pages = (disk.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
+  const pagesOn = (view: SimulatedDisk) =>
+    (view.list(`${folder}/ledger`) ?? []).filter((name) => name.endsWith('.page'))
+  const pages = pagesOn(disk)
   if (pages.length === 0) return null
   const name = chance.happens(0.5) ? (pages[pages.length - 1] ?? '') : chance.pick(pages)
   const path = `${folder}/ledger/${name}`
@@ -148,9 +150,12 @@ export function damagePage(disk: SimulatedDisk, folder: string, chance: Chance):
     case 'cut':
       disk.cut(path, at)
       return damage(`cut off at ${at}`)
-    case 'lose':
+    case 'lose': {
       disk.wipe(path)
-      return { ...damage('lost'), isRollback: pages.length > 1 && name === pages[pages.length - 1] }
+      // A page whose deletion is not synced yet can come back after a power loss, so it counts as an older page too.
+      const hasOlder = pages.length > 1 || pagesOn(disk.asSynced()).length > 0
+      return { ...damage('lost'), isRollback: hasOlder && name === pages[pages.length - 1] }
+    }
   }
 }
 
