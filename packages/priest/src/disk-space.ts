@@ -31,14 +31,20 @@ export class DiskSpace {
 
   constructor(options: DiskSpaceOptions) {
     this.options = options
+    // The priest can be ready before its first tick, and its status and metrics should already show the free space.
+    if (!this.mayHang) this.freeBytes = options.ledger.freeBytes
+  }
+
+  private get mayHang(): boolean {
+    const { ledger, clock } = this.options
+    return ledger.syncingSince !== null && clock.now() - ledger.syncingSince >= HUNG_SYNC_MS
   }
 
   /** Called with each tick. */
   check(): void {
     const { ledger, clock, log, onChange } = this.options
     const now = clock.now()
-    if (now - this.checkedAt < DISK_CHECK_MS) return
-    if (ledger.syncingSince !== null && now - ledger.syncingSince >= HUNG_SYNC_MS) return
+    if (now - this.checkedAt < DISK_CHECK_MS || this.mayHang) return
     this.checkedAt = now
     const { freeBytes } = ledger
     this.freeBytes = freeBytes
