@@ -18,11 +18,6 @@ const SMALL_BYTES_PER_MS = 17
  * 385 bytes, and is sent once a second and after each pause of 100 ms between decrees.
  */
 const DIGEST_BYTES_PER_MS = 385 / 1_000 + 385 / 100
-/**
- * The hellos (handshakes) allowed per peer when a priest returns. Each side dials the other, and the priest dials again
- * once it has loaded its law. Each of these connections has a hello in both directions.
- */
-const HELLOS_PER_RETURN = 6
 
 export interface GraySite {
   /** The voting priests, all caught up. */
@@ -93,8 +88,7 @@ export async function runGrayPhase(world: World, plan: GrayPlan, site: GraySite)
   const bytes = links.bytesBetweenPriests - before.bytes - digestBytes
   // A partly received value is lost with its connection, so each reconnect may resend the whole value.
   const returns = starts() - before.starts + lasting.reconnections
-  const helloBytes = HELLOS_PER_RETURN * (site.priestCount - 1) * monitor.largestHelloBytes
-  const bytesMax = allowed.bytes(ballots) + returns * (plan.valueBytes + helloBytes)
+  const bytesMax = allowed.bytes(ballots) + returns * plan.valueBytes
   const fail = (what: string) => verdict.noProgress(`${what} in the gray phase (${lasting.text || 'all are present'})`)
   if (isPaused()) fail(`no write passed for ${allowed.pauseMs} ms`)
   else if (ballots > allowed.ballots) fail(`${ballots} ballots were tried, and not at most ${allowed.ballots},`)

@@ -58,8 +58,6 @@ export class Monitor {
   countsDigests = false
   /** The bytes of digest (checksum) lists that priests sent while {@link countsDigests} was set. */
   digestBytes = 0
-  /** The size of the largest hello (handshake) so far. A hello grows with the addresses that its priest knows. */
-  largestHelloBytes = 0
   /**
    * Whether a priest has lost its ledger, including the founding. God (the supervisor) cannot tell which parliament
    * that priest belongs to, so it may give up founding.
@@ -213,7 +211,6 @@ export class Monitor {
   /** Records a hello (handshake) sent to a peer. @returns the birth (storage id) of the sender's ledger */
   helloSent(hello: Uint8Array): Birth {
     const { birth, batch } = this.readHello(hello)
-    this.largestHelloBytes = Math.max(this.largestHelloBytes, hello.length)
     this.rollback.helloSent(birth, batch)
     return birth
   }

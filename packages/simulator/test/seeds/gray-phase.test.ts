@@ -88,13 +88,6 @@ test('earlier ballots do not count if the phase begins while no priest follows a
   expect(begin).toHaveBeenCalled()
 })
 
-test('a priest that is killed again and again may send the addresses of many visitors in each handshake', async () => {
-  const plan = { rollChanges: { visitors: 67 }, gray: { valueBytes: 0 } }
-  const outcome = await simulate({ seed: 741_002_670 })
-  expect(outcome).toMatchObject({ why: null, plan })
-  expect(outcome.plan.gray?.faults[0]).toBe('killed again and again')
-})
-
 test('nine priests may all send each other their digests', async () => {
   const { why, plan } = await simulate({ seed: 867_718_095 })
   expect([...plan.priests, ...(plan.rollChanges?.spares ?? [])]).toHaveLength(9)
