@@ -4,7 +4,7 @@ import { countedPlaceOf, ParliamentError } from '@paxon/wire'
 import { DoorFull } from './error-statuses.js'
 import { type HttpLimits, RESERVED_READINGS } from './limits.js'
 import type { OpenRequest } from './open-request.js'
-import type { Relays } from './relays.js'
+import { type Peers, type Relays, tryOut } from './relays.js'
 
 /** The lines of a streamed response. */
 interface Lines {
@@ -14,10 +14,17 @@ interface Lines {
   readonly end: () => Promise<object>
 }
 
-/**
- * Serves `/v1/history` and `/v1/past`. Asks the local priest first, so that it checks the caller's rights, and then its
- * peers if their history goes further back.
- */
+/** Runs `work` with a client of `peers`, which has all rights, if the caller may read the keys. */
+type Relaying = (peers: Peers, work: (relay: Citizen) => Promise<void>) => Promise<void>
+
+/** How to repeat a read at the peers, if this priest lacks changes after decree `after`. */
+interface Elsewhere {
+  readonly after: number
+  readonly relaying: Relaying
+  readonly linesAt: (relay: Citizen) => Lines
+}
+
+/** Serves `/v1/history` and `/v1/past` from the local priest, or from its peers if their history goes further back. */
 export class Readings {
   private readonly host: HttpHost
   private readonly limits: HttpLimits
@@ -39,12 +46,14 @@ export class Readings {
       end: () => history.reach(),
     })
     const after = countedPlaceOf(options.after)?.decree ?? 0
+    const relaying = this.relayingFor(citizen, what, options)
+    const linesAt = (relay: Citizen) => linesOf(relay.history(what, options))
     return this.counted('historiesMax', request, async () => {
       const peers = options.after === undefined ? this.host.peersFor(0) : null
-      const writeOwn = () => this.write(request, linesOf(own), after, (relay) => linesOf(relay.history(what, options)))
+      const writeOwn = () => this.write(request, linesOf(own), { after, relaying, linesAt })
       if (peers === null) return await writeOwn()
       const { from } = await own.reach()
-      await this.relays.use(peers, async (relay) => {
+      await relaying(peers, async (relay) => {
         const theirs = relay.history(what, options)
         const reach = await theirs.reach().catch(() => null)
         await (reach !== null && reach.from < from ? this.write(request, linesOf(theirs)) : writeOwn())
@@ -56,7 +65,16 @@ export class Readings {
     const end = async () => ({ decree: options.before - 1 })
     const linesAt = (asked: Citizen): Lines => ({ kind: 'entry', items: asked.past(what, options), end })
     const own = linesAt(citizen)
-    return this.counted('pastsMax', request, () => this.write(request, own, 0, linesAt))
+    const relaying = this.relayingFor(citizen, what, options)
+    return this.counted('pastsMax', request, () => this.write(request, own, { after: 0, relaying, linesAt }))
+  }
+
+  /** A local read can fail before the priest has seen its keys, so its error proves nothing about the caller's rights. */
+  private relayingFor(caller: Citizen, what: Watched, options: HistoryOptions | PastOptions): Relaying {
+    return async (peers, work) => {
+      await tryOut(caller, what, options)
+      await this.relays.use(peers, work)
+    }
   }
 
   /**
@@ -88,16 +106,8 @@ export class Readings {
     }
   }
 
-  /**
-   * Streams `lines`. The HTTP status is sent only with the first line, so that a refused read gets its error's status.
-   * @param elsewhere repeats the read at the peers, if this priest lacks changes after decree `after`
-   */
-  private async write(
-    request: OpenRequest,
-    lines: Lines,
-    after = 0,
-    elsewhere?: (relay: Citizen) => Lines,
-  ): Promise<void> {
+  /** Streams `lines`. The HTTP status is sent only with the first line, so that a refused read gets its error's status. */
+  private async write(request: OpenRequest, lines: Lines, elsewhere?: Elsewhere): Promise<void> {
     let hasBegun = false
     const write = (line: object) => {
       if (!hasBegun) request.beginStream(false)
@@ -114,9 +124,9 @@ export class Readings {
       request.endStream()
     } catch (error) {
       if (!(error instanceof ParliamentError) || error.code !== 'STATE_GONE' || elsewhere === undefined) throw error
-      const peers = hasBegun ? null : this.host.peersFor(after)
+      const peers = hasBegun ? null : this.host.peersFor(elsewhere.after)
       if (peers === null) throw new ParliamentError(error.code, `${error.message} Or ask another priest.`)
-      await this.relays.use(peers, (relay) => this.write(request, elsewhere(relay)))
+      await elsewhere.relaying(peers, (relay) => this.write(request, elsewhere.linesAt(relay)))
     }
   }
 }

@@ -1,4 +1,4 @@
-import { Citizen } from '@paxon/citizen'
+import { Citizen, type Watched } from '@paxon/citizen'
 import { EMPTY_QUESTION } from '@paxon/law'
 import type { HttpHost } from '@paxon/priest'
 
@@ -8,7 +8,7 @@ export type Peers = NonNullable<ReturnType<HttpHost['peersFor']>>
  * Clients of the other priests. They fetch history that this priest has discarded, since the HTTP caller may know no
  * other address.
  *
- * These clients have all rights. Use them only for a request that this priest has authorized, and call
+ * These clients have all rights. Use them only for a request that has passed {@link tryOut}, and call
  * {@link Relays.reach} before forwarding their data.
  */
 export class Relays {
@@ -47,4 +47,20 @@ export class Relays {
       }
     }
   }
+}
+
+/**
+ * Reads the key or prefix once with the caller's own client, so that the priest checks the caller's rights.
+ * @returns the latest decree
+ */
+export async function tryOut(
+  caller: Citizen,
+  what: Watched,
+  { deadlineMs }: { readonly deadlineMs?: number | undefined },
+): Promise<number> {
+  const { decree } =
+    what.key === undefined
+      ? await caller.page({ prefix: what.prefix }, { limit: 1, values: false, deadlineMs })
+      : await caller.get(what.key, { deadlineMs })
+  return decree
 }

@@ -5,7 +5,7 @@ import { badRequest, cursorOf, KEEP_STATE_MS, ParliamentError, placeOf } from '@
 import { Readings } from './history-and-past.js'
 import type { HttpLimits } from './limits.js'
 import type { OpenRequest } from './open-request.js'
-import { type Peers, Relays } from './relays.js'
+import { type Peers, Relays, tryOut } from './relays.js'
 
 /** How often to check for contact with a president while watches are open, in ms. */
 const LOOK_MS = 100
@@ -51,7 +51,10 @@ export class Streams {
     const watch = (after: WatchOptions['after']) => citizen.watch(what, { ...options, after, signal })
     // This only validates the arguments; the watch starts when its first event is requested.
     let events = watch(options.after)
-    await tryOut(citizen, what, options)
+    // The HTTP status must be sent before the first event, which may take seconds. So find errors with a read.
+    const latest = await tryOut(citizen, what, options)
+    if (typeof options.after === 'number' && options.after > latest)
+      throw badRequest(`after is ${options.after}, and the parliament has only come to decree ${latest}.`)
     signal.throwIfAborted()
     request.beginStream(true)
     if (request.isHead) return request.endStream()
@@ -241,18 +244,4 @@ async function writeState(
   } finally {
     stopKeeping()
   }
-}
-
-/**
- * Reads the watched key or prefix once to surface errors, since the HTTP status must be sent before the first event,
- * which may take seconds.
- * @throws ParliamentError what the watch would fail with
- */
-async function tryOut(citizen: Citizen, what: Watched, { after = 0, deadlineMs }: WatchOptions): Promise<void> {
-  const { decree } =
-    what.key === undefined
-      ? await citizen.page({ prefix: what.prefix }, { limit: 1, values: false, deadlineMs })
-      : await citizen.get(what.key, { deadlineMs })
-  if (typeof after === 'number' && after > decree)
-    throw badRequest(`after is ${after}, and the parliament has only come to decree ${decree}.`)
 }

@@ -1,5 +1,6 @@
+import { httpToken } from '@paxon/messenger'
 import { eventually } from '../../../testing/eventually.js'
-import { HttpIsland, refused } from '../../../testing/http/http-island.js'
+import { HttpIsland, refused, SECRET } from '../../../testing/http/http-island.js'
 
 let island: HttpIsland
 afterEach(() => island.stop())
@@ -68,4 +69,18 @@ test('the past has a line for each key, and a last one that says that the state 
   ])
   for (const query of ['key=a', 'before=1', 'key=a&before=0', 'key=a&before=99'])
     expect(await island.ask(`/v1/past?${query}`)).toMatchObject(refused(400, 'BAD_REQUEST'))
+})
+
+test('a history is not asked of other priests before the rights of the caller are checked', async () => {
+  island = await HttpIsland.start({ priests: 3, secret: SECRET })
+  const { secret } = await island
+    .citizen(island.priest, { at: `ws://127.0.0.1:${island.priest.port}`, secret: SECRET })
+    .accounts.add('page', { read: ['cfg/'] })
+  island.token = httpToken(secret)
+  const { history } = (island.priest as unknown as { member: { store: { history: object } } }).member.store
+  Object.defineProperty(history, 'from', { value: 100 })
+  // The door's own client rejects a cursor of another parliament before it shows the key to the priest.
+  const ask = (key: string) => island.ask(`/v1/history?key=${key}&after=p${'0'.repeat(32)}.1`)
+  expect(await ask('payroll/a')).toMatchObject(refused(403, 'FORBIDDEN'))
+  expect(await ask('cfg/a')).toMatchObject(refused(410, 'STATE_GONE'))
 })
