@@ -210,6 +210,7 @@ export {
   type Question,
   type RenewQuestion,
   readQuestion,
+  readUnambiguousQuestion,
   renewQuestion,
   rowOfQuestion,
 } from './operations/questions.js'

@@ -46,6 +46,9 @@ describe.each(['president', 'follower'] as const)('at the %s', (at) => {
       '{"op":"get","key":"cfg/a","key":"shop/a"}',
       '{"op":"get","key":"","key":"shop/a"}',
       '{"list":{"prefix":"cfg/"},"lock":"shop/l"}',
+      // Below feature level 4, the law reads this one as a list of all keys.
+      '{"locks":{"prefix":"billing/"},"list":{}}',
+      '{"op":"get","key":"cfg/a","list":{}}',
       '{"list":{"prefix":"cfg/","prefix":""}}',
       '{"list":{"after":"cfg/"}}',
       '{"key":"cfg/a"}',

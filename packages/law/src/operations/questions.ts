@@ -161,8 +161,22 @@ const BAD_RANGE =
 const BAD_RENEWAL = `"renew" is not a list of 1 to ${RENEWED_MAX} leases, which are whole numbers from 1`
 
 /** Parses a question, or returns the reason for refusing it. @param level the feature level */
-export function readQuestion(question: Uint8Array, level = LATEST_LEVEL): Question | Reason {
-  const fields = decodeUnlessCostly<Question>(question, level, NO_QUESTION)
+export const readQuestion = (question: Uint8Array, level = LATEST_LEVEL): Question | Reason =>
+  questionIn(question, decodeUnlessCostly<Question>(question, level, NO_QUESTION), level)
+
+/**
+ * Parses a question for a check of rights, and refuses one that has the identifying fields of two questions. A law at a
+ * lower feature level ignores the newer field, so it could answer another question than the one that was checked.
+ */
+export function readUnambiguousQuestion(question: Uint8Array): Question | Reason {
+  const fields = decodeUnlessCostly<Question>(question, LATEST_LEVEL, NO_QUESTION)
+  const [one, other] = typeof fields === 'string' ? [] : QUESTION_NAMES.filter((name) => fields[name] !== undefined)
+  return other === undefined
+    ? questionIn(question, fields, LATEST_LEVEL)
+    : `a question has both "${one}" and "${other}"`
+}
+
+function questionIn(question: Uint8Array, fields: Fields<Question> | Reason, level: number): Question | Reason {
   const read = typeof fields === 'string' ? fields : questionOf(fields, level)
   // The president extends leases only for questions that begin with `{"renew":`. Refuse any other spelling, or the
   // lease would expire although its owner got a successful answer.

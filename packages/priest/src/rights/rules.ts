@@ -8,7 +8,7 @@ import {
   type Row,
   readAccountChange,
   readOperation,
-  readQuestion,
+  readUnambiguousQuestion,
   rowOfOperation,
   rowOfQuestion,
 } from '@paxon/law'
@@ -50,7 +50,7 @@ export const toKeyValueBody: BodyRule = (type, body, rights) => {
   if (type === 'petition') return toBody(readOperation(body), rowOfOperation, rights)
   // This also checks requests for a list's later pages. They are answered from a copy of the whole store, so without a
   // check they could read any key.
-  return isEmptyQuestion(body) ? null : toBody(readQuestion(body), rowOfQuestion, rights)
+  return isEmptyQuestion(body) ? null : toBody(readUnambiguousQuestion(body), rowOfQuestion, rights)
 }
 
 export function objectionTo(request: Request, rights: Rights, bodyRule = toAnyBody): Objection {
