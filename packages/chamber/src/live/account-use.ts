@@ -42,7 +42,7 @@ export interface RatedClient extends ListedClient {
 
 /** Returns a client id that is stable across lists, even if a program with several connections changes its port. */
 export const idOf = (client: ClientIdentity): string =>
-  `${programOf(client)} ${client.entry} ${client.via === 'http' ? '' : (client.pid ?? client.address)}`
+  `${programOf(client)} ${client.entry ?? ''} ${client.via === 'http' ? '' : (client.pid ?? client.address)}`
 
 /**
  * Returns each client's rates since the `earlier` list, busiest first. If the lists cannot be compared, as after a

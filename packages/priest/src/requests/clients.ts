@@ -27,6 +27,11 @@ const LEFT_KEPT_MS = 24 * 3_600_000
 const OWN_RECORD_LOAD = 1_000
 /** Maximum number of leases attributed to clients. */
 export const KNOWN_LEASES_MAX = 200_000
+/**
+ * A client's claim of a lease is believed up to this many decrees beyond the last applied one. Without a limit, made-up
+ * leases could fill `KNOWN_LEASES_MAX` for good. A priest that lags further learns the client from a later renewal.
+ */
+const LEASES_AHEAD_MAX = 20_000
 /** Minimum interval between log lines about the busiest clients, and how many each line names. */
 const LOG_PAUSE_MS = 30_000
 const LOGGED_MAX = 3
@@ -174,7 +179,7 @@ export class Clients implements RecordKeeper {
    */
   private remember(record: ClientRecord): void {
     const { via, address, entry, host, name, pid } = record
-    const shared = `${via}\n${withoutPort(address)}\n${entry}\n${host}\n${name}`
+    const shared = `${via}\n${withoutPort(address)}\n${entry ?? ''}\n${host}\n${name}`
     const own = `${shared}\n${pid}`
     const isOwn =
       pid !== null && (record.leases !== null || loadOf(record.total) >= OWN_RECORD_LOAD || this.gone.has(own))
@@ -202,10 +207,11 @@ export class Clients implements RecordKeeper {
 
   /**
    * Whether the lease may exist and belong to this client. A lease's id is the number of the decree that created it. If
-   * that decree is not applied here yet, we cannot tell, and assume yes.
+   * that decree is not applied here yet, we cannot tell, and assume yes unless it is far ahead.
    */
   private mayKeep({ entry }: ClientRecord, lease: number, store: StoreFacts | null): boolean {
-    return store === null || lease > store.applied || store.law.hasLease(lease, entry)
+    if (store === null) return true
+    return lease > store.applied ? lease - store.applied <= LEASES_AHEAD_MAX : store.law.hasLease(lease, entry)
   }
 
   private hand(lease: number, to: ClientRecord | null): void {

@@ -69,7 +69,7 @@ const isUser = ({ isIntroduced, name }: ClientRecord): boolean => isIntroduced &
  * clients on one machine apart.
  */
 const processOf = (who: ClientRecord | CharterUse): string =>
-  `${programOf(who)}\n${who.entry}\n${who.isConnected && who.via === 'socket' ? (who.pid ?? who.address) : ''}`
+  `${programOf(who)}\n${who.entry ?? ''}\n${who.isConnected && who.via === 'socket' ? (who.pid ?? who.address) : ''}`
 
 /**
  * Returns each program's last use of each secret. The uses that would break if the other main secrets were retired come

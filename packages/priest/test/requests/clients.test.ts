@@ -13,8 +13,8 @@ import {
 import type { ClientRecord } from '../../src/requests/client-record.js'
 import { Clients, KNOWN_LEASES_MAX, LEFT_CLIENTS_MAX } from '../../src/requests/clients.js'
 
-/** The clients of a priest whose law has come to decree 100, and has the leases in `alive`. */
-function setUp() {
+/** The clients of a priest whose law has come to decree `applied`, and has the leases in `alive`. */
+function setUp(applied = 100) {
   const clock = new ManualClock()
   const alive = new Map<number, string | null>()
   const logged: string[] = []
@@ -25,7 +25,7 @@ function setUp() {
   }
   const clients = new Clients({
     clock,
-    store: () => ({ law, applied: 100, watchesOf: () => 0 }),
+    store: () => ({ law, applied, watchesOf: () => 0 }),
     onLoad: (how, { clients: [first] }) => logged.push(`${how} ${first?.name}`),
   })
   let port = 40_000
@@ -157,12 +157,42 @@ test('a holder with an account is not called an entry of the rights file', () =>
   ])
 })
 
-test('leases that a client has made up take bounded memory', () => {
-  const { connect, list } = setUp()
+test('the leases of clients take bounded memory', () => {
+  const { connect, alive, list } = setUp(1e6)
   const record = connect({})
-  for (let i = 0; i < KNOWN_LEASES_MAX + 10; i++) record.keeps(1_000 + i)
+  for (let lease = 1; lease < KNOWN_LEASES_MAX + 10; lease++) {
+    alive.set(lease, null)
+    record.keeps(lease)
+  }
   expect(list()).toMatchObject([{ leaseCount: KNOWN_LEASES_MAX, leases: { length: 8 } }])
 })
+
+test('leases that a client has made up do not hide the holder of a real one', () => {
+  const { clients, connect, alive } = setUp()
+  const liar = connect({ name: 'liar' }, 'page')
+  for (let i = 1; i <= KNOWN_LEASES_MAX; i++) liar.keeps(100 + i)
+  alive.set(7, 'billing')
+  connect({ name: 'holder' }, 'billing').keeps(7)
+  expect(clients.list({ leases: [7] }).clients).toMatchObject([{ name: 'holder' }])
+})
+
+test.each(['connected', 'gone'])(
+  'the account "null" is not mixed up with the main secret in a client that is %s',
+  (is) => {
+    const { clients, connect } = setUp()
+    const [own, main] = [connect({ name: 'job', pid: 1 }, 'null'), connect({ name: 'job', pid: 1 })]
+    for (const [record, key] of [
+      [own, 'cfg/a'],
+      [main, 'payroll/b'],
+    ] as const) {
+      read(record, getQuestion(key))
+      record.frameEnded()
+      if (is === 'gone') record.leave()
+    }
+    expect(clients.list({}, 'null').clients).toMatchObject([{ lastKey: 'cfg/a' }])
+    expect(clients.list({}).clients).toHaveLength(2)
+  },
+)
 
 test('the log names the busiest at a limited rate, and only for load', () => {
   const { clients, connect, logged, pass } = setUp()

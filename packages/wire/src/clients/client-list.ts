@@ -145,7 +145,7 @@ export function byProgram<T extends ClientIdentity>(items: Iterable<T>): [T, ...
   for (const item of items) {
     const { via, name, host, pid, address, entry, connections } = item
     const where = via === 'socket' && pid === null && connections > 0 ? address : withoutPort(address)
-    const key = `${via}\n${where}\n${entry}\n${pid}\n${host}\n${name}`
+    const key = `${via}\n${where}\n${entry ?? ''}\n${pid}\n${host}\n${name}`
     const group = groups.get(key)
     if (group === undefined) groups.set(key, [item])
     else group.push(item)

@@ -130,7 +130,7 @@ function oldUsersIn(uses: readonly CharterUse[], urlLine: string): OldSecretUser
   })
 }
 
-const userOf = (use: CharterUse): string => `${programOf(use)}\n${use.entry}`
+const userOf = (use: CharterUse): string => `${programOf(use)}\n${use.entry ?? ''}`
 
 const labelOf = (use: CharterUse): string =>
   clientLabel({ ...use, release: null, connections: 1, isAccount: use.secret !== 'entry' || undefined })
