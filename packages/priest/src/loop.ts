@@ -47,7 +47,7 @@ export interface LoopListener {
   onFailed(tag: Tag, why: 'unproposed' | 'abandoned'): void
   onConfirmed(tag: Tag, atLeast: number): void
   /** The law has applied a passed decree; called in the order of the numbers. */
-  onApplied(number: number, outcome: DecreeOutcome): void
+  onApplied(number: number, outcome: DecreeOutcome, decree: Decree): void
   onNotice(notice: Notice): void
   /**
    * Called near the end of a turn (one iteration of the priest's loop). Petitions given to the core now are still sent
@@ -164,7 +164,7 @@ export class PriestLoop {
     this.applyQueue = new ApplyQueue({
       law,
       clock,
-      onApplied: (number, outcome) => listener.onApplied(number, outcome),
+      onApplied: (number, outcome, decree) => listener.onApplied(number, outcome, decree),
     })
     this.lastTickAt = options.clock.now()
     this.sleep()

@@ -12,6 +12,7 @@ import type { Ledger } from '@paxon/ledger'
 import type { Messenger } from '@paxon/messenger'
 import {
   type Bounds,
+  type Decree,
   type DurableState,
   type Effects,
   type Founding,
@@ -255,8 +256,8 @@ export class Member implements LoopListener, MemberFacts {
         options.snapshots.lawWasWrong(mayBeEdited)
       },
       onDigests: () => this.sendDigests(...messenger.connectedNames()),
-      onApplied: (number, outcome) => {
-        this.onApplied(number, outcome)
+      onApplied: (number, outcome, decree) => {
+        this.onApplied(number, outcome, decree)
         this.loop.appliedInRebuild(number, outcome)
       },
       onVerdict: () => this.verdictChanged(),
@@ -514,13 +515,13 @@ export class Member implements LoopListener, MemberFacts {
     this.requestTable.reads.confirmed(tag, atLeast)
   }
 
-  onApplied(number: number, outcome: DecreeOutcome): void {
+  onApplied(number: number, outcome: DecreeOutcome, decree: Decree): void {
     this.options.counts.applied(number, outcome)
     if (this.lawKeeper.accounts !== this.accounts) this.followAccounts(number)
     // Notify watches before replying. A client that gets a reply for this decree assumes that its watches have already
     // delivered all changes up to this decree.
     this.store?.applied(number)
-    this.requestTable.writes.applied(number, outcome)
+    this.requestTable.writes.applied(number, outcome, decree)
     this.requestTable.reads.applied(number)
     this.accountCatchUp.applied()
     if (outcome.kind === 'raised') this.levelReached(outcome.level)

@@ -35,6 +35,17 @@ export interface Vouch {
   readonly ballot: Ballot
 }
 
+/** A write for the president to propose. */
+export interface Petition {
+  readonly decree: Decree
+  readonly tag: Tag
+  /**
+   * Whether another petition can have the same bytes. An equal decree from another ballot may then have passed before
+   * this petition was made, so only the votes of the ballot that proposes it can pass it. Default false.
+   */
+  readonly isAnonymous?: boolean
+}
+
 /**
  * Everything that can happen to a priest. The core has neither a clock nor a random source: the time is passed in with
  * each event, and a random number with each tick.
@@ -49,7 +60,7 @@ export type Event =
   | PeerMet
   /** `refused`: the peer's address refuses connections, so its process is gone. */
   | { readonly type: 'PeerLost'; readonly name: Name; readonly refused: boolean }
-  | { readonly type: 'Petition'; readonly petitions: readonly { readonly decree: Decree; readonly tag: Tag }[] }
+  | { readonly type: 'Petition'; readonly petitions: readonly Petition[] }
   /** Linearizable reads, confirmed together by one heartbeat. */
   | {
       readonly type: 'Inquiry'

@@ -7,7 +7,7 @@ export interface ApplyQueueOptions {
   /** `apply` returns null if the outcome is not known yet, as during a rebuild. */
   readonly law: { apply(number: number, decree: Decree): DecreeOutcome | null }
   readonly clock: Clock
-  readonly onApplied: (number: number, outcome: DecreeOutcome) => void
+  readonly onApplied: (number: number, outcome: DecreeOutcome, decree: Decree) => void
 }
 
 /**
@@ -104,7 +104,7 @@ export class ApplyQueue {
       if (outcome === null) continue
       const change = rollChangeBy(outcome)
       if (change !== null) rolls.push(change)
-      onApplied(number, outcome)
+      onApplied(number, outcome, decree)
     }
     this.wasCutShort = done < waiting.length
     if (this.wasCutShort) this.waiting = [...waiting.slice(done), ...this.waiting]

@@ -44,7 +44,7 @@ export interface LawKeeperOptions extends LawParts {
    */
   readonly onWrong?: (mayBeEdited: boolean) => void
   /** Reports the outcome of a decree that passed during a rebuild. */
-  readonly onApplied: (number: number, outcome: DecreeOutcome) => void
+  readonly onApplied: (number: number, outcome: DecreeOutcome, decree: Decree) => void
   /** Called when a rebuild of the law begins, or the `status` of `verdict` (whether the law can be trusted) changes. */
   readonly onVerdict: () => void
   /** Called when this ledger's decrees differ from a majority's, so it must stop voting. */
@@ -404,7 +404,7 @@ export class LawKeeper {
       readBytes: REBUILD_BYTES,
       beginSlice: () => beginSlice(clock),
       isWanted: () => !this.isStopped && !this.isInDoubt && this.halt === null,
-      onApplied: (number, outcome) => this.appliedInRebuild(number, outcome, theirs),
+      onApplied: (number, outcome, decree) => this.appliedInRebuild(number, outcome, decree, theirs),
       onEnd: (error) => {
         const failure = error ?? errorOf(() => this.rebuildDone())
         if (failure !== null) onBroken(failure)
@@ -418,7 +418,7 @@ export class LawKeeper {
     this.rebuild.goOn()
   }
 
-  private appliedInRebuild(number: number, outcome: DecreeOutcome, theirs: BindingDigest | null): void {
+  private appliedInRebuild(number: number, outcome: DecreeOutcome, decree: Decree, theirs: BindingDigest | null): void {
     if (number % COMPARE_EVERY === 0) this.digests.record(digestOf(this.options.executor))
     if (number === theirs?.number) {
       const digest = digestOf(this.options.executor)
@@ -427,7 +427,7 @@ export class LawKeeper {
     }
     if (number <= this.reportedTo) return
     this.report(number)
-    this.options.onApplied(number, outcome)
+    this.options.onApplied(number, outcome, decree)
   }
 
   private rebuildDone(): void {

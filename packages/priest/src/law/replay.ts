@@ -24,7 +24,7 @@ export interface ReplayOptions {
   readonly beginSlice?: () => (next: Decree) => boolean
   /** Returning false cancels the replay and its callbacks. */
   readonly isWanted: () => boolean
-  readonly onApplied?: (number: number, outcome: DecreeOutcome) => void
+  readonly onApplied?: (number: number, outcome: DecreeOutcome, decree: Decree) => void
   /** Called on a temporary failure, such as too many open files. `goOn` retries. */
   readonly onStuck?: (error: Error) => void
   /** Called at the end. Without an error, the law has reached `upTo` or must halt. */
@@ -130,7 +130,7 @@ export class Replay {
       const outcome = guard.apply(number, decree)
       if (outcome === null) break
       onCarriedOut(number, decree, outcome)
-      onApplied?.(number, outcome)
+      onApplied?.(number, outcome, decree)
     }
     this.keep(this.recent.filter(({ number }) => number > executor.number))
   }

@@ -163,7 +163,7 @@ export class OpenRequests {
     }
     if (request.number !== null) this.byNumber.delete(request.number)
     this.windows.leave(request)
-    request.tag = request.number = request.forwardedTo = null
+    request.tag = request.number = request.decree = request.forwardedTo = null
     return request
   }
 

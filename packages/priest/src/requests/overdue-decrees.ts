@@ -1,9 +1,10 @@
-import type { Tag } from '@paxon/synod'
+import type { Decree, Tag } from '@paxon/synod'
 import type { PendingRequest } from './request.js'
 
 interface OverdueDecree {
   readonly tag: Tag
   readonly number: number
+  readonly decree: Decree | null
 }
 
 const keyOf = ({ message: asked, owner }: PendingRequest): string | null =>
@@ -23,9 +24,9 @@ export class OverdueDecrees {
   }
 
   add(request: PendingRequest): void {
-    const { tag, number } = request
+    const { tag, number, decree } = request
     const key = keyOf(request)
-    if (key !== null && tag !== null && number !== null) this.byPetition.set(key, { tag, number })
+    if (key !== null && tag !== null && number !== null) this.byPetition.set(key, { tag, number, decree })
   }
 
   /** Removes and returns the decree of an earlier attempt, unless the law has applied it already. */
@@ -43,7 +44,7 @@ export class OverdueDecrees {
 
   /**
    * Forgets all decrees. Call it whenever a remembered number may be reused for a different decree. Otherwise a retry
-   * could get that decree's answer.
+   * would wait for that decree, and then fail with an unknown outcome.
    */
   clear(): void {
     this.byPetition.clear()

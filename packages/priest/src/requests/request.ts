@@ -7,7 +7,7 @@ import {
   readAccountChange,
   SESSION_ID_MIN,
 } from '@paxon/law'
-import { invariant, type Name, type Tag, type Vouch } from '@paxon/synod'
+import { type Decree, invariant, type Name, type Tag, type Vouch } from '@paxon/synod'
 import { type CitizenReply, type CitizenRequest, DECREE_BYTES_MAX, type Outcome, ParliamentError } from '@paxon/wire'
 import { lawPaused } from '../law/amendments.js'
 import type { LawKeeper } from '../law/law-keeper.js'
@@ -44,6 +44,8 @@ export interface PendingRequest {
   tag: Tag | null
   /** The number of the decree that it became; null until it is proposed here. */
   number: number | null
+  /** The decree that this priest has proposed for it. Only that decree's outcome may answer it. */
+  decree: Decree | null
   /** When it was last given to the core or forwarded, by this priest's clock, ms. */
   sentAt: number
   /** The president that it was forwarded to. */
@@ -93,6 +95,7 @@ export const pendingRequest = (
   deadline,
   tag: null,
   number: null,
+  decree: null,
   sentAt: Number.NEGATIVE_INFINITY,
   forwardedTo: null,
   done: false,
@@ -132,6 +135,13 @@ export function becomesDecree(asked: RequestMessage): boolean {
   if (asked.type === 'inquiry') return asked.level === 'decree'
   return asked.type === 'accounts' ? asked.change !== undefined : asked.type !== 'roll'
 }
+
+/**
+ * Whether another request can become a decree with the same bytes. The other kinds carry a session and a sequence
+ * number, or a unique id.
+ */
+export const isAnonymous = ({ type }: RequestMessage): boolean =>
+  type !== 'petition' && type !== 'session' && type !== 'inquiry'
 
 /**
  * The decree that a request becomes.

@@ -1,6 +1,6 @@
 import { type DecreeOutcome, encodeDated, isFarewell } from '@paxon/law'
 import { SharedTimer } from '@paxon/messenger'
-import { invariant, type Tag } from '@paxon/synod'
+import { type Decree, invariant, sameDecree, type Tag } from '@paxon/synod'
 import { encodeRollAnswer, encodeSessionId, ParliamentError, utf8 } from '@paxon/wire'
 import { diskFull, tooLate } from '../request-limits.js'
 import { AccountLimits } from '../rights/account-limits.js'
@@ -13,6 +13,7 @@ import type { Reads } from './reads.js'
 import {
   becomesDecree,
   envelopeOf,
+  isAnonymous,
   lawNotDeterministic,
   notExecuted,
   outcomeUnknown,
@@ -90,8 +91,10 @@ export class Writes {
     const earlier = this.overdue.takeFor(request)
     // If an earlier attempt's decree is still in flight, wait for it instead of proposing another. Do so only while
     // presiding: a former president may have a hung disk, and might never apply that decree.
-    if (earlier !== null && this.options.core.presides)
+    if (earlier !== null && this.options.core.presides) {
+      request.decree = earlier.decree
       return this.proposed(this.open.tag(request, this.options.clock.now(), earlier.tag), earlier.number)
+    }
     if (this.options.core.presides && this.refusedByAccount(request)) return
     const { message: asked } = request
     if (this.queue.length === 0) this.needsPreparing = this.hasTtl = false
@@ -139,7 +142,10 @@ export class Writes {
         ({ request }) => this.amendmentFor(request) ?? envelopeOf(request, parliamentTime, law.level, this.nextUnique),
       )
       const decrees = encodeDated(envelopes, time.dateNote(law.level))
-      const petitions = taken.map(({ tag }, i) => ({ decree: decrees[i] ?? NO_BYTES, tag }))
+      const petitions = taken.map(({ request, tag }, i) => {
+        request.decree = decrees[i] ?? NO_BYTES
+        return { decree: request.decree, tag, isAnonymous: isAnonymous(request.message) }
+      })
       if (petitions.length > 0) loop.step({ type: 'Petition', petitions })
       left = Math.min(left, core.petitionRoom)
     }
@@ -230,11 +236,18 @@ export class Writes {
     byNumber.set(number, request)
   }
 
-  /** Replies to the request, if any, for which this priest proposed the decree that was just applied. */
-  applied(number: number, outcome: DecreeOutcome): void {
+  /**
+   * Replies to the request, if any, that this priest proposed under the number of the decree just applied. Another
+   * president's decree may have won that number. The core reports that, but a client must not depend on the report
+   * alone, so the decrees are compared too.
+   */
+  applied(number: number, outcome: DecreeOutcome, decree: Decree): void {
     const { open } = this
-    const request = open.untag(open.byNumber.get(number))
+    const request = open.byNumber.get(number)
     if (request === undefined) return
+    const isOwn = request.decree !== null && sameDecree(request.decree, decree)
+    open.untag(request)
+    if (!isOwn) return open.fail(request, outcomeUnknown(`another decree has passed as number ${number}`))
     this.passed(request)
     const { me, law } = this.options
     const { action, hasFailed, holdsWrites } = law.verdict

@@ -1,6 +1,6 @@
 import { EXPIRED_MAX, isRenewal, type KeyValueLaw, readQuestion } from '@paxon/law'
 import type { Clock } from '@paxon/messenger'
-import { type Ballot, compareBallots, sameBallot } from '@paxon/synod'
+import { type Ballot, sameBallot } from '@paxon/synod'
 import { type Level, ParliamentError } from '@paxon/wire'
 import type { LawKeeper } from '../law/law-keeper.js'
 import { numberOf, type OwnDecrees, type Proposer } from '../own-decrees.js'
@@ -163,7 +163,8 @@ export class LeaseKeeper implements Proposer {
   applied(number: number): boolean {
     if (this.underWay === null || number < this.underWay.number) return false
     this.underWay = null
-    if (this.isNamed || compareBallots(this.options.keeper.namedBallot, this.ballot) > 0) return true
+    // Ask the law, since another president's decree may have won that number.
+    if (this.isNamed || !sameBallot(this.options.keeper.namedBallot, this.ballot)) return true
     this.isNamed = true
     // Restart all TTLs. After a roll change, another president may have been renewing leases until just now, when the
     // new members promised our ballot.

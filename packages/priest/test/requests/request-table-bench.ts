@@ -150,8 +150,9 @@ export class Bench {
     })
   }
 
-  applied(number: number, outcome: DecreeOutcome): void {
-    this.requestTable.writes.applied(number, outcome)
+  /** @param decree default: the first that was given to the core */
+  applied(number: number, outcome: DecreeOutcome, decree = this.petitions[0]?.decree ?? NO_BYTES): void {
+    this.requestTable.writes.applied(number, outcome, decree)
     this.requestTable.reads.applied(number)
   }
 
@@ -185,15 +186,19 @@ export class Bench {
     this.requestTable.expire(this.clock.now())
   }
 
-  /** Tags of the petitions given to the core. */
+  /** The petitions given to the core. */
+  get petitions() {
+    return this.events.flatMap((event) => (event.type === 'Petition' ? event.petitions : []))
+  }
+
   get tags(): number[] {
-    return this.events.flatMap((event) => (event.type === 'Petition' ? event.petitions.map(({ tag }) => tag) : []))
+    return this.petitions.map(({ tag }) => tag)
   }
 
   /** The last petition that was given to the core passes as decree `number`. */
   rule(number: number): void {
     const [decree] = this.events.flatMap((event) => (event.type === 'Petition' ? [event.petitions.at(-1)?.decree] : []))
-    this.applied(number, this.executor.apply(number, decree ?? NO_BYTES))
+    this.applied(number, this.executor.apply(number, decree ?? NO_BYTES), decree)
   }
 }
 

@@ -489,6 +489,40 @@ test('an inquiry at which the law throws fails with the first hundred characters
   expect(bench.citizen.replies).toEqual([{ type: 'error', id: 1, code: 'REFUSED_BY_LAW', message, outcome: 'none' }])
 })
 
+test.each([
+  ['petition', petition(1), false],
+  ['session', session(1), false],
+  ['inquiry', inquiry(1, 'decree'), false],
+  ['save', { type: 'save', id: 1, left: 1_000 }, true],
+  ['want', { type: 'want', id: 1, left: 1_000, after: 0, names: [BETA] }, true],
+] as const)('a %s whose number went to another decree has an unknown outcome', (_, asked, isAnonymous) => {
+  const bench = new Bench()
+  bench.raise()
+  bench.ask(asked as never)
+  bench.presidesNow()
+  expect(bench.petitions).toMatchObject([{ isAnonymous }])
+  bench.requestTable.writes.proposed(1, 4)
+  bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, Uint8Array.of(9))
+  expect(bench.citizen.told).toEqual(['1 OUTCOME_UNKNOWN unknown'])
+})
+
+test.each([
+  ['its own', '2 answer as of 4'],
+  ['another', '2 OUTCOME_UNKNOWN unknown'],
+])('a retry that waits for an overdue number, at which %s decree passes, gets %s', (whose, told) => {
+  const bench = new Bench()
+  bench.ask(petition(1))
+  bench.presidesNow()
+  bench.requestTable.writes.proposed(1, 4)
+  bench.pass(1_000)
+  bench.ask({ ...petition(1), id: 2 })
+  bench.endTurn()
+  expect(bench.petitions).toHaveLength(1)
+  const decree = whose === 'another' ? Uint8Array.of(9) : bench.petitions[0]?.decree.slice()
+  bench.applied(4, { kind: 'answered', number: 4, bytes: NO_BYTES }, decree)
+  expect(bench.citizen.told).toEqual(['1 OUTCOME_UNKNOWN unknown', told])
+})
+
 test('a retry is answered with the number of its first execution', () => {
   const bench = new Bench()
   bench.ask(petition(1))

@@ -28,7 +28,7 @@ describe.each(['the president', 'a follower'])('at %s', (role) => {
         const answer = { type: 'answer', id, parliament: PARLIAMENT, decree, by: BETA, body: NO_BYTES } as const
         if (bench.core.presides) writes.proposed(id, decree)
         else bench.requestTable.forwardedReply(BETA, answer)
-        writes.applied(decree, { kind: 'session', number: decree })
+        writes.applied(decree, { kind: 'session', number: decree }, bench.petitions[decree - 1]?.decree ?? NO_BYTES)
       }
     }
     bench.ask(petition(++asked))

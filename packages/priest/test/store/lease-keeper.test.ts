@@ -80,6 +80,8 @@ class Bench {
   passes(): readonly number[] {
     const ended = this.proposed.flatMap((envelope) => (envelope.kind === 'expire' ? envelope.leases : []))
     for (const lease of ended) this.leases.ttls.delete(lease)
+    const [round = 0] = this.proposed.flatMap((envelope) => (envelope.kind === 'presides' ? [envelope.ballot[0]] : []))
+    if (round > (this.law.namedBallot?.round ?? 0)) this.law.namedBallot = ballot(round)
     this.proposed = []
     this.keeper.applied(this.number)
     return ended
@@ -289,6 +291,14 @@ test('a president whose ballot is below one that the law has named renews nothin
   expect(bench.proposed).toEqual([{ kind: 'presides', ballot: named(6) }])
   bench.passes()
   expect(bench.keeper.renew([7])).toBe(true)
+})
+
+test('a ballot is not named if another decree has passed in place of the one that names it', () => {
+  const bench = new Bench(7)
+  bench.turn()
+  bench.proposed = []
+  bench.passes()
+  expect(bench.keeper.renew([7])).toBe(false)
 })
 
 test('a TTL counts from when the ballot is named, since a president of a new roll may have renewed until then', () => {

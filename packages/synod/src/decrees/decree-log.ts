@@ -50,7 +50,11 @@ export class DecreeLog {
    * fetched.
    */
   knownTo: number
-  /** Called when a peer reports that `decree` passed for numbers `from` to `to`, before it is written. */
+  /**
+   * Called on learning that `decree` has passed in another's ballot for the numbers `from` to `to`, before they count
+   * as passed here. Every path except {@link pass} calls it, so that this priest's own ballot knows which numbers it has
+   * lost.
+   */
   onLearnt: (decree: Decree, from: number, to: number) => void = () => {}
 
   private readonly context: LegislatorContext
@@ -196,10 +200,10 @@ export class DecreeLog {
     forEachDecree(run, (decree, from, to) => this.setEntry(from, { ballot, decree, position, passed: false }, to))
     // The announcement that these decrees passed may have overtaken their BeginBallot. If so, mark them now.
     if (this.announced !== null && run.from <= this.announced.to && sameBallot(this.announced.ballot, ballot))
-      this.pass(run.from, Math.min(lastOf(run), this.announced.to))
+      this.passVotesIn(ballot, run.from, Math.min(lastOf(run), this.announced.to))
   }
 
-  /** Marks the entries numbered `from` to `to` as passed. */
+  /** Marks the entries numbered `from` to `to` as passed, once this priest's own ballot has counted their majority. */
   pass(from: number, to: number): void {
     this.entries.forEachCut(from, to, (value) => {
       value.passed = true
@@ -217,10 +221,17 @@ export class DecreeLog {
     const heardTo = before !== null && order === 0 ? before.to : 0
     if (to <= heardTo) return
     if (order >= 0) this.announced = { ballot, to }
-    this.entries.forEachCut(Math.max(this.passedTo, heardTo) + 1, to, (value) => {
-      if (value.ballot !== null && sameBallot(value.ballot, ballot)) value.passed = true
-    })
+    this.passVotesIn(ballot, Math.max(this.passedTo, heardTo) + 1, to)
     this.advance()
+  }
+
+  /** Marks this priest's votes in `ballot` as passed, because that ballot's commit index covers them. */
+  private passVotesIn(ballot: Ballot, from: number, to: number): void {
+    this.entries.forEachCut(from, to, (value, first, last) => {
+      if (value.passed || !sameBallot(value.ballot, ballot)) return
+      this.onLearnt(value.decree, first, last)
+      value.passed = true
+    })
   }
 
   /** Stores decrees that a peer reports as passed, skipping the write for those already in the ledger. */

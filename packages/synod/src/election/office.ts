@@ -1,7 +1,6 @@
 import type { Ballot } from '../ballot.js'
-import type { Decree } from '../decree.js'
 import type { DecreeLog } from '../decrees/decree-log.js'
-import type { Tag } from '../events.js'
+import type { Petition } from '../events.js'
 import type { LegislatorContext } from '../legislator-context.js'
 import type { RollDecrees } from '../membership/roll-decrees.js'
 import type { Name } from '../names.js'
@@ -53,7 +52,7 @@ export class Office {
   // Petitions.
 
   /** Proposes at most {@link room} of the petitions. The rest fail as `unproposed`. */
-  petition(petitions: readonly { decree: Decree; tag: Tag }[]): void {
+  petition(petitions: readonly Petition[]): void {
     const { inHand } = this.president
     const room = Math.min(this.room, petitions.length)
     for (const { tag } of petitions.slice(room)) this.context.effects.failed.push({ tag, why: 'unproposed' })

@@ -51,8 +51,9 @@ export class President {
     if (this.context.isLawHalted) return
     const inheritedPetitions = this.inHand?.inheritedPetitions ?? new InheritedPetitions(this.context)
     for (const { from, value } of this.proposer.inFlight.clear()) {
-      const { decree, tag } = value
-      if (tag !== null && !this.log.hasPassed(from)) inheritedPetitions.add(from, decree, tag)
+      if (value.tag === null || this.log.hasPassed(from)) continue
+      if (value.isAnonymous) this.abandon(value)
+      else inheritedPetitions.add(from, value.decree, value.tag)
     }
     const { me, lastTried, nextBal } = this.context
     const round = Math.max(lastTried?.round ?? 0, nextBal?.round ?? 0, above?.round ?? 0) + 1
@@ -245,9 +246,10 @@ export class President {
   }
 
   /**
-   * Called on learning from another priest that `decree` has passed for these numbers. Resigns if this ballot proposed
-   * a different decree for one of them, or presides and has not used one yet. Either means that a higher ballot decided
-   * it. Otherwise our next commit announcement could make voters treat our losing proposal as passed.
+   * Called on learning that `decree` has passed for these numbers, from a fetched decree, a LastVote or a commit index.
+   * Resigns if this ballot proposed a different decree for one of them, or presides and has not used one yet. Either
+   * means that a higher ballot decided it. Otherwise our next commit announcement could make voters treat our losing
+   * proposal as passed.
    */
   private learntFromOthers(decree: Decree, from: number, to: number): void {
     const { inHand } = this
@@ -256,6 +258,7 @@ export class President {
     inHand.inheritedPetitions.takeAll(decree, from, to)
     for (const proposed of inFlight.within(from, to)) {
       if (!sameDecree(proposed.value.decree, decree)) return this.resign('another decree passed than it had proposed')
+      if (proposed.value.isAnonymous) this.abandon(proposed.value)
       inFlight.remove(proposed)
       inHand.clock.progressed()
     }
@@ -270,14 +273,15 @@ export class President {
     const { inHand } = this
     if (inHand === null) return
     this.slips = null
-    for (const { from, value } of this.proposer.inFlight.clear()) {
-      const { tag } = value
-      if (tag !== null && !this.log.hasPassed(from)) this.context.effects.failed.push({ tag, why: 'abandoned' })
-    }
+    for (const { from, value } of this.proposer.inFlight.clear()) if (!this.log.hasPassed(from)) this.abandon(value)
     inHand.inheritedPetitions.abandonAll()
     this.context.sendToAll({ type: 'Failed', ballot: inHand.ballot })
     this.context.notice({ event: 'resigned', ballot: inHand.ballot, why })
     this.onResigned()
+  }
+
+  private abandon({ tag }: Proposal): void {
+    if (tag !== null) this.context.effects.failed.push({ tag, why: 'abandoned' })
   }
 
   // Read-only accessors.

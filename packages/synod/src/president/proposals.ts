@@ -23,6 +23,8 @@ const COPIED_BYTES_PER_MS = 20
 export interface Proposed {
   readonly decree: Decree
   readonly tag: Tag | null
+  /** See `Petition`. */
+  readonly isAnonymous?: boolean
   /** How many consecutive numbers get this decree; default 1. */
   readonly count?: number
 }
@@ -110,9 +112,9 @@ export class Proposer {
     }
     if (this.inFlight.size === 0) inHand.clock.progressed()
     const run = { from, decrees: [] as Decree[] }
-    for (const { decree, tag, count = 1 } of decrees) {
+    for (const { decree, tag, isAnonymous = false, count = 1 } of decrees) {
       const number = from + run.decrees.length
-      const proposal = { decree, roll, quorum: inHand.quorum, voters: 0, tag, begunAt: now }
+      const proposal = { decree, roll, quorum: inHand.quorum, voters: 0, tag, isAnonymous, begunAt: now }
       this.inFlight.add(number, proposal, number + count - 1)
       if (tag !== null) context.effects.proposed.push({ tag, number })
       addDecree(run.decrees, decree, count)
@@ -170,6 +172,7 @@ export interface Proposal {
   voters: SeatSet
   /** Identifies the citizen's petition; null for a no-op or a decree taken over from another president. */
   tag: Tag | null
+  readonly isAnonymous: boolean
   /** When the decree was proposed, monotonic ms. */
   readonly begunAt: number
 }
