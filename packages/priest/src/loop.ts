@@ -415,7 +415,10 @@ export class PriestLoop {
         if (this.isStopped) return
         const isCut = unreadable?.isCut === true
         if (to !== me.name) listener.onPageWanted(to, after, isCut)
-        if (unreadable !== null && !isCut) listener.onUnreadable(unreadable)
+        if (unreadable !== null && !isCut) {
+          listener.onUnreadable(unreadable)
+          this.post({ type: 'Unreadable', number: after + run.decrees.length + 1 })
+        }
         const decrees = run.decrees.slice(0, PAGE_DECREES)
         const page: Message = { type: 'Page', from: run.from, decrees, passedTo: core.passedTo }
         if (to === me.name) return this.post({ type: 'Received', from: me, message: page })

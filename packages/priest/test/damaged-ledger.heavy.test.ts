@@ -67,3 +67,39 @@ test('a priest that cannot read a page logs it once for each decree, and whoever
   void third.start()
   await island.until(() => absent.status.passed >= passed)
 })
+
+test.each(['flipped', 'deleted'])(
+  'a president that alone knows that a decree has passed, and finds it %s, hands over so that B3 recovers it',
+  async (fault) => {
+    const island = await Island.founded('alpha', 'beta', 'gamma')
+    await island.pass(1_500)
+    const { president, follower: voter } = island
+    const absent = island.host(island.names.find((name) => name !== president.name && name !== voter.name) ?? '')
+    const citizen = island.greeting(president.name)
+    const session = await citizen.session()
+    await island.pass(500)
+    absent.kill()
+    await island.pass(500)
+    const put = Buffer.from(JSON.stringify({ op: 'put', key: 'x', value: 'needle' }))
+    const reply = await citizen.reply(
+      citizen.ask({ type: 'petition', session, seq: 1, acked: 0, left: 5_000, body: put }),
+    )
+    expect(reply.type).toBe('answer')
+    voter.kill()
+    await island.pass(2_000)
+
+    const { disk } = president
+    const folder = `island/${president.name}/ledger`
+    const page = `${folder}/${disk.list(folder)?.findLast((name) => name.endsWith('.page'))}`
+    if (fault === 'deleted') disk.wipe(page)
+    else disk.flip(page, Buffer.from(disk.read(page, 0, disk.size(page))).indexOf('needle'), 1)
+    for (const host of [voter, absent]) void host.start()
+    const { applied } = president.status
+    await island.until(() => [voter, absent].every((host) => host.isUp && host.status.applied > applied))
+    expect(president.log.filter((line) => line.includes('cannot read a decree that a majority lacks'))).toHaveLength(1)
+    const reader = island.greeting(absent.name)
+    const get = Buffer.from(JSON.stringify({ op: 'get', key: 'x' }))
+    const read = await reader.reply(reader.ask({ type: 'inquiry', level: 'local', seen: 0, left: 3_000, body: get }))
+    expect(read.type === 'answer' && Buffer.from(read.body).toString()).toContain('needle')
+  },
+)

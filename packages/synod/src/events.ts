@@ -79,6 +79,8 @@ export type Event =
   | { readonly type: 'Synced'; readonly position: number; readonly batch: number; readonly tookMs?: number | undefined }
   /** The caller found that this ledger cannot be trusted, so the priest must never vote with it again. */
   | { readonly type: 'Doubt'; readonly why: string }
+  /** A priest has asked for this passed decree, and the ledger cannot read it. */
+  | { readonly type: 'Unreadable'; readonly number: number }
   /** The law has applied the decrees up to `upTo`. `rolls` lists the roll changes that they made. */
   | {
       readonly type: 'Applied'

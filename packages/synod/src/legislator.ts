@@ -396,6 +396,8 @@ export class LegislatorCore {
         return this.doubt(rollbackReason(event, this.openedAt, this.context.batch))
       case 'Doubt':
         return this.doubt(event.why)
+      case 'Unreadable':
+        return this.office.cannotSupply(event.number)
       case 'PeerLost':
         this.context.linkChanged(event.name, true)
         this.participation.peerLost(event.name)

@@ -253,6 +253,17 @@ export class Office {
     return this.president.inHand?.progress.bestSuccessor(this.context.rolls.current, fitness) ?? null
   }
 
+  /**
+   * Hands over if a majority lacks a passed decree that this priest cannot read. Perhaps no other priest knows that it
+   * has passed, so none can supply it. But that majority can elect a president without this priest's LastVote, and B3
+   * then recovers the decree from their votes.
+   */
+  cannotSupply(number: number): void {
+    const { inHand } = this.president
+    if (inHand?.status === 'presiding' && inHand.progress.isLackedByMajority(number, this.context.rolls.current))
+      this.handOver(this.successor(), 'it cannot read a decree that a majority lacks')
+  }
+
   /** Hands over to a fitter priest once nothing is in flight. Returns whether it did. */
   private handOverIfUnfit(inHand: BallotInHand): boolean {
     const [successor, why] = this.fitterPresident(inHand)

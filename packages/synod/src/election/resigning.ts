@@ -16,14 +16,16 @@ export type ResignReason =
   | 'its disk or its loop stalled'
   | 'no majority answers its beats'
   | 'decrees are under way and none passes'
-  // Another priest should preside: see `whoShouldPreside`. Two cases differ. A president whose law has halted resigns
-  // immediately. A removed president waits up to an election timeout for a ready successor.
+  // Another priest should preside: see `whoShouldPreside`. Three cases differ. A president whose law has halted, or
+  // that cannot supply a decree, resigns immediately. A removed president waits up to an election timeout for a ready
+  // successor.
   | 'it was asked to hand over'
   | 'its law answers nothing'
   | 'its disk is nearly full'
   | 'its disk is much slower than the others'
   | 'it presides only as a last resort'
   | 'it was removed from the roll'
+  | 'it cannot read a decree that a majority lacks'
 
 /**
  * A president hands over if its disk has been slow for `SLOW_FOR_MS` and the others are `QUICKER_FACTOR` times faster.
