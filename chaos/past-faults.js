@@ -1,13 +1,25 @@
 /**
  * Faults that the project once had. `./scripts/test-system past-faults` puts each one back, and sees that a test fails.
  *
+ * @typedef {[file: string, text: string, replacement: string]} Edit the text stands once in its file
+ *
  * @typedef {object} PastFault
  * @property {string} name
  * @property {string} fix the commit that removed it
  * @property {'loses data' | 'wrong answer' | 'other'} harm a false success counts as a wrong answer
- * @property {[file: string, text: string, replacement: string]} edit the text stands once in its file
+ * @property {Edit} edit
+ * @property {Edit[]} [also] further edits, if several rules each prevent the fault
  * @property {[file: string, pattern: string]} test the pattern is for `jest -t`, and also matches the file's source
  */
+
+/** @type {Edit} */
+const UNCOMPARED_DECREE = [
+  'packages/priest/src/requests/writes.ts',
+  'if (!isOwn) return',
+  'if (!isOwn && false) return',
+]
+/** @type {Edit} */
+const UNTOLD_BALLOT = ['packages/synod/src/decrees/decree-log.ts', 'this.onLearnt(value.decree, first, last)', '']
 
 /** @type {readonly PastFault[]} */
 export const PAST_FAULTS = [
@@ -202,5 +214,46 @@ export const PAST_FAULTS = [
     harm: 'loses data',
     edit: ['deploy/kubernetes/restore.sh', 'isSame ? 0 : 1', 'isSame ? 0 : 0'],
     test: ['checks/restore-script.heavy.test.ts', 'the charter of another cluster'],
+  },
+  // A president that stood again gave its client the answer of another decree.
+  {
+    name: 'answer-of-another-decree',
+    fix: '808fe871',
+    harm: 'wrong answer',
+    edit: UNCOMPARED_DECREE,
+    also: [UNTOLD_BALLOT],
+    test: ['packages/priest/test/requests/own-answer.heavy.test.ts', 'the answer of another decree'],
+  },
+  // A request was matched with its decree by the number alone.
+  {
+    name: 'uncompared-decree',
+    fix: '808fe871',
+    harm: 'wrong answer',
+    edit: UNCOMPARED_DECREE,
+    test: ['packages/priest/test/requests/request-table.test.ts', 'whose number went to another decree'],
+  },
+  // A commit index marked votes as passed without telling the priest's own ballot.
+  {
+    name: 'untold-ballot',
+    fix: '808fe871',
+    harm: 'wrong answer',
+    edit: UNTOLD_BALLOT,
+    test: ['packages/synod/test/president/passed-elsewhere.test.ts', 'a commit index that'],
+  },
+  // A backup could get a snapshot from before it began, because all requests for one have the same bytes.
+  {
+    name: 'equal-decree',
+    fix: '808fe871',
+    harm: 'wrong answer',
+    edit: ['packages/priest/src/requests/writes.ts', 'isAnonymous: isAnonymous(request.message)', 'isAnonymous: false'],
+    test: ['packages/priest/test/requests/own-answer.heavy.test.ts', 'a snapshot'],
+  },
+  // A president that could not read a decree stayed in office, and no write passed.
+  {
+    name: 'unreadable-at-president',
+    fix: '387f9c14',
+    harm: 'other',
+    edit: ['packages/synod/src/legislator.ts', 'return this.office.cannotSupply(event.number)', 'return'],
+    test: ['packages/priest/test/damaged-ledger.heavy.test.ts', 'hands over so that B3 recovers it'],
   },
 ]

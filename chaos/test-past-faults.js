@@ -60,13 +60,17 @@ function requirePassingTests() {
 
 /** @param {import('./past-faults.js').PastFault} fault */
 function tryFault(fault) {
-  const [file, text, replacement] = fault.edit
-  const source = readFileSync(join(copy, file), 'utf8')
-  const parts = source.split(text)
-  if (parts.length !== 2) return { suite: '', result: 'not run', why: `${file} must have this text once: ${text}` }
-  writeFileSync(join(copy, file), parts.join(replacement))
+  const edits = [fault.edit, ...(fault.also ?? [])]
+  const sources = new Map(edits.map(([file]) => [file, readFileSync(join(copy, file), 'utf8')]))
+  const edited = new Map(sources)
+  for (const [file, text, replacement] of edits) {
+    const parts = edited.get(file).split(text)
+    if (parts.length !== 2) return { suite: '', result: 'not run', why: `${file} must have this text once: ${text}` }
+    edited.set(file, parts.join(replacement))
+  }
+  for (const [file, source] of edited) writeFileSync(join(copy, file), source)
   const { output, tests } = runTests([fault])
-  writeFileSync(join(copy, file), source)
+  for (const [file, source] of sources) writeFileSync(join(copy, file), source)
 
   const [, suite = ''] = /^ ?(?:PASS|FAIL) +(\S+)/m.exec(output) ?? []
   const [message] = tests.flatMap(({ failureMessages }) => failureMessages)

@@ -4,9 +4,12 @@ import { join } from 'node:path'
 
 /** The rows of chaos/past-faults.js must follow the code and the tests that they name. */
 
+type Edit = readonly [file: string, text: string, replacement: string]
+
 interface PastFault {
   readonly name: string
-  readonly edit: readonly [file: string, text: string, replacement: string]
+  readonly edit: Edit
+  readonly also?: readonly Edit[]
   readonly test: readonly [file: string, pattern: string]
 }
 
@@ -17,10 +20,12 @@ const read = (path: string) => (existsSync(join(ROOT, path)) ? readFileSync(join
 const PRINT = "import('./chaos/past-faults.js').then((table) => console.log(JSON.stringify(table.PAST_FAULTS)))"
 const faults: PastFault[] = JSON.parse(execFileSync(process.execPath, ['-e', PRINT], { cwd: ROOT, encoding: 'utf8' }))
 
-test.each(faults)('the past fault $name can be put back, and its test exists', ({ name, edit, test }) => {
+test.each(faults)('the past fault $name can be put back, and its test exists', ({ name, edit, also = [], test }) => {
   const advice = `Correct the row in chaos/past-faults.js, and run "./scripts/test-system past-faults ${name}".`
   const problems = [
-    read(edit[0]).split(edit[1]).length !== 2 && `${edit[0]} must have "${edit[1]}" exactly once. ${advice}`,
+    ...[edit, ...also].map(
+      ([file, text]) => read(file).split(text).length !== 2 && `${file} must have "${text}" exactly once. ${advice}`,
+    ),
     !new RegExp(test[1]).test(read(test[0])) && `${test[0]} has no test "${test[1]}". ${advice}`,
   ]
   expect(problems.filter(Boolean)).toEqual([])
