@@ -69,6 +69,7 @@ import {
   stoppedFile,
   stopReasonAtEntry,
   stopReasonOf,
+  unwritableLedgerText,
 } from './stopping.js'
 import { hasKeys, memoryOfLaw } from './store/store.js'
 import { citizensUrls, knownPeers, peersWithHistory } from './told-addresses.js'
@@ -518,8 +519,7 @@ export class Priest {
       this.member?.loop.onSynced(position, batch, tookMs / syncs)
       godClient.onSynced(position)
     }
-    ledger.onFailed = (error) =>
-      this.fail(EXIT_LEDGER, 'LEDGER_FAILED', `the ledger cannot be written: ${error.message}`)
+    ledger.onFailed = (error) => this.fail(EXIT_LEDGER, 'LEDGER_FAILED', unwritableLedgerText(error))
     messenger.setPresent(this.present)
     this.state = 'open'
     godClient.begin()

@@ -44,6 +44,16 @@ export function stopReasonAtEntry(error: unknown): StopReason | null {
   return isWrongUse || isTemporaryError(error) ? null : stopReasonOf(asErrno(error))
 }
 
+/**
+ * Describes a failed write or fsync of the ledger. After an I/O error, the file system may be read-only, so that the
+ * ledger could not record the failure. Only a reboot then explains its torn last batch to the next start.
+ */
+export function unwritableLedgerText(error: NodeJS.ErrnoException): string {
+  const text = `the ledger cannot be written: ${error.message}`
+  if (error.code !== 'EIO' && error.code !== 'EROFS') return text
+  return `${text}; reboot this machine before you start the priest again, since after a mere remount it may lose its vote`
+}
+
 /** Returns the stack traces of an error and its causes, which include any exception from a user-defined law. */
 function withCauses({ stack, message, cause }: Error): string {
   const text = stack ?? message

@@ -1,4 +1,5 @@
-import { readLedger } from '@paxon/ledger'
+import { readLedger, type SimulatedDisk } from '@paxon/ledger'
+import { citizenOf, settled } from '../../../testing/citizen/citizen.js'
 import { Island } from '../../../testing/priest/island.js'
 
 test('one damaged batch in an old page: exactly the decrees in it are learnt again, and none of those in later pages', async () => {
@@ -103,3 +104,41 @@ test.each(['flipped', 'deleted'])(
     expect(read.type === 'answer' && Buffer.from(read.body).toString()).toContain('needle')
   },
 )
+
+test('a priest whose newest ledger file is lost does not vote, so no read misses an acknowledged put', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const { hub, president, follower } = island
+  const third = island.host(island.names.find((name) => name !== president.name && name !== follower.name) ?? '')
+  const links = [president, follower].flatMap(({ name }) => [[name, third.name] as const, [third.name, name] as const])
+  for (const [from, to] of links) hub.cut(from, to)
+  follower.kill()
+  void follower.start()
+  await settled(island, citizenOf(island, [president.name]).put('colour', 'blue'))
+  for (const host of [president, follower]) host.kill()
+  for (const [from, to] of links) {
+    hub.reset(from, to)
+    hub.mend(from, to)
+  }
+  const folder = `island/${follower.name}/ledger`
+  follower.disk.wipe(`${folder}/${follower.disk.list(folder)?.findLast((name) => name.endsWith('.page'))}`)
+  void follower.start()
+  await island.pass(5_000)
+  const read = () => settled(island, citizenOf(island, [third.name]).get('colour'), 60_000)
+  await expect(read()).rejects.toMatchObject({ outcome: 'none' })
+  void president.start()
+  await island.until(() => follower.status.state === 'legislator')
+  expect((await read()).value).toBe('blue')
+})
+
+test('a priest that stops after a failed sync says to reboot, but not after a full disk', async () => {
+  const whyStopped = async (harm: (disk: SimulatedDisk) => void) => {
+    const island = await Island.founded('alpha')
+    const alpha = island.host('alpha')
+    harm(alpha.disk)
+    island.greeting('alpha').ask({ type: 'session', left: 5_000 })
+    await island.until(() => alpha.end !== null)
+    return alpha.note.read()?.why
+  }
+  expect(await whyStopped((disk) => disk.failNextSync())).toMatch(/EIO.*reboot/)
+  expect(await whyStopped((disk) => Object.assign(disk, { capacityBytes: -Infinity }))).toMatch(/ENOSPC(?!.*reboot)/)
+})

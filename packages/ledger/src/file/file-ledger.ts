@@ -13,6 +13,7 @@ import { applyBatch, type DecreeIndex, type DecreeRange, readDecrees } from './d
 import {
   FileOperationQueue,
   makePage,
+  markFollowed,
   type NewPage,
   type OpenPage,
   type Owner,
@@ -56,7 +57,7 @@ export interface FileLedgerOptions {
  *     idle ── flush, it does not fit ──▶ awaiting page ──▶ making page ── synced ──▶ idle
  *     any of these ── a write or sync fails ──▶ failed
  *     idle or failed ── close() was called ──▶ closing ──▶ closed
- *     making page ── abandon() ──▶ abandoning ── the page has its name ──▶ abandoned
+ *     making page ── abandon() ──▶ abandoning ── the step in flight ends ──▶ abandoned
  *     any other but closed ── abandon() ──▶ abandoned
  */
 type Stage =
@@ -66,7 +67,7 @@ type Stage =
   | { readonly kind: 'writing'; readonly since: number; readonly seal: Seal }
   /** The page is full, and the file for the next one is not preallocated yet. */
   | { readonly kind: 'awaiting page'; readonly since: number }
-  /** The next page is being written with the batch in it, and is about to be renamed into place. */
+  /** The next page is being written with the batch in it and renamed into place, or the current one is being marked. */
   | { readonly kind: 'making page'; readonly since: number }
   /**
    * A write or fsync failed, and nothing more is written. We must not retry: a second fsync could report success
@@ -76,7 +77,7 @@ type Stage =
   /** Nothing more is written. The files are closed after the last operation on them, and then the lock is released. */
   | { readonly kind: 'closing' }
   | { readonly kind: 'closed' }
-  /** `abandon` was called while a page was being created. The lock is held until the page is renamed into place. */
+  /** `abandon` was called while a page was being created. The lock is held until its file operations have ended. */
   | { readonly kind: 'abandoning' }
   | { readonly kind: 'abandoned' }
 
@@ -347,15 +348,23 @@ export class FileLedger implements Ledger {
       makePage(disk, folder, file, contents, (error, made) => {
         if (this.stage.kind === 'abandoning') this.releaseAfterPage(made)
         else if (made === null) this.fail(asErrno(error))
-        else this.goOnIn(made, owner.kept, batch, position)
+        else this.leavePageFor(made, () => this.goOnIn(made, owner.kept, batch, position))
       })
     })
   }
 
+  /** Marks the current page as followed by `next`. That closes its file, so `pageFile` moves on at once. */
+  private leavePageFor(next: NewPage, then: () => void): void {
+    this.pageFile = new PageFile(next.file)
+    markFollowed(this.page.file, (error) => {
+      if (this.stage.kind === 'abandoning') this.release('abandoned')
+      else if (error === null) then()
+      else this.fail(error)
+    })
+  }
+
   private goOnIn(made: NewPage, kept: Kept | null, batch: Batch, position: number): void {
-    this.pageFile.close()
     this.page = made
-    this.pageFile = new PageFile(made.file)
     this.pageSizes.set(made.page, made.size)
     this.advance(batch, made.batchFrom, made.link)
     if (kept !== null) this.removeCutPages(kept)
@@ -435,7 +444,7 @@ export class FileLedger implements Ledger {
     const since = this.syncingSince
     if (since === null) return
     invariant(position <= this.acceptedTo, 'a record that was ignored is never reported as synced')
-    const syncs = this.stage.kind === 'making page' ? 2 : 1
+    const syncs = this.stage.kind === 'making page' ? 3 : 1
     this.stage = { kind: 'idle' }
     this.syncedHeldTo = heldToOf(this.state)
     this.onSynced(position, this.link.batch, this.options.now() - since, syncs)

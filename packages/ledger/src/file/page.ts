@@ -132,6 +132,17 @@ export function encodeSeal({ batch, chain, from, end, zeros, boot }: Seal): Buff
  */
 export const sealOffset = (batch: number): number => BLOCK_BYTES * (1 + (batch % 2))
 
+/**
+ * The sector with which a page records that a later page exists. Without it, a ledger that has lost its newest page
+ * would look whole, and vote without the promises in that page.
+ *
+ * The mark needs no format of its own, since releases before 0.14.0 never read this sector. It shares a block with a
+ * seal, which no longer matters once the next page exists. So a power loss that garbles the block does no harm.
+ */
+export const FOLLOWED_OFFSET = BLOCK_BYTES + SECTOR_BYTES
+export const FOLLOWED_MARK = Buffer.alloc(SECTOR_BYTES)
+writeFrame(FOLLOWED_MARK, 0, '{"followed":true}')
+
 /** Decodes the seal at `offset`, or returns null if it is missing or damaged. */
 export function readSeal(page: Buffer, offset: number): Seal | null {
   const frame = frameAt(page, offset, Math.min(page.length, offset + SECTOR_BYTES))

@@ -22,6 +22,10 @@ export const archiveOf = (folder: string, before: number, birth: string): Archiv
   before,
 })
 
+/** Whether `pages` is the folder with an archive's pages. */
+export const isInArchive = (disk: Disk, pages: string): boolean =>
+  /(^|[\\/])before-\d+-[0-9a-f]+[\\/]+ledger$/.test(disk.absolute(pages))
+
 /** The archives in a priest's folder, the oldest first. */
 export const archivesIn = (disk: Disk, folder: string): Archive[] =>
   (disk.list(`${folder}/archive`) ?? [])

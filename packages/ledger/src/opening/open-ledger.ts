@@ -1,8 +1,10 @@
 import type { DurableState, Identity, Name } from '@paxon/synod'
 import { ParliamentError } from '@paxon/wire'
 import {
+  asBuffer,
   asErrno,
   type Disk,
+  type DiskFile,
   errorCode,
   isDiskFullError,
   isFileError,
@@ -14,13 +16,14 @@ import { applyBatch } from '../file/decree-index.js'
 import { FileLedger } from '../file/file-ledger.js'
 import {
   makePage,
+  markFollowed,
   type NewPage,
   preallocatedPath,
   preallocateNow,
   publishPage,
   removePreallocatedFile,
 } from '../file/next-page.js'
-import { pageName } from '../file/page.js'
+import { FOLLOWED_MARK, FOLLOWED_OFFSET, pageName } from '../file/page.js'
 import { snapshotFileOf } from '../snapshots/snapshot-file.js'
 import { archiveOf } from './archives.js'
 import { foldersIn, type Opening, readOpening } from './opening-cases.js'
@@ -93,6 +96,8 @@ class LedgerOpening {
   private readonly folder: string
   private readonly snapshotsFolder: string
   private unlock: (() => void) | null = null
+  /** The fresh page's open file, once that page is durable. */
+  private freshFile: DiskFile | null = null
 
   constructor(options: OpenOptions, done: (result: OpenResult) => void) {
     this.options = options
@@ -191,13 +196,26 @@ class LedgerOpening {
     const { disk, pageBytes = PAGE_BYTES } = this.options
     const preallocated = preallocateNow(disk, this.folder, Math.min(FIRST_PAGE_BYTES, pageBytes))
     makePage(disk, this.folder, preallocated, opening, (error, made) => {
-      if (made === null) this.fail(error)
-      else
-        this.tidyUp(opening, (refused) => {
-          if (refused === null) return this.finish(opening, made)
-          made.file.close()
-          this.fail(refused)
-        })
+      if (made === null) return this.fail(error)
+      this.freshFile = made.file
+      this.markPages(opening.pagesToMark, () =>
+        this.tidyUp(opening, (refused) => (refused === null ? this.finish(opening, made) : this.fail(refused))),
+      )
+    })
+  }
+
+  private markPages([page, ...rest]: readonly number[], then: () => void): void {
+    if (page === undefined) return then()
+    const { disk } = this.options
+    const path = `${this.folder}/${pageName(page)}`
+    const next = () => this.markPages(rest, then)
+    this.attempt(() => {
+      const file = reopenIfAllowed(disk, path)
+      if (file !== null) return markFollowed(file, (error) => (error === null ? next() : this.fail(error)))
+      // The page is write-protected, for example since root has copied it here. Replace it with a marked copy.
+      const bytes = asBuffer(disk.read(path, 0, disk.size(path)))
+      FOLLOWED_MARK.copy(bytes, FOLLOWED_OFFSET)
+      this.writePage(this.folder, { page, bytes }, next)
     })
   }
 
@@ -299,6 +317,7 @@ class LedgerOpening {
   }
 
   private fail(cause: unknown): void {
+    this.freshFile?.close()
     // A `ParliamentError` can mean that the folder belongs to another priest, so leave its files untouched in that
     // case.
     if (this.unlock !== null && !(cause instanceof ParliamentError))
@@ -311,6 +330,16 @@ class LedgerOpening {
             cause,
           })
     this.done({ ok: false, error })
+  }
+}
+
+/** Opens a file for writing. Returns null if its permissions forbid that. */
+function reopenIfAllowed(disk: Disk, path: string): DiskFile | null {
+  try {
+    return disk.reopen(path)
+  } catch (error) {
+    if (errorCode(error) === 'EACCES') return null
+    throw error
   }
 }
 

@@ -59,6 +59,8 @@ export interface Opening {
    * OS cache.
    */
   readonly pagesToRewrite: readonly IntactPage[]
+  /** Pages to mark as followed by another once the fresh page is durable. */
+  readonly pagesToMark: readonly number[]
   /** Pages of an untrusted ledger, to be moved into their own folder once the fresh page is durable. */
   readonly doubted: readonly number[]
   /** Truncated pages, to be removed once the fresh page is durable. */
@@ -117,6 +119,7 @@ export function* readOpening(
   refuseForeign(folder, found, opener.name)
   const anew = (begun: Begun): Opening => ({
     ...begun,
+    pagesToMark: [],
     cutPages: [],
     pageSizes: new Map(),
     // The ledger has a new birth (storage id), so any snapshots found belong to an earlier ledger.
@@ -139,7 +142,10 @@ export function* readOpening(
 }
 
 /** The plan for a ledger that starts empty: `Opening` without the fields about existing pages and snapshots. */
-type Begun = Omit<Opening, 'cutPages' | 'pageSizes' | 'snapshots' | 'chosen' | 'goesOnFromSnapshot' | 'sharedPages'>
+type Begun = Omit<
+  Opening,
+  'pagesToMark' | 'cutPages' | 'pageSizes' | 'snapshots' | 'chosen' | 'goesOnFromSnapshot' | 'sharedPages'
+>
 
 const PAGES_GONE = 'pages were put aside here, and those that took their place are gone'
 
@@ -223,6 +229,7 @@ function continued(
     batch: last.batch,
     page,
     pagesToRewrite: pagesToRewrite.filter((old) => !isCut(old)),
+    pagesToMark: pagesToMarkBefore(page, found),
     doubted: found.doubtedPages.map((doubted) => doubted.page),
     cutPages: [...found.cutPages, ...found.currentPages.filter(isCut)].map((old) => old.page),
     pageSizes: new Map(
@@ -235,6 +242,16 @@ function continued(
     // just the first: there may be any number of others, with only later decrees.
     sharedPages: leavesDecrees ? staying.slice(0, whole.writtenTo < chosen.number ? undefined : 1) : null,
   }
+}
+
+/**
+ * Returns the pages before `freshPage` that may lack a durable mark. An earlier release marked none, and the mark of
+ * the page just before may exist only in the OS cache. Truncated pages count too, since a power loss can undo their
+ * removal.
+ */
+function pagesToMarkBefore(freshPage: number, { cutPages, currentPages }: LedgerFolder): number[] {
+  const older = [...cutPages, ...currentPages].filter(({ page, isMarked }) => page < freshPage && isMarked !== null)
+  return older.filter((each) => !each.isMarked || each === older.at(-1)).map(({ page }) => page)
 }
 
 /**
@@ -295,7 +312,10 @@ const withSeatedIncarnation = (me: Identity, { incarnation }: DurableState): Ide
 
 /** Returns the reason why the pages, even if each is intact, do not form one ledger. Null if they do form one. */
 export const doubtOfPages = (found: LedgerFolder, lastHeader: Header): string | null =>
-  newestPagesGone(found, lastHeader) ?? mixedBirths(found, lastHeader)
+  newestPagesGone(found, lastHeader) ?? nextPageGone(found) ?? mixedBirths(found, lastHeader)
+
+const nextPageGone = ({ lostPage }: LedgerFolder): string | null =>
+  lostPage === null ? null : `${pageName(lostPage)} is missing, and any page after it`
 
 /**
  * Detects that only pages of an earlier, discarded ledger are left: a crash interrupted moving them aside, and the

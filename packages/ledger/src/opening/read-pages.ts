@@ -10,6 +10,8 @@ import { applyBatch, DecreeIndex } from '../file/decree-index.js'
 import {
   BLOCK_BYTES,
   BODY_FROM,
+  FOLLOWED_MARK,
+  FOLLOWED_OFFSET,
   type Header,
   type Kept,
   pageName,
@@ -17,6 +19,7 @@ import {
   readHeader,
   type Seal,
 } from '../file/page.js'
+import { isInArchive } from './archives.js'
 import {
   type BatchesRead,
   isFailedSyncNoted,
@@ -261,6 +264,11 @@ export interface PageSummary {
   readonly header: Header | null
   /** The error message if the operating system refused to read the file; otherwise null. */
   readonly refusal: string | null
+  /**
+   * Whether the page has the {@link FOLLOWED_MARK}. Null if its header or that sector is unreadable; such a page needs
+   * no mark, since it could not pass for an intact last page.
+   */
+  readonly isMarked: boolean | null
 }
 
 /** The pages in the folder of a ledger. */
@@ -280,6 +288,8 @@ export interface LedgerFolder {
    * or 0 if there are none.
    */
   readonly lastBirthAt: number
+  /** The number of the page that followed the last of `pages` and is gone; null if none is known to be. */
+  readonly lostPage: number | null
   /** A page number that was never used, not even in a `doubted-N` folder. */
   readonly nextPage: number
 }
@@ -320,6 +330,7 @@ export function* readPageHeaders(
   const lastHeader = pages.findLast(({ header }) => header !== null)?.header ?? null
   const since = lastHeader?.since ?? 0
   const keptFrom = Math.max(since, lastHeader?.kept?.page ?? 0)
+  const lostPage = pageLostAfter(disk, folder, pages.at(-1))
   return {
     pages,
     lastHeader,
@@ -327,15 +338,26 @@ export function* readPageHeaders(
     cutPages: pages.filter(({ page }) => page >= since && page < keptFrom),
     doubtedPages: pages.filter(({ page }) => page < since),
     lastBirthAt,
-    nextPage: Math.max(lastBirthAt, pages.at(-1)?.page ?? 0) + 1,
+    lostPage,
+    nextPage: Math.max(lastBirthAt, lostPage ?? pages.at(-1)?.page ?? 0) + 1,
   }
+}
+
+/** Returns the number of the page after `last`, if `last` is marked as followed and no later page exists. */
+function pageLostAfter(disk: Disk, folder: string, last: PageSummary | undefined): number | null {
+  // An archive's last page is followed by a page of the live ledger.
+  if (last?.isMarked !== true || isInArchive(disk, folder)) return null
+  // List the folder again, since a running priest may have begun a page meanwhile. That page got its name before the
+  // mark was written.
+  const isFollowed = (disk.list(folder) ?? []).some((name) => (pageNumber(name) ?? 0) > last.page)
+  return isFollowed ? null : last.page + 1
 }
 
 function summarizePage(disk: Disk, folder: string, page: number, latestFormat: number): PageSummary {
   const path = `${folder}/${pageName(page)}`
   const size = disk.size(path)
   const header = readHeader(readSkippingBadSectors(disk, path, 0, BLOCK_BYTES))
-  if (header === null) return { page, size, header, refusal: null }
+  if (header === null) return { page, size, header, refusal: null, isMarked: null }
   if (header.format > latestFormat)
     throw new ParliamentError(
       'USAGE',
@@ -346,7 +368,14 @@ function summarizePage(disk: Disk, folder: string, page: number, latestFormat: n
     isIntactCheckpoint(header, checkpoint) &&
     header.page === page &&
     nullIfMalformed(() => readCheckpoint(checkpoint)) !== null
-  return { page, size, header: isReadable ? header : null, refusal: null }
+  const mark = isReadable ? readOrNull(disk, path, FOLLOWED_OFFSET, FOLLOWED_MARK.length) : null
+  return {
+    page,
+    size,
+    header: isReadable ? header : null,
+    refusal: null,
+    isMarked: mark?.equals(FOLLOWED_MARK) ?? null,
+  }
 }
 
 function summarizeIfAllowed(disk: Disk, folder: string, page: number, latestFormat: number): PageSummary {
@@ -354,7 +383,7 @@ function summarizeIfAllowed(disk: Disk, folder: string, page: number, latestForm
     return summarizePage(disk, folder, page, latestFormat)
   } catch (error) {
     if (!isFileError(error)) throw error
-    return { page, size: 0, header: null, refusal: asErrno(error).message }
+    return { page, size: 0, header: null, refusal: asErrno(error).message, isMarked: null }
   }
 }
 

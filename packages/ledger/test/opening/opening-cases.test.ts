@@ -1,5 +1,6 @@
 import { nameOf } from '@paxon/synod'
 import type { ParliamentError } from '@paxon/wire'
+import { FOLLOWED_MARK, FOLLOWED_OFFSET } from '../../src/file/page.js'
 import { readLedger } from '../../src/index.js'
 import {
   ALPHA,
@@ -520,8 +521,9 @@ test.each<[string, (machine: Machine) => void]>([
 ])('it has a new number where %s', (_, harm) => {
   const machine = startedAgain()
   harm(machine)
-  const before = machine.bytes(2)
+  const marked = machine.bytes(2)
+  FOLLOWED_MARK.copy(marked, FOLLOWED_OFFSET)
   expect(machine.open().opened.case).not.toBe('in doubt')
-  expect(machine.bytes(2).equals(before)).toBe(true)
+  expect(machine.bytes(2).equals(marked)).toBe(true)
   expect(pagesOf(machine)).toContain('00000003.page')
 })
