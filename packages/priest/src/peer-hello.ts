@@ -59,6 +59,10 @@ export function helloOf({
 }
 
 export interface CheckFacts {
+  /**
+   * This priest's founding, even if it is not synced yet. A connection is checked only at its handshake, so a peer of
+   * another parliament that was accepted during that sync would stay, and get this priest's votes.
+   */
   readonly founding: Founding | null
   /** Whether this identity is a voting member of the roll. */
   readonly isSeated: (who: Identity) => boolean

@@ -709,7 +709,7 @@ export class Priest {
 
   private checkFacts({ godClient }: Parts): CheckFacts {
     return {
-      founding: godClient.founding,
+      founding: godClient.writtenFounding,
       isSeated: (who) => this.member?.core.isSeated(who) === true,
       hasVotedAgainst: (founding) => godClient.hasVotedAgainst(founding),
       law: this.law,

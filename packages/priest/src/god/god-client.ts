@@ -189,6 +189,11 @@ export class GodClient {
     return this.durableState.founding !== null
   }
 
+  /** The founding in the ledger, synced or not. */
+  get writtenFounding(): Founding | null {
+    return this.durableState.founding
+  }
+
   /** Null until the ledger holds the founding, synced. */
   get founding(): Founding | null {
     return this.hasEntered ? this.durableState.founding : null

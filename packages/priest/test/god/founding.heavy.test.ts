@@ -1,3 +1,4 @@
+import { citizenOf, settled } from '../../../../testing/citizen/citizen.js'
 import type { Host } from '../../../../testing/priest/host.js'
 import { Island } from '../../../../testing/priest/island.js'
 import { TestGod } from '../../../../testing/priest/test-god.js'
@@ -253,4 +254,35 @@ test('a god with two addresses does not take the place of another god: whichever
     gods.set(host, start(host))
   }
   await island.until(() => [...gods.values()].every(({ isFounded }) => isFounded))
+})
+
+test('a priest whose founding is not yet synced refuses the peers of another parliament', async () => {
+  const island = await Island.founded('alpha', 'beta', 'gamma')
+  const [gamma, delta, epsilon] = [island.host('gamma'), island.host('delta'), island.host('epsilon')]
+  const first = ['alpha', 'beta']
+  const putAt = (name: string) => settled(island, citizenOf(island, [name]).put('colour', name))
+  gamma.kill()
+  gamma.wipe()
+  for (const name of first) island.hub.cut(name, 'gamma')
+  await island.pass(3_000)
+  for (let decrees = 0; decrees < 8; decrees++) await putAt('alpha')
+  const god = new TestGod(island, [gamma.name, delta.name, epsilon.name], null, 64, 'sinai')
+  god.withhold = (_, { type }) => type === 'FoundingSuccess'
+  for (const host of [gamma, delta, epsilon]) void host.start({ god: [SINAI] })
+  await island.until(() => god.isFounded)
+  // The first parliament keeps dialling gamma, also during the slow sync of the second founding.
+  for (const name of first) island.hub.mend(name, 'gamma')
+  await island.pass(3_000)
+  gamma.syncMs = () => 1_500
+  god.withhold = () => false
+  await island.pass(200)
+  gamma.syncMs = () => 1
+  await island.pass(5_000)
+  expect(gamma.status.parliament).toBe(parliamentOf(god))
+
+  await putAt('delta')
+  await putAt('alpha')
+  await island.pass(5_000)
+  for (const name of ['gamma', 'delta'])
+    expect((await settled(island, citizenOf(island, [name]).get('colour'))).value).toBe('delta')
 })
