@@ -95,7 +95,7 @@ export class Delivery {
   }
 
   /**
-   * Must be called after each flush of the send queue. Pings are sent only here: one sent earlier could overtake queued
+   * Must be called after each flush of the send queue. A send queue pings only here: a ping sent earlier could overtake queued
    * data, and its pong would falsely confirm that data.
    */
   flushed(bytes: number): void {
@@ -107,7 +107,14 @@ export class Delivery {
     const since = unpinged.bytes < RECEIPT_BYTES ? Math.max(this.pingedAt, this.lastPayloadAt) : this.pingedAt
     const isDue = unpinged.payloadAt !== null && options.clock.now() - since >= PING_MS_MIN
     if (!isDue && (unpinged.bytes === 0 || this.cancelCheck !== null)) return
-    this.pinged = unpinged
+    this.ping()
+  }
+
+  /** Sends a ping, unless one is still unanswered. */
+  ping(): void {
+    const { options } = this
+    if (this.pinged !== null) return
+    this.pinged = this.unpinged
     this.pingedAt = options.clock.now()
     this.unpinged = { bytes: 0, payloadAt: null }
     this.checksInVain = 0

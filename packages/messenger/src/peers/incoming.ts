@@ -14,7 +14,7 @@ import {
 } from '@paxon/wire'
 import type { Clock } from '../clocks.js'
 import type { CloseReason, Connection, Door } from '../network.js'
-import { Arrival, RECEIPTS_VERSION } from './delivery.js'
+import { Arrival, Delivery, RECEIPTS_VERSION } from './delivery.js'
 import { type Fault, isFault } from './faults.js'
 import type { MessengerLimits } from './limits.js'
 
@@ -60,6 +60,8 @@ export class IncomingPeers implements Door {
   /** Connections still awaiting the peer's hello, each with a function that cancels its timeout. */
   private readonly greeting = new Map<Connection, () => void>()
   private readonly peers = new Map<Name, IncomingPeer>()
+  /** The pings of {@link checkAlive}, by connection. */
+  private readonly probes = new Map<Connection, Delivery>()
   /** The reason with which every new connection is closed; null while connections are accepted. */
   private shutFor: CloseReason | null = null
 
@@ -135,6 +137,34 @@ export class IncomingPeers implements Door {
     }
   }
 
+  /**
+   * Pings the peer with this name, and ends its connection if nothing arrives for `silentMs`. Nothing else tests an
+   * incoming connection, so that of a vanished machine would stay open for minutes, and keep its successor out.
+   */
+  checkAlive(name: Name): void {
+    const peer = this.peers.get(name)
+    if (peer !== undefined) (this.probes.get(peer.connection) ?? this.beginProbe(peer)).ping()
+  }
+
+  private beginProbe({ identity: { name }, connection, arrival }: IncomingPeer): Delivery {
+    const { clock, limits } = this.options
+    const onDead = (reason: CloseReason): void => {
+      this.peers.delete(name)
+      this.release(connection)
+      connection.terminate()
+      this.fault(connection, name, 'us', reason)
+    }
+    const probe = new Delivery({ clock, silentMs: limits.silentMs, sendsReceipts: true, connection, onDead })
+    connection.onPong = () => probe.onPong()
+    connection.onBytes = (bytes, isMidFrame) => {
+      arrival.onBytes(bytes, isMidFrame)
+      // The pong may be queued behind a long transfer, so any bytes show that the peer is alive.
+      probe.onReceipt()
+    }
+    this.probes.set(connection, probe)
+    return probe
+  }
+
   private receiveHello(connection: Connection, frame: Uint8Array): void {
     const hello = tryDecode(decodeHello, frame)
     if (hello instanceof BadFrame) {
@@ -163,6 +193,7 @@ export class IncomingPeers implements Door {
     connection.onFrame = (next) => this.receiveFrame(identity, connection, next)
     connection.onClose = (reason) => {
       this.peers.delete(name)
+      this.release(connection)
       if (isFault(reason)) this.fault(connection, name, 'them', reason)
     }
     connection.send(encodeHello(this.options.hello()))
@@ -207,8 +238,15 @@ export class IncomingPeers implements Door {
   }
 
   private close(connection: Connection, reason: CloseReason): void {
-    connection.onClose = () => {}
+    this.release(connection)
     connection.close(reason.code, reason.reason)
+  }
+
+  /** Stops watching a connection that is ending. */
+  private release(connection: Connection): void {
+    connection.onClose = () => {}
+    this.probes.get(connection)?.stop()
+    this.probes.delete(connection)
   }
 
   private fault(connection: Connection, peer: Name | null, by: Fault['by'], reason: CloseReason): void {

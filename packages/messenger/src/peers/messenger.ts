@@ -22,7 +22,7 @@ export interface MessengerOptions {
   /**
    * Returns the reason to reject a peer's hello (handshake), or null to accept it. `heard` is the peer that is already
    * connected under the same name, if any. If the two differ in `birth` (storage id), they are two processes with one
-   * name, and accepting the hello disconnects `heard`.
+   * name, and accepting the hello disconnects `heard`. After a rejection, `heard` stays only if it answers a ping.
    */
   readonly refusalOf: (hello: PeerHello, heard: Identity | null) => CloseReason | null
   /** Called after a handshake: this priest can then send to the peer (`out`), or receive from it (`in`). */
@@ -217,7 +217,10 @@ export class Messenger {
 
   private refusalOf(hello: PeerHello): CloseReason | null {
     const { refusalOf: judge } = this.options
-    return helloRefusal(hello, this.options.hello()) ?? judge(hello, this.incoming.identityOf(hello.name))
+    const heard = this.incoming.identityOf(hello.name)
+    const refusal = helloRefusal(hello, this.options.hello()) ?? judge(hello, heard)
+    if (refusal !== null && heard !== null && heard.birth !== hello.birth) this.incoming.checkAlive(hello.name)
+    return refusal
   }
 
   private metIncoming(hello: PeerHello): void {

@@ -163,6 +163,51 @@ describe('handshake', () => {
     expect(alpha.frames.map(({ from }) => from)).toEqual([{ name: BETA, incarnation: 1, birth: OTHER_BIRTH }])
   })
 
+  describe('a connection for whose sake a second process is refused', () => {
+    function withRival() {
+      const network = new TestNetwork()
+      const alpha = network.priest(ALPHA, {
+        refusalOf: (hello, heard) =>
+          heard !== null && heard.birth !== hello.birth ? { code: CLOSE.WRONG_PARLIAMENT, reason: 'taken' } : null,
+      })
+      const first = network.rawPeer(ALPHA, 'first')
+      first.sendHello(helloOf(BETA))
+      network.settle()
+      const rival = network.priest(BETA)
+      rival.hello = helloOf(BETA, { birth: OTHER_BIRTH })
+      return { network, alpha, first, rival }
+    }
+
+    test.each(['dials', 'is dialled'])('is ended if its machine is gone, and the second process %s', (how) => {
+      const { network, alpha, rival } = withRival()
+      network.hub.blackhole('first', ALPHA)
+      const [dialler, dialled] = how === 'dials' ? [rival, ALPHA] : [alpha, BETA]
+      dialler.setAddresses(dialled)
+      network.advance(2_900)
+      expect(dialler.messenger.isConnected(dialled)).toBe(false)
+      network.advance(1_000)
+      expect(dialler.messenger.isConnected(dialled)).toBe(true)
+    })
+
+    test('stays while its process lives, although that sends nothing', () => {
+      const { network, alpha, first, rival } = withRival()
+      rival.setAddresses(ALPHA)
+      network.advance(60_000)
+      expect([first.closed, alpha.news]).toEqual([null, ['met beta in']])
+    })
+
+    test('stays while bytes arrive, behind which its pong may be waiting', () => {
+      const { network, alpha, first, rival } = withRival()
+      network.hub.cut(ALPHA, 'first')
+      rival.setAddresses(ALPHA)
+      for (let second = 0; second < 10; second++) {
+        first.connection.send(encodePeerFrame({ messages: [ask(second)], forwarded: [] }))
+        network.advance(1_000)
+      }
+      expect([alpha.received.length, alpha.news]).toEqual([10, ['met beta in']])
+    })
+  })
+
   test('a newer connection of the same priest replaces the older one', () => {
     const network = new TestNetwork()
     const alpha = network.priest(ALPHA)
