@@ -147,7 +147,6 @@ export class OwnLock implements HeldLock {
   readonly #place: Place
   #endLimit: (() => void) | null = null
   readonly #release: () => Promise<boolean>
-  #released: Promise<boolean> | null = null
 
   /** Defines `signal` on each instance instead of the prototype, so that `{ ...held }` copies it. */
   static readonly #SIGNAL = {
@@ -157,6 +156,7 @@ export class OwnLock implements HeldLock {
     },
   }
 
+  /** @param release may be called repeatedly, and releases only once */
   constructor(place: Place, token: number, release: () => Promise<boolean>) {
     this.name = place.name
     this.token = token
@@ -202,8 +202,7 @@ export class OwnLock implements HeldLock {
 
   release(): Promise<boolean> {
     this.#endLimit?.()
-    this.#released ??= this.#release()
-    return this.#released
+    return this.#release()
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -141,8 +141,7 @@ export class LockTaker {
     if (place.token === null && waits) await this.#wait(place, giveUpAt - this.#clock.now(), signal)
     // Check that the lease is still alive. This process may have been paused for longer than the TTL since the grant.
     this.#leases.check(lease)
-    const release = () =>
-      this.#release(shared, place, Math.min(this.#calls.deadlineMs(limits.deadlineMs), this.#calls.times().deadlineMs))
+    const release = this.#releaseOnce(shared, place, limits)
     const { token } = place
     if (token !== null && !place.isLost && !signal?.aborted) {
       const held = new OwnLock(place, token, release)
@@ -214,10 +213,24 @@ export class LockTaker {
     }
   }
 
+  /** Returns a function that releases `place`. Only its first call sends an unlock: another could end a later hold. */
+  #releaseOnce(shared: SharedLease, place: Place, { deadlineMs }: CallOptions): () => Promise<boolean> {
+    let released: Promise<boolean> | null = null
+    return () => {
+      // After a process pause, the lease may have expired before its timer could fire. This check runs abort listeners,
+      // which may release this very lock, so `released` is read again after it.
+      if (released === null) this.#leases.check(place.lease)
+      released ??= this.#release(
+        shared,
+        place,
+        Math.min(this.#calls.deadlineMs(deadlineMs), this.#calls.times().deadlineMs),
+      )
+      return released
+    }
+  }
+
   async #release(shared: SharedLease, place: Place, deadlineMs: number): Promise<boolean> {
     const { name, lease } = place
-    // After a process pause, the lease may have expired before its timer could fire.
-    this.#leases.check(lease)
     const wasHeld = !place.isLost
     place.isLeaving = true
     // Wait for the answer no longer than the lease has left.
