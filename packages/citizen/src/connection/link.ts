@@ -108,7 +108,7 @@ export class Link implements PriestConnectionOwner {
   #state: State = { is: 'no priest', previous: null }
   /**
    * Whether the link has left a silent priest, and has had no answer since. If the new priest is silent too, all
-   * priests are probably overloaded, so the link does not switch again.
+   * priests are probably overloaded, so the link does not switch again, unless nothing else would end its wait.
    */
   #hasLeftSilent = false
   #nextSwitchAt = Number.NEGATIVE_INFINITY
@@ -333,7 +333,9 @@ export class Link implements PriestConnectionOwner {
   #silent(connection: PriestConnection): void {
     const why = lateError(connection.url)
     if (connection === this.current) {
-      if (!this.#hasLeftSilent) this.#hasLeftSilent = this.#switchFrom(connection, why.code, false)
+      // Where the link does not switch, a call that times out drops the priest. But no call is sent into a full buffer.
+      const isStuck = !connection.isWritable && connection.isIdle
+      if ((isStuck || !this.#hasLeftSilent) && this.#switchFrom(connection, why.code, false)) this.#hasLeftSilent = true
     } else if (connection !== this.#previous?.connection) this.#broken(connection, 'only connections in use are probed')
     else if (this.#options.clock.now() < this.#previous.keptUntil) this.#owner.lost(connection, why)
     else this.#drop(connection)

@@ -44,12 +44,13 @@ export interface Overdue {
  * Computes when a priest counts as overdue. Large transfers postpone that:
  * - While a large answer is expected, all timeouts are postponed, since we may see nothing until it is complete.
  * - While a large request is being sent, only the status probe is postponed, since the probe would queue behind it.
- * @param isSilent whether a probe is unanswered, so that a reply is expected even without pending calls
+ * @param isStalled whether a probe is unanswered or the socket's buffer is full. The priest must then show that it is
+ * alive even without pending calls: while the buffer is full, no call is sent that could time out.
  */
-export function whenOverdue(waiting: Readonly<Waiting>, isSilent: boolean): Overdue {
+export function whenOverdue(waiting: Readonly<Waiting>, isStalled: boolean): Overdue {
   const { callCount, heardAt, sentAt, replyDueAt, sendingUntil, extendedByCallsUntil, extendedUntil } = waiting
   const timeoutsExtendedUntil = Math.max(extendedByCallsUntil, extendedUntil)
-  const owesAnswer = sentAt !== null || callCount > 0 || isSilent
+  const owesAnswer = sentAt !== null || callCount > 0 || isStalled
   return {
     silentSince: owesAnswer ? Math.max(sentAt ?? heardAt, sendingUntil, timeoutsExtendedUntil) : null,
     timeoutsExtendedUntil,

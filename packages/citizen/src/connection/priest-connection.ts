@@ -245,7 +245,7 @@ export class PriestConnection implements Probed {
   }
 
   get overdue(): Overdue {
-    return whenOverdue(this.#waiting, this.isSilent)
+    return whenOverdue(this.#waiting, this.isSilent || !this.#isWritable)
   }
 
   /** Extends all timeouts for a call that may get a large answer, for as long as that call is in flight. */
@@ -281,7 +281,9 @@ export class PriestConnection implements Probed {
     const bytes = frame.reduce((sum, { length }) => sum + length, 0)
     if (bytes > LARGE_FRAME_BYTES)
       this.#waiting.sendingUntil = Math.max(this.#waiting.sendingUntil, this.#clock.now()) + bytes / SLOW_BYTES_PER_MS
-    if (this.#connection?.send(frame) === false) this.#isWritable = false
+    if (this.#connection?.send(frame) !== false) return
+    this.#isWritable = false
+    this.#probe?.expect(this.#clock.now())
   }
 
   /** Enables probing: a silent priest is asked for its status. Call only after the handshake. */
