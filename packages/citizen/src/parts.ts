@@ -25,7 +25,14 @@ import { LeaseRenewer } from './locks/lease-renewer.js'
 import { LockTaker } from './locks/locks.js'
 import { OnceQueues } from './locks/once-queues.js'
 import { WebLockManager, type WebLocks } from './locks/web-locks.js'
-import { type CitizenOptions, checkCitizenOptions, deadlineFrom, parliamentFrom, withPriestHere } from './options.js'
+import {
+  type CitizenOptions,
+  checkCitizenOptions,
+  deadlineFrom,
+  isPriestHere,
+  parliamentFrom,
+  withPriestHere,
+} from './options.js'
 import { OrderlyEnd } from './orderly-end.js'
 import { timesFor } from './scaled-timeouts.js'
 import { withSharedTimers } from './shared-timers.js'
@@ -73,7 +80,8 @@ export function partsFor(given: CitizenOptions): Parts {
     return { client: wordsFor(options), leases: kept.length > 0 ? kept : undefined }
   }
   const first = spread ? chance() : 0
-  const search = { network, clock, times, chance, first, learn, followRestore, book, lastSeen, introduce }
+  const isRelay = isPriestHere(given.at)
+  const search = { network, clock, times, chance, first, learn, followRestore, isRelay, book, lastSeen, introduce }
   const calls = new Caller(search, defaultMs, options.failFast)
   const { deadlineMs, inquiry, list } = calls
   const feed = new WatchFeed(search, calls.pending, () => latestDecree(inquiry))

@@ -164,6 +164,8 @@ export class Call {
   attemptsNotSlow = 0
   /** Null for anything but a petition, and for a petition that was not sent yet. */
   petitionId: PetitionId | null = null
+  /** The last petition whose outcome was unknown when this one began. This one is not sent before it can fence that. */
+  fences: PetitionId | null = null
   /**
    * Whether the petition was already moved to a new session because its first one ended. Only one move is allowed.
    * Otherwise it could loop forever if sessions kept expiring.
@@ -251,6 +253,14 @@ export class Call {
   get overdueAt(): number {
     if (this.state.at !== 'priest') return Number.POSITIVE_INFINITY
     return Math.max(this.state.overdueAt, this.state.connection.overdue.timeoutsExtendedUntil)
+  }
+
+  /**
+   * Whether this petition must wait, because its `acked` would not yet cover the petition that it `fences`. `acked` is
+   * cumulative, so an older open petition keeps it low, and the uncertain one could then pass after this one.
+   */
+  awaitsOlderIn(session: OwnSession): boolean {
+    return this.fences !== null && this.fences.session === session && session.acked < this.fences.seq
   }
 
   /** Assigns the session's next sequence number to this petition. */
@@ -446,7 +456,7 @@ export class OwnSession {
    * Records that a petition was answered or abandoned, and will never be resent.
    *
    * An abandoned petition may still be in the network, and may still pass. The law ignores it only once a later
-   * petition has carried an `acked` of at least `seq`.
+   * petition has carried an `acked` of at least `seq`; see {@link Call.awaitsOlderIn}.
    */
   settle(seq: number): void {
     if (seq === this.#acked + 1 && this.#settled.size + this.#unused.size === 0) this.#acked = seq

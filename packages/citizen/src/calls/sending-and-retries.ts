@@ -544,6 +544,7 @@ export class PendingCalls implements LinkOwner {
   }
 
   #fail(call: Call, error: ParliamentError): void {
+    if (error.outcome === 'unknown' && !this.#options.isRelay) this.#queue.fence(call)
     this.#settle(call)
     call.fail(error)
     callEnded(call, null, error)

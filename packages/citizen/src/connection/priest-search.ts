@@ -19,6 +19,11 @@ export interface SearchOptions extends Environment {
   readonly learn: boolean
   /** Whether to adopt a different parliament when the citizen's own is gone, as after a restore from a backup. */
   readonly followRestore: boolean
+  /**
+   * Set for the HTTP API's client in a priest's process. Its writes come from unrelated callers, so they do not wait to
+   * fence one of unknown outcome.
+   */
+  readonly isRelay?: boolean
   /** Returns why this link must not use `priest`, or null. */
   readonly objectionTo?: (priest: PriestConnection) => ParliamentError | null
 }
