@@ -40,7 +40,9 @@ export const ofRead = {
 const keyTtlMs = whole(1).max(KEY_TTL_MS_MAX).optional()
 export const ofWrite = {
   lease: lease.optional().describe('The key is deleted when this lease ends.'),
-  ttlMs: keyTtlMs.describe('The key is deleted after this time, and never before.'),
+  ttlMs: keyTtlMs.describe(
+    'The key is deleted after this time. Only two elections within a minute can make it expire early.',
+  ),
 }
 export const ofIncrement = {
   by: z.int().optional().describe('Default 1.'),

@@ -320,6 +320,22 @@ describe('answers to citizens', () => {
     expect(found(total, { kind: 'answered', reply: { decree: 2, value: 0 } })).toBeNull()
   })
 
+  it.each([
+    ['of its client, begun later', 'c1', 3, /decree 5, after the later write c1/],
+    ['of its client, begun meanwhile', 'c1', 1, /^$/],
+    ['of another client', 'c2', 3, /^$/],
+  ])('judge a write of unknown outcome that passes after a write %s', (_, by, began, why) => {
+    const verdict = newVerdict()
+    const unknown: Ended = { kind: 'unknown', error: new ParliamentError('OUTCOME_UNKNOWN', '') }
+    const answered: Ended = { kind: 'answered', reply: { decree: 2, version: 2 } }
+    const calls: Call[] = [
+      { wish: { ...put, token: 'b' }, by: 'c1', began: 0, seen: 0, ended: { at: 2, how: unknown } },
+      { wish: put, by, began, seen: 0, ended: { at: 4, how: answered } },
+    ]
+    newChecker().check(calls, verdict)
+    expect(verdict.why ?? '').toMatch(why)
+  })
+
   const refused = new ParliamentError('NO_PRESIDENT', '')
   it.each<[string, Wish, Ended, number, RegExp]>([
     [

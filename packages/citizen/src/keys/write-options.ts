@@ -15,8 +15,9 @@ export interface PutOptions extends WriteOptions {
 /** A key's time to live, given in the options of `put` or next to `to` in `cas`. */
 export interface KeyTtl {
   /**
-   * The key is deleted after this time, from 1 ms to a year, and never earlier. The countdown pauses while there is no
-   * president, so store a strict deadline in the value too. Ignored if `lease` is given.
+   * The key is deleted after this time, from 1 ms to a year. The countdown pauses while there is no president, and
+   * after two elections within a minute it can end early, by the time for which two terms overlapped. So store a strict
+   * deadline in the value too. Ignored if `lease` is given.
    */
   readonly ttlMs?: number | undefined
 }

@@ -49,10 +49,11 @@ export class AnswerChecker {
    * - An answered write was applied, with the reported result.
    * - A write reported to have no effect was not applied.
    * - A read matches the state after its decree, and is not older than what its citizen had already seen.
+   * - A write of unknown outcome was not applied after a write that its citizen began later and saw succeed.
    */
   check(calls: readonly Call[], verdict: Verdict): void {
     for (const call of calls) {
-      const why = this.objection(call)
+      const why = this.objection(call) ?? this.objectionToLatePassing(call, calls)
       if (why !== null) return verdict.wrong(`${callText(call)}: ${why}`)
     }
   }
@@ -82,6 +83,17 @@ export class AnswerChecker {
       case 'total':
         return reply.decree < seen ? `the citizen had already seen decree ${seen}` : this.difference(wish.key, reply)
     }
+  }
+
+  private objectionToLatePassing({ wish, by, ended }: Call, calls: readonly Call[]): string | null {
+    const number = 'token' in wish ? this.executedAs.get(wish.token) : undefined
+    if (ended?.how.kind !== 'unknown' || number === undefined) return null
+    const fence = calls.find((later) => {
+      const how = later.ended?.how
+      const isLaterWrite = later.by === by && later.began > ended.at && !('level' in later.wish)
+      return isLaterWrite && how?.kind === 'answered' && how.reply.decree < number
+    })
+    return fence === undefined ? null : `it is decree ${number}, after the later write ${callText(fence)}`
   }
 
   /** Describes how the reply differs from the state after its decree, or returns null. */
